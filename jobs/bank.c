@@ -370,8 +370,8 @@ static cairn_status audit_part(cairn_part *part, uint32_t process, uint32_t coun
             continue;
         }
         if (message->bytes != sizeof t) {
-            status = cairn_fail(error, CAIRN_E_CORRUPT, "a transfer of %" PRIu64 " bytes from process %u",
-                                message->bytes, message->from);
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "a transfer of %" PRIu64 " bytes from rank %u", message->bytes,
+                                message->from);
             goto out;
         }
         memcpy(&t, message->payload, sizeof t);
@@ -392,7 +392,7 @@ static cairn_status audit_cut(const char *dir, const cairn_commit *commit, holdi
 
     memset(held, 0, sizeof *held);
     if (ledger == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%u processes", commit->count);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%u ranks", commit->count);
     }
     for (uint32_t i = 0; status == CAIRN_OK && i < commit->count; i++) {
         cairn_part *part = NULL;

@@ -229,7 +229,7 @@ static cairn_status serve(serving *s)
     }
     if (status == CAIRN_OK && cairn_id(s->process) == 0 && !s->quiet) {
         printf("coord: %u %s, serving in %s\n", cairn_count(s->process),
-               cairn_plural_of(cairn_count(s->process), "process", "processes"), cairn_config_text(CONFIG_DIR));
+               cairn_plural_of(cairn_count(s->process), "rank", "ranks"), cairn_config_text(CONFIG_DIR));
         (void)fflush(stdout);
     }
     if (status == CAIRN_OK && modified <= s->begun) {

@@ -360,7 +360,7 @@ int main(int argc, char **argv)
         return cairn_exit_code(joined);
     }
     if (h.size < cairn_count(h.process)) {
-        job_wrong(&fault, "--size %llu: fewer rows than processes (%u)", (unsigned long long)h.size,
+        job_wrong(&fault, "--size %llu: fewer rows than ranks (%u)", (unsigned long long)h.size,
                   cairn_count(h.process));
     }
     if (fault.text[0] != '\0') {

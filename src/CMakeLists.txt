@@ -101,7 +101,7 @@ endif()
 # Protocols and their files.
 cairn_module(protocols/clock LIBCAIRN)
 cairn_module(protocols/spanning LIBCAIRN PURE .)
-cairn_module(protocols/heartbeat LIBCAIRN PURE "(summary|relay)")
+cairn_module(protocols/heartbeat LIBCAIRN PURE "(summary|beat_relay)")
 cairn_module(protocols/detector LIBCAIRN PURE "(accrual|deadlock|suspicion/)")
 cairn_module(command/diagnosis USES ${jansson})
 cairn_module(extras/tables/exclusion PURE .)

@@ -25,7 +25,7 @@ CAIRN_MUST_CHECK cairn_status cairn_init(cairn_process **out, int *argc, char **
 cairn_status cairn_finalize(cairn_process *process);
 
 /* Returns the exit status for main. CAIRN_OK and CAIRN_E_STOPPED finalize, and return 0 and 85. Any
- * other status is printed as "cairn: process I: what: why", and aborts the whole job with
+ * other status is printed as "cairn: rank I: what: why", and aborts the whole job with
  * cairn_exit_code(status), since the other ranks would wait forever. what may be NULL.
  *     return cairn_leave(process, status, "reading flights.csv"); */
 int cairn_leave(cairn_process *process, cairn_status status, const char *what);

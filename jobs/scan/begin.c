@@ -249,7 +249,7 @@ static void moved(void *context, const char *why, const char *to)
 
     s->own.moved++;
     if (s->own.moved <= MOVES_SAID) { /* of a whole folder that is gone the first ones are enough */
-        fprintf(stderr, "scan: process %u: %s; reading %s\n", s->id, why, to);
+        fprintf(stderr, "scan: rank %u: %s; reading %s\n", s->id, why, to);
     }
     (void)fflush(stderr);
 }

@@ -167,7 +167,7 @@ cairn_status scan_check_blobs(scan *s, bool *anew, uint32_t *generation, cairn_e
     *error = (cairn_error){CAIRN_OK, ""}; /* of looking for a catalogue, say */
     *generation = 0;
     if (s->id == 0 && s->blob_count == 0) {
-        return cairn_fail(error, CAIRN_E_BUG, "the snapshot has no state of process 0");
+        return cairn_fail(error, CAIRN_E_BUG, "the snapshot has no state of rank 0");
     }
     for (size_t i = 0; i < s->blob_count && own != NEWER; i++) {
         verdict found = judge_blob(s, &s->blobs[i], generation, error);

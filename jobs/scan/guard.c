@@ -16,7 +16,7 @@ void scan_guard(const scan *s)
             continue;
         }
         if ((seen[block / 8] & bit) != 0) {
-            cairn_broken("scan: process %u has block %u in its aggregates twice", s->id, block);
+            cairn_broken("scan: rank %u has block %u in its aggregates twice", s->id, block);
         }
         seen[block / 8] |= bit;
     }

@@ -341,7 +341,7 @@ static cairn_status take_error(scan *s, uint32_t from, cairn_unpack *unpack)
         return unpack->bad ? CAIRN_E_CORRUPT : CAIRN_OK;
     }
     s->exit_code = (int)code;
-    fprintf(stderr, "scan: %.*s (seen by process %u)\n", (int)bytes, (const char *)text, from);
+    fprintf(stderr, "scan: %.*s (seen by rank %u)\n", (int)bytes, (const char *)text, from);
     (void)fflush(stderr);
     s->said = true;
     return send_all(s, TAG_STOP, s->epoch, code);

@@ -311,16 +311,15 @@ static void print_summary(scan *s)
         missing += total->missing[i];
     }
     scan_bytes_text(s->plan.bytes, bytes, sizeof bytes);
-    fprintf(stderr, "scan: %llu row%s, %s, %u file%s, %u block%s, %u process%s, %.2f s",
-            (unsigned long long)total->rows, cairn_plural(total->rows), bytes, s->plan.file_count,
-            cairn_plural(s->plan.file_count), s->plan.block_count, cairn_plural(s->plan.block_count), s->count,
-            s->count == 1 ? "" : "es", cairn_monotonic() - s->began);
+    fprintf(stderr, "scan: %llu row%s, %s, %u file%s, %u block%s, %u rank%s, %.2f s", (unsigned long long)total->rows,
+            cairn_plural(total->rows), bytes, s->plan.file_count, cairn_plural(s->plan.file_count), s->plan.block_count,
+            cairn_plural(s->plan.block_count), s->count, s->count == 1 ? "" : "s", cairn_monotonic() - s->began);
     if (s->restarted) {
         fputs(" since the restart", stderr);
     }
     if (s->survive.lost > 0) {
-        fprintf(stderr, "; %u process%s lost, and the others took over", s->survive.lost,
-                s->survive.lost == 1 ? " was" : "es were");
+        fprintf(stderr, "; %u rank%s lost, and the others took over", s->survive.lost,
+                s->survive.lost == 1 ? " was" : "s were");
     }
     if (s->query.where != NULL) {
         fprintf(stderr, "; %llu row%s selected", (unsigned long long)total->selected, cairn_plural(total->selected));
@@ -363,14 +362,14 @@ static void print_tallies(const scan *s)
     fputs("scan: ", stderr);
     for (uint32_t i = 0; i < s->count && s->count <= EACH_MAX; i++) {
         scan_bytes_text(s->tally[i].bytes, bytes, sizeof bytes);
-        fprintf(stderr, "%sprocess %u: %llu block%s, %s, busy %.2f s", i == 0 ? "" : "; ", i,
+        fprintf(stderr, "%srank %u: %llu block%s, %s, busy %.2f s", i == 0 ? "" : "; ", i,
                 (unsigned long long)s->tally[i].blocks, cairn_plural(s->tally[i].blocks), bytes, s->tally[i].busy);
     }
     if (s->count > EACH_MAX) {
-        fprintf(stderr, "processes were busy %.2f s (%u, %llu block%s) to %.2f s (%u, %llu block%s)",
-                s->tally[least].busy, least, (unsigned long long)s->tally[least].blocks,
-                cairn_plural(s->tally[least].blocks), s->tally[most].busy, most,
-                (unsigned long long)s->tally[most].blocks, cairn_plural(s->tally[most].blocks));
+        fprintf(stderr, "ranks were busy %.2f s (%u, %llu block%s) to %.2f s (%u, %llu block%s)", s->tally[least].busy,
+                least, (unsigned long long)s->tally[least].blocks, cairn_plural(s->tally[least].blocks),
+                s->tally[most].busy, most, (unsigned long long)s->tally[most].blocks,
+                cairn_plural(s->tally[most].blocks));
     }
     if (s->plan.replica_count > 0) {
         scan_bytes_text(replica_bytes, bytes, sizeof bytes);

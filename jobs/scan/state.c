@@ -98,7 +98,7 @@ cairn_status scan_save(void *context, cairn_sink *sink)
         status = cairn_runs_sync(&s->apart_runs, &error);
     }
     if (error.status != CAIRN_OK) {
-        fprintf(stderr, "scan: process %u: %s\n", s->id, error.text);
+        fprintf(stderr, "scan: rank %u: %s\n", s->id, error.text);
     }
     if (status != CAIRN_OK) {
         return status; /* after an error there is no state to go on from */

@@ -162,7 +162,7 @@ cairn_status survive_take_error(scan *s, cairn_unpack *unpack, bool *stop)
     }
     s->exit_code = (int)code;
     *stop = true;
-    fprintf(stderr, "scan: %.*s (seen by process %u)\n", (int)bytes, (const char *)text, from);
+    fprintf(stderr, "scan: %.*s (seen by rank %u)\n", (int)bytes, (const char *)text, from);
     (void)fflush(stderr);
     return survive_tell_all(s, SURVIVE_STOP, code);
 }

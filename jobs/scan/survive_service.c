@@ -17,7 +17,7 @@ void survive_key(const scan *s, const char *name, char key[SURVIVE_KEY_BYTES])
 cairn_status survive_service_failed(scan *s, cairn_status status)
 {
     if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
-        fprintf(stderr, "scan: process %" PRIu32 ": %s\n", s->id, cairn_coord_error(s->survive.coord));
+        fprintf(stderr, "scan: rank %" PRIu32 ": %s\n", s->id, cairn_coord_error(s->survive.coord));
     }
     return status;
 }

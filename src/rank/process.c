@@ -73,7 +73,7 @@ static cairn_status agree_to_go_on(cairn_process *p, cairn_status own)
     if (own != CAIRN_OK || worst == (uint64_t)CAIRN_OK) {
         return own;
     }
-    return cairn_fail(&p->error, (cairn_status)worst, "another process cannot join: %s",
+    return cairn_fail(&p->error, (cairn_status)worst, "another rank cannot join: %s",
                       cairn_status_text((cairn_status)worst));
 }
 
@@ -166,7 +166,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     }
     worst = (uint64_t)status;
     if (!spawned && cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, p->error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
         cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
     }
     if (status != CAIRN_OK && p->error.text[0] == '\0') {
@@ -174,7 +174,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     }
     if (worst != (uint64_t)CAIRN_OK) {
         if (status != CAIRN_OK && (p->self == 0 || status == CAIRN_E_NOMEM || status == CAIRN_E_PEER)) {
-            fprintf(stderr, "cairn: process %u: %s\n", p->self, p->error.text);
+            fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
         }
         if (worst == (uint64_t)CAIRN_E_PEER) { /* MPI_Finalize would wait for who has ended */
             cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
@@ -191,12 +191,12 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     cairn_births_done(p);
     cairn_link_part(p->link);
     if (p->self >= p->count && cairn_spare_wait(p) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u cannot be replaced: %s\n", p->self, p->error.text);
+        fprintf(stderr, "cairn: rank %u cannot be replaced: %s\n", p->self, p->error.text);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 #if CAIRN_HAVE_TRANSPARENT
     if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
-        cairn_files_join(p);
+        cairn_undo_files_join(p);
     }
 #endif
     cairn_beat_job_begins(p);
@@ -320,7 +320,7 @@ int cairn_leave(cairn_process *p, cairn_status status, const char *what)
         status = end;
         what = "leaving the job";
     }
-    fprintf(stderr, "cairn: process %u: %s%s%s\n", p->self, what == NULL ? "" : what, what == NULL ? "" : ": ",
+    fprintf(stderr, "cairn: rank %u: %s%s%s\n", p->self, what == NULL ? "" : what, what == NULL ? "" : ": ",
             p->error.status == status && p->error.text[0] != '\0' ? p->error.text : cairn_status_text(status));
     fflush(NULL);
     cairn_enter(p);

@@ -168,7 +168,7 @@ int main(int argc, char **argv)
     MPI_Comm_size(MPI_COMM_WORLD, &count);
     count = b.process != NULL ? (int)cairn_count(b.process) : count; /* without the spares */
     if (count != 2) {
-        fprintf(stderr, "bench_channel: runs on 2 processes, not on %d\n", count);
+        fprintf(stderr, "bench_channel: runs on 2 ranks, not on %d\n", count);
         return 1;
     }
     for (size_t i = 0; i < (strcmp(mode, "small") == 0 ? 1 : sizeof kinds / sizeof kinds[0]); i++) {

@@ -128,7 +128,7 @@ ranks_are_lost() {
     for id in $(processes_on moss); do
         grep -qsxE 'orted|prted|sh' "/proc/$id/comm" || kill -KILL "$id" 2>/dev/null
     done
-    await_text "$err" 'process 1 recovered in place on a spare'
+    await_text "$err" 'rank 1 recovered in place on a spare'
     catch_up
     expect_hosts 'stone reed fern'
     advance
@@ -146,7 +146,7 @@ comes_back() {
     signal_hosts STOP fern
     signal_hosts STOP fern # what was being forked
     cut_off fern
-    await_text "$err" 'process 2 recovered in place on a spare'
+    await_text "$err" 'rank 2 recovered in place on a spare'
     catch_up
     expect_hosts 'stone moss reed'
     await_text "$work/followed" "^$opened$"

@@ -37,7 +37,7 @@ CAIRN_KILL_WAITS=1 begin cairn run --processes 2 --dir D --start-over --interval
     --wait-timeout 300 --grace 60 --kill 1@50% --launcher mpirun --mpirun-args '--map-by slot' --obey-stop --take-over 5 -- "${heat[@]}"
 finish
 expect_code 0 "killed"
-expect_text "$err" '^cairn: run: process 1 was killed \(signal 9\); restart 1 of 5' "killed"
+expect_text "$err" '^cairn: run: rank 1 was killed \(signal 9\); restart 1 of 5' "killed"
 expect_text "$err" '^cairn: restarted from snapshot [0-9]+ \(step [0-9]+, taken ' "killed"
 cmp -s "$out" expected || fail "killed: another answer"
 

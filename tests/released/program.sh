@@ -11,6 +11,6 @@ victim=$(rank_pid "$dir" 1)
 kill -KILL "$victim" || give_up "process 1 was not there to be killed"
 finish
 expect_code 0 "the program"
-expect_text "$err" 'process 1 recovered in place' "the program"
+expect_text "$err" 'rank 1 recovered in place' "the program"
 [ "$(grep -c '^process [0-2] of 3: as it was$' "$out")" -eq 3 ] || fail "not all three processes came to their end"
 report

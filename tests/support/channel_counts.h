@@ -2,7 +2,7 @@
 #ifndef CAIRN_TESTS_CHANNEL_COUNTS_H
 #define CAIRN_TESTS_CHANNEL_COUNTS_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 #include <string.h>
 

@@ -99,14 +99,14 @@ static inline void bed_warn(void *context, const char *text)
 }
 
 /* `variable` is one more for the program, or NULL. */
-static inline void bed_start_with(tree_bed *bed, const char *const *argv, const char *variable, bool shielded)
+static inline void bed_start_with(tree_bed *bed, const char *const *argv, const char *variable, bool has_signal_filter)
 {
     bed_prepare();
     bed_new_external();
     *bed = (tree_bed){.options = {.tools = bed_directory,
                                   .files = "files",
                                   .externals = {bed->externals, 4},
-                                  .shielded = shielded,
+                                  .has_signal_filter = has_signal_filter,
                                   .warn = bed_warn,
                                   .context = bed}};
     CU_ASSERT_FATAL(pipe2(bed->input, O_CLOEXEC) == 0 && pipe2(bed->output, O_CLOEXEC) == 0);

@@ -48,12 +48,12 @@ static cairn_tree_files *capture(const char *name)
     cairn_tree_files *files = NULL;
     uint32_t index = 9;
 
-    MUST(cairn_files_begin(&files, "copies", NULL) == CAIRN_OK);
+    MUST(cairn_mapped_files_begin(&files, "copies", NULL) == CAIRN_OK);
     for (int mapping = 0; mapping < 2; mapping++) {
-        MUST(cairn_files_add(files, absolute(name), inode_of(name), &index, NULL) == CAIRN_OK && index == 0);
+        MUST(cairn_mapped_files_add(files, absolute(name), inode_of(name), &index, NULL) == CAIRN_OK && index == 0);
     }
     section.bytes = 0;
-    cairn_files_pack(files, &section);
+    cairn_mapped_files_pack(files, &section);
     return files;
 }
 
@@ -68,17 +68,17 @@ static cairn_status keep(cairn_tree_files *files)
 /* Returns the inode that a restore would map, which must begin with `text`; or 0. */
 static uint64_t restore(const char *text)
 {
-    cairn_files_opened opened = {0};
+    cairn_mapped_files_opened opened = {0};
     struct stat about = {0};
 
     error = (cairn_error){0};
-    if (cairn_files_open(&opened, "copies", section.data, section.bytes, true, &error) == CAIRN_OK) {
+    if (cairn_mapped_files_open(&opened, "copies", section.data, section.bytes, true, &error) == CAIRN_OK) {
         char *mapped = mmap(NULL, strlen(text), PROT_READ | PROT_EXEC, MAP_PRIVATE, opened.fds[0], 0);
 
         MUST(opened.count == 1 && mapped != MAP_FAILED && fstat(opened.fds[0], &about) == 0);
         MUST(memcmp(mapped, text, strlen(text)) == 0 && munmap(mapped, strlen(text)) == 0);
     }
-    cairn_files_close(&opened);
+    cairn_mapped_files_close(&opened);
     return about.st_ino;
 }
 
@@ -168,13 +168,13 @@ static void replaced_early(void)
     CU_ASSERT_EQUAL(keep(files), CAIRN_OK);
     CU_ASSERT(restore(OLD_LIBRARY) != 0);
 
-    MUST(cairn_files_begin(&files, "copies", NULL) == CAIRN_OK);
-    CU_ASSERT(cairn_files_add(files, absolute("library"), mapped, &index, NULL) == CAIRN_OK &&
-              index == CAIRN_FILES_NONE);
-    CU_ASSERT(cairn_files_add(files, absolute("library (deleted)"), mapped, &index, NULL) == CAIRN_OK &&
-              index == CAIRN_FILES_NONE);
-    CU_ASSERT(cairn_files_add(files, "/dev/zero", inode_of("/dev/zero"), &index, NULL) == CAIRN_OK &&
-              index == CAIRN_FILES_NONE);
+    MUST(cairn_mapped_files_begin(&files, "copies", NULL) == CAIRN_OK);
+    CU_ASSERT(cairn_mapped_files_add(files, absolute("library"), mapped, &index, NULL) == CAIRN_OK &&
+              index == CAIRN_MAPPED_FILES_NONE);
+    CU_ASSERT(cairn_mapped_files_add(files, absolute("library (deleted)"), mapped, &index, NULL) == CAIRN_OK &&
+              index == CAIRN_MAPPED_FILES_NONE);
+    CU_ASSERT(cairn_mapped_files_add(files, "/dev/zero", inode_of("/dev/zero"), &index, NULL) == CAIRN_OK &&
+              index == CAIRN_MAPPED_FILES_NONE);
     cairn_tree_files_free(files);
 
     files = capture("library");

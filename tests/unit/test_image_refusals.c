@@ -242,11 +242,11 @@ static void a_killed_keeper(void)
     await_end(pid);
 }
 
-static void shield(void)
+static void signal_filter(void)
 {
     tree_bed bed;
 
-    bed_start_with(&bed, SUBJECT("shield"), NULL, true);
+    bed_start_with(&bed, SUBJECT("signal_filter"), NULL, true);
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     for (int i = 0; i < 2; i++) {
         const pid_t program = cairn_tree_pid(bed.tree);
@@ -273,4 +273,4 @@ UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temp
           {"failures", failures}, {"unusable images", unusable_images}, {"a missing data file", a_missing_data_file},
           {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
           {"the tree ends with its owner", the_tree_ends_with_its_owner}, {"a killed keeper", a_killed_keeper},
-          {"shield", shield})
+          {"signal_filter", signal_filter})

@@ -97,7 +97,7 @@ static void round_trip(void)
         CU_ASSERT_TRUE(file.descriptions[i].bytes < 64 && file.places[i].offset % 4096 == 0);
     }
     CU_ASSERT_EQUAL(cairn_part_open_of(&part, file.path, 5, NULL, CAIRN_PART_SEAL, &file.error), CAIRN_E_CORRUPT);
-    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "no part of process 5"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "no part of rank 5"));
     CU_ASSERT_EQUAL(model_files_beside(file.path), 1);
     end();
 }
@@ -252,7 +252,7 @@ static void every_byte_flipped(void)
     model_flip(file.path, file.places[0].offset);
     CU_ASSERT_EQUAL(cairn_part_open_depth(&(cairn_part *){NULL}, file.path, NULL, CAIRN_PART_FILE, &file.error),
                     CAIRN_E_CORRUPT);
-    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "process 4: state/field"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "rank 4: state/field"));
     end();
 }
 
@@ -282,7 +282,7 @@ static void a_failed_attempt_leaves_nothing(void)
     CU_ASSERT_EQUAL_FATAL(model_lay_out(&file, ranks, RANKS, false, NULL), CAIRN_OK);
     CU_ASSERT_TRUE(model_fill(&file, 0) == CAIRN_OK && model_fill(&file, 2) == CAIRN_OK);
     CU_ASSERT_EQUAL(model_end(&file, CAIRN_OK), CAIRN_E_INVALID);
-    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "process 4 has not written"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(file.error.text, "rank 4 has not written"));
     CU_ASSERT_EQUAL(model_files_beside(file.path), 0);
 
     CU_ASSERT_EQUAL_FATAL(model_lay_out(&file, ranks, RANKS, false, NULL), CAIRN_OK);

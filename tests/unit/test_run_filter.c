@@ -94,9 +94,9 @@ static void killed(void)
 /* What the others say may come into the middle of such a block. */
 static void ours_inside(void)
 {
-    check(RULE "An MPI communication peer process\ncairn: process 1 recovered in place\nhas disconnected.\n" RULE
+    check(RULE "An MPI communication peer process\ncairn: rank 1 recovered in place\nhas disconnected.\n" RULE
                "after\n",
-          "cairn: process 1 recovered in place\nafter\n", -1, -1, -1);
+          "cairn: rank 1 recovered in place\nafter\n", -1, -1, -1);
 }
 
 static void exited(void)

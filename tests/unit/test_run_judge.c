@@ -53,10 +53,10 @@ static void the_launcher_alone_cannot_declare_success(void)
     begin(CAIRN_PHASE_FINISHED, 0, 0);
     CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, ""));
     heartbeats[1].exit = 3;
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 3, "process 1 ended with exit status 3"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 3, "rank 1 ended with exit status 3"));
     heartbeats[1].exit = NONE;
     heartbeats[1].phase = CAIRN_PHASE_RUNNING;
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 1 vanished"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "rank 1 vanished"));
 }
 
 /* The summary shows that all have joined, but the file of a host is lost or cannot be read. */
@@ -64,27 +64,27 @@ static void a_failure_without_a_heartbeat_is_not_done(void)
 {
     begin(CAIRN_PHASE_FINISHED, 0, 1);
     heartbeats[2] = CAIRN_NO_HEARTBEAT;
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 2 vanished"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "rank 2 vanished"));
 }
 
 static void the_most_telling_exit_status_counts(void)
 {
     begin(CAIRN_PHASE_RUNNING, CAIRN_EXIT_AGAIN, 1);
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 0 gave up"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "rank 0 gave up"));
     heartbeats[1].exit = CAIRN_EXIT_STOPPED;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_STOPPED, 0, ""));
     heartbeats[2].exit = 7;
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 7, "process 2 ended"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 7, "rank 2 ended"));
 }
 
 static void a_killed_rank(void)
 {
     begin(CAIRN_PHASE_RUNNING, NONE, 128 + SIGKILL);
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "a process was killed (signal 9)"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "a rank was killed (signal 9)"));
     report_signal(2, SIGSEGV);
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 2 crashed"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "rank 2 crashed"));
     program.is_preloaded = true; /* it has no snapshot, and would crash again */
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 128 + SIGSEGV, "process 2 crashed"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 128 + SIGSEGV, "rank 2 crashed"));
     evidence.report.host_lost = true;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "was lost"));
 }
@@ -98,7 +98,7 @@ static void a_rank_is_killed_while_all_are_finishing(void)
     heartbeats[0].result = heartbeats[2].result = 0;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 128 + SIGKILL, "before the job had reported"));
     heartbeats[1].result = 0;
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "process 1 was killed"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "rank 1 was killed"));
 }
 
 static void the_launcher_hangs_after_a_late_kill(void)
@@ -117,7 +117,7 @@ static void the_launcher_hangs_after_a_late_kill(void)
     report_signal(1, SIGKILL);
     CU_ASSERT_EQUAL(cairn_failures_check(&watch, &evidence, NULL, 100.0).outcome, CAIRN_OUTCOME_LINGERING);
     evidence.wait_status = W_EXITCODE(0, SIGKILL);
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "process 1 was killed"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "rank 1 was killed"));
 }
 
 static void a_failed_wrapper_while_failures_are_tolerated(void)
@@ -128,7 +128,7 @@ static void a_failed_wrapper_while_failures_are_tolerated(void)
     heartbeats[1].wrapper = 1;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, CAIRN_EXIT_FAILURE, "did not report"));
     evidence.report.ends[1] = (cairn_rank_end){CAIRN_END_FAILURE, 4};
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 4, "job failed after process 1"));
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 4, "job failed after rank 1"));
     evidence.report.ends[1].how = CAIRN_END_SUCCESS;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, ""));
 }

@@ -99,7 +99,7 @@ static void warns_when_nothing_is_saved(void)
     cairn_program program = {.kind = CAIRN_PROGRAM_UNMODIFIED};
     const cairn_launch_plan plan = {.options = &options, .program = &program};
     cairn_evidence e = {.plan = &plan, .started = cairn_monotonic() + DAY};
-    beat_history *const history = &e.ranks.published.history;
+    launch_history *const history = &e.ranks.published.history;
 
     CU_ASSERT(warns(&e, "no program that uses Cairn"));
     program.kind = CAIRN_PROGRAM_UNKNOWN;
@@ -108,7 +108,7 @@ static void warns_when_nothing_is_saved(void)
     CU_ASSERT(warns(&e, "no program that uses Cairn"));
     e.ranks.joined = e.ranks.published.count = e.ranks.published.report.all.ranks = COUNT;
     CU_ASSERT(warns(&e, "cairn_restore"));
-    *history = (beat_history){.first.at = 1, .now = 20, .period = 30};
+    *history = (launch_history){.first.at = 1, .now = 20, .period = 30};
     CU_ASSERT(warns(&e, NULL));
     history->now = 60;
     CU_ASSERT(warns(&e, "safe point"));

@@ -2,11 +2,11 @@
 #include "support/tree_bed.h"
 
 /* At each gate a snapshot, and a restore from a second one. */
-static void run(const char *name, int gates, bool shielded)
+static void run(const char *name, int gates, bool has_signal_filter)
 {
     tree_bed bed;
 
-    bed_start_with(&bed, SUBJECT(name), NULL, shielded);
+    bed_start_with(&bed, SUBJECT(name), NULL, has_signal_filter);
     for (int i = 0; i < gates; i++) {
         if (i > 0) {
             bed_open_gate(&bed);
@@ -25,11 +25,11 @@ static void memory_is_untouched(void)
     run("untouched", 5, false);
 }
 
-static void the_shield_touches_nothing(void)
+static void the_signal_filter_touches_nothing(void)
 {
     tree_bed bed;
 
-    bed_start_with(&bed, SUBJECT("shield"), NULL, true);
+    bed_start_with(&bed, SUBJECT("signal_filter"), NULL, true);
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     const pid_t program = cairn_tree_pid(bed.tree);
     const pid_t sender = cairn_fork(0);
@@ -52,5 +52,5 @@ static void stacks_do_not_leak(void)
 }
 
 UNIT_MAIN("tree stacks", {"memory is untouched", memory_is_untouched},
-          {"the shield touches nothing", the_shield_touches_nothing},
+          {"the signal filter touches nothing", the_signal_filter_touches_nothing},
           {"handlers have their stacks", handlers_have_their_stacks}, {"stacks do not leak", stacks_do_not_leak})

@@ -105,7 +105,7 @@ static void creation_and_removal(void)
 /* A rank may have ended before another one fails. */
 static void rollback_after_the_end(void)
 {
-    static cairn_control next;
+    static cairn_tree_control next;
     tree_bed bed;
 
     for (uint64_t key = 1; key <= 2; key++) {

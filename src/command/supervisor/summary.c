@@ -1,7 +1,7 @@
 #include "command/supervisor/summary.h"
 
 #include "command/client/run_account.h"
-#include "command/supervisor/monitor/history.h"
+#include "command/supervisor/monitor/launch_events.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -40,7 +40,7 @@ void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, u
         hosts = (cairn_nodelist){.names = here, .count = plan->traits->is_local};
     }
     hosts.count = hosts.count < cairn_plan_ranks(plan) ? hosts.count : cairn_plan_ranks(plan);
-    cairn_history_name_hosts(&event, &hosts, names);
+    cairn_launch_events_name_hosts(&event, &hosts, names);
     if (note != NULL) {
         cairn_console_event(run->console, &event, "%s", note);
     } else {

@@ -40,7 +40,7 @@ typedef struct supervisor {
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
     cairn_run run;
-    cairn_control control;
+    cairn_monitor_control control;
     cairn_progress_display progress;
     cairn_costs costs;
 
@@ -186,7 +186,7 @@ static int set_up(supervisor *s)
     cairn_error error;
     cairn_status status = claim_directory(s, &identity, &error);
 
-    if (status == CAIRN_OK && cairn_control_forbids_start(options, &s->console)) {
+    if (status == CAIRN_OK && cairn_monitor_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
     cairn_summary_start(&s->console);
@@ -201,8 +201,8 @@ static int set_up(supervisor *s)
                      ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)
                      : cairn_undo_files_check_absent(&s->run, &error);
     }
-    s->control = (cairn_control){.options = options, .console = &s->console, .lease = s->lock.lease};
-    status = status == CAIRN_OK ? cairn_control_open(&s->control, &error) : status;
+    s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    status = status == CAIRN_OK ? cairn_monitor_control_open(&s->control, &error) : status;
     if (status != CAIRN_OK) {
         const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
 
@@ -321,7 +321,7 @@ static void back_off(supervisor *s, const cairn_evidence *evidence)
     }
     s->backoff = fmin(fmax(2 * s->backoff, 1), BACKOFF_SECONDS_MAX);
     cairn_console_print(&s->console, "no rank started running; waiting %.0f s before the next launch", s->backoff);
-    cairn_control_pause(&s->control, s->backoff);
+    cairn_monitor_control_pause(&s->control, s->backoff);
 }
 
 /* A transparent run reads its own copy. */
@@ -543,7 +543,7 @@ int cairn_supervise(const cairn_run_options *options)
                                           .is_quiet = options->quiet,
                                           .publish = in_allocation ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
-    cairn_control_prepare();
+    cairn_monitor_control_prepare();
 
     int exit_status = examine(&s);
     if (exit_status == CONTINUE) {
@@ -560,7 +560,7 @@ int cairn_supervise(const cairn_run_options *options)
         cairn_earlier_put_back(&s.run);
     }
     cairn_job_input_release(&s.input);
-    cairn_control_close(options->dir, s.lock.lease);
+    cairn_monitor_control_close(options->dir, s.lock.lease);
     cairn_lock_release(s.lock.lease);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);

@@ -200,7 +200,7 @@ void cairn_transparent_remove_earlier(const cairn_run *run)
 /* ---------------------------------------------------------------- the end of a launch */
 
 /* CAIRN_E_STOPPED: a signal has ended the wait. */
-static cairn_status show_all(cairn_output *output, cairn_control *control, cairn_output_phase phase, bool waits,
+static cairn_status show_all(cairn_output *output, cairn_monitor_control *control, cairn_output_phase phase, bool waits,
                              cairn_error *error)
 {
     const cairn_shutdown_phase before = control->shutdown.phase;
@@ -211,7 +211,7 @@ static cairn_status show_all(cairn_output *output, cairn_control *control, cairn
                                {.fd = control->signals, .events = POLLIN}};
 
         (void)poll(fds, CAIRN_COUNT_OF(fds), waits ? (int)(CAIRN_TICK_SECONDS * 1000) : 0);
-        (void)cairn_control_read_signals(control, cairn_monotonic());
+        (void)cairn_monitor_control_read_signals(control, cairn_monotonic());
         if (fds[0].revents == 0 && (control->shutdown.phase != before || before == CAIRN_SHUTDOWN_FORCED)) {
             return CAIRN_E_STOPPED;
         }
@@ -223,7 +223,7 @@ static cairn_status show_all(cairn_output *output, cairn_control *control, cairn
     return status;
 }
 
-cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict)
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_control *control, cairn_verdict verdict)
 {
     const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
     cairn_error error;

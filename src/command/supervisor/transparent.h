@@ -26,7 +26,7 @@ void cairn_transparent_remove_earlier(const cairn_run *run);
 
 /* Shows the rest of the output after a launch, and waits for a slow reader unless a relaunch
  * follows. Returns the verdict, or another one if the output could not be shown. */
-cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict);
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_control *control, cairn_verdict verdict);
 
 /* The job is done, and that is recorded. */
 void cairn_transparent_finish(const cairn_run *run);

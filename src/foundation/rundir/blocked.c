@@ -39,7 +39,7 @@ size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
                                 b->by == BLOCKED_BY_LOCK && b->permits > 0 ? "for the semaphore" : words[b->by],
                                 BLOCKED_KEY_BYTES - 1, b->key);
     case BLOCKED_BY_ANY:
-        return (size_t)snprintf(text, bytes, "waits for a message from any process");
+        return (size_t)snprintf(text, bytes, "waits for a message from any rank");
     case BLOCKED_BY_MPI:
         if (b->waits.items[0].terms.count == 1 && b->terms.items[0].need == BLOCKED_RECEIVE &&
             b->terms.items[0].peer != BLOCKED_ANY) {

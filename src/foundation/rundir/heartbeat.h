@@ -2,7 +2,7 @@
  *
  * A rank writes its heartbeat when its phase, vote, result or exit status changes. Its counters are
  * renewed only when it is its turn, so that the writes a second do not grow with the ranks. What is
- * needed all the time reaches the supervisor summed up (heartbeat/relay.h).
+ * needed all the time reaches the supervisor summed up (heartbeat/beat_relay.h).
  *
  * Each host has one RUNDIR_HEARTBEATS, numbered by its place, with a line for each launched
  * rank that has run there. A line has CAIRN_HEARTBEAT_BYTES, so it lies within one page:

@@ -36,7 +36,7 @@ typedef struct cairn_part_seal {
 } cairn_part_seal;
 
 /* IMAGE: of the coordination service (coord/replica/image.h). SHARD: of a table
- * (extras/scan/table/shard.h). DEADLOCK: how a process stood in one (snapshot/part/image.h). The
+ * (extras/scan/table/shard.h). DEADLOCK: how a process stood in one (snapshot/part/part.h). The
  * last three are for writing only: readers ask for a PART or a SNAPSHOT, and get any format. */
 typedef enum cairn_sealed_kind {
     CAIRN_SEALED_PART,

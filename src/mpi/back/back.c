@@ -299,7 +299,7 @@ void back_abort(int exit_status, const char *format, ...)
         (void)vsnprintf(why, sizeof why, format, arguments);
         va_end(arguments);
         if (process != NULL) {
-            fprintf(stderr, "cairn: process %u: %s\n", cairn_id(process), why);
+            fprintf(stderr, "cairn: rank %u: %s\n", cairn_id(process), why);
         } else {
             fprintf(stderr, "cairn: %s\n", why);
         }
@@ -567,7 +567,7 @@ static void rest(unsigned round)
 
 _Noreturn static void give_up(uint32_t from)
 {
-    back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from process %u within %.3g s", from, deadline);
+    back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from rank %u within %.3g s", from, deadline);
 }
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this

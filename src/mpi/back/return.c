@@ -91,14 +91,13 @@ void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context)
 void return_to_program(cairn_process *process, const back_events *front)
 {
     if (!front->is_single_threaded()) { /* others are in the middle of something else */
-        fprintf(stderr, "cairn: process %u: several threads have called MPI, so the job is relaunched\n",
-                process->self);
+        fprintf(stderr, "cairn: rank %u: several threads have called MPI, so the job is relaunched\n", process->self);
         return;
     }
     if (unwinder != NULL) {
         front->rolled_back();
         unwinder(unwinder_context);
-        fprintf(stderr, "cairn: process %u: the function given to cairn_mpi_unwind has returned, which it must not\n",
+        fprintf(stderr, "cairn: rank %u: the function given to cairn_mpi_unwind has returned, which it must not\n",
                 process->self);
         return;
     }
@@ -107,7 +106,7 @@ void return_to_program(cairn_process *process, const back_events *front)
     }
     if (!is_under_way(&place.of)) {
         fprintf(stderr,
-                "cairn: process %u: the function that called cairn_mpi_restore has returned, so a rollback in place is "
+                "cairn: rank %u: the function that called cairn_mpi_restore has returned, so a rollback in place is "
                 "impossible: the job is relaunched\n",
                 process->self);
         return;

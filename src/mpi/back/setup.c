@@ -80,7 +80,7 @@ static void stop_recording(void)
 
 static void fail_recording(void)
 {
-    fprintf(stderr, "cairn: process %u: %s: %s: if this rank fails, the job is relaunched\n", process->self, unfinished,
+    fprintf(stderr, "cairn: rank %u: %s: %s: if this rank fails, the job is relaunched\n", process->self, unfinished,
             strerror(errno));
     stop_recording();
 }
@@ -269,9 +269,8 @@ void setup_begin(cairn_process *p)
     }
     /* A spare has found its input empty when it came here. */
     if (setup_state == SETUP_RECORDING && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
-        fprintf(
-            stderr,
-            "cairn: process 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched\n");
+        fprintf(stderr,
+                "cairn: rank 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched\n");
         stop_recording();
     }
 }
@@ -316,8 +315,7 @@ static void end_replay(void)
         }
         if (first.messages != to_each[i].messages || first.sum != to_each[i].sum) {
             (void)snprintf(text, sizeof text,
-                           "before cairn_restore this program sends other messages to process %u than the first time",
-                           i);
+                           "before cairn_restore this program sends other messages to rank %u than the first time", i);
             refuse(text);
         }
     }
@@ -336,7 +334,7 @@ void setup_end(void)
 {
     if (recorded > RECORD_MAX) {
         fprintf(stderr,
-                "cairn: process %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
+                "cairn: rank %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
                 "relaunched\n",
                 process->self);
         recorded = 0;

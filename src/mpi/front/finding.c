@@ -55,7 +55,7 @@ static void print(const back_finding *finding)
                                 finding->calls[i].function, finding->calls[i].site[0] != '\0' ? " at " : "",
                                 finding->calls[i].site);
     }
-    (void)fprintf(stderr, "cairn: process %u: %s\n", back_rank(), line);
+    (void)fprintf(stderr, "cairn: rank %u: %s\n", back_rank(), line);
     if (!finding->is_warning) {
         finding_end();
     }

@@ -1,13 +1,13 @@
-/* The reports that ranks publish in DIR (relay.h): RUNDIR_SUMMARY is the root's, and a detached
- * rank has a RUNDIR_DETACHED until it hears from its parent again.
+/* The reports that ranks publish in DIR (beat_relay.h): RUNDIR_SUMMARY is the root's, and a
+ * detached rank has a RUNDIR_DETACHED until it hears from its parent again.
  *
  * A file is "CAIRNHB3", a beat_publication and a checksum. Like a heartbeat it is opened,
  * overwritten and closed, which NFS shows to the next reader. */
 #ifndef CAIRN_HEARTBEAT_FILE_H
 #define CAIRN_HEARTBEAT_FILE_H
 
-#include "protocols/heartbeat/history.h"
-#include "protocols/heartbeat/relay.h"
+#include "protocols/heartbeat/beat_relay.h"
+#include "protocols/heartbeat/launch_history.h"
 
 #define BEAT_ROOT UINT32_MAX /* instead of a detached rank */
 
@@ -16,7 +16,7 @@ typedef struct beat_publication {
     uint32_t count; /* the ranks of the job */
     uint64_t round;
     beat_report report;
-    beat_history history;
+    launch_history history;
 } beat_publication;
 
 /* Creates the root's file if it is missing, since a client of NFS would remember its absence. */

@@ -96,7 +96,7 @@ static cairn_status write_state(cairn_trace *t, cairn_error *error)
 /* The disk is full, say. The job goes on, and what was written stays. */
 static void give_up(cairn_trace *t, const cairn_error *error)
 {
-    fprintf(stderr, "cairn: process %" PRIu32 ": its trace ends here: %s\n", t->state.process, error->text);
+    fprintf(stderr, "cairn: rank %" PRIu32 ": its trace ends here: %s\n", t->state.process, error->text);
     (void)close(t->fd);
     t->fd = -1;
 }
@@ -346,7 +346,7 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
 
     *out = NULL;
     if (o->processes > TRACE_PROCESSES_MAX) {
-        return cairn_fail(error, CAIRN_E_INVALID, "a trace is of at most %d processes, not of %" PRIu32,
+        return cairn_fail(error, CAIRN_E_INVALID, "a trace is of at most %d ranks, not of %" PRIu32,
                           TRACE_PROCESSES_MAX, o->processes);
     }
     t = calloc(1, sizeof *t);

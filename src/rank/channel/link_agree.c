@@ -42,7 +42,7 @@ static cairn_status finish(cairn_link *link, MPI_Request *request, double second
             return cairn_fail(error, CAIRN_E_PEER, "rank %u has ended: %s", ended, what);
         }
         if (cairn_monotonic() > end) {
-            return cairn_fail(error, CAIRN_E_TIMEOUT, "waited %.0f s for all processes: %s", seconds, what);
+            return cairn_fail(error, CAIRN_E_TIMEOUT, "waited %.0f s for all ranks: %s", seconds, what);
         }
         if (link->ended != NULL && ended == UINT32_MAX && rounds % ENDED_ROUNDS == 0 &&
             (ended = link->ended(link->ended_context)) != UINT32_MAX && cairn_monotonic() + ENDED_SECONDS < end) {

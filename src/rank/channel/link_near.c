@@ -34,17 +34,17 @@ typedef struct head_page {
 _Static_assert(offsetof(head_page, bell) == CAIRN_BELL_AT && sizeof(head_page) <= CAIRN_BELL_FILE_BYTES, "bell.h");
 
 /* What a process tells the others of its host. */
-typedef struct card {
+typedef struct near_address {
     cairn_shared_id memory;
     uint64_t key_at; /* a copy of the key in its private memory */
     uint64_t rank;
-} card;
+} near_address;
 
 /* What a process can do with another one's memory. */
 enum { CAN_MAP = 1, CAN_READ = 2 };
 
 typedef struct neighbour {
-    card card;
+    near_address address;
     head_page *head; /* NULL: not mapped */
     uint64_t seen;   /* when its key was read last */
     bool has_lanes;
@@ -84,10 +84,10 @@ static neighbour *neighbour_of(struct near *near, uint32_t rank)
     while (low < high) {
         const uint32_t middle = low + ((high - low) / 2);
 
-        if (near->neighbours[middle].card.rank == rank) {
+        if (near->neighbours[middle].address.rank == rank) {
             return &near->neighbours[middle];
         }
-        if (near->neighbours[middle].card.rank < rank) {
+        if (near->neighbours[middle].address.rank < rank) {
             low = middle + 1;
         } else {
             high = middle;
@@ -152,7 +152,7 @@ void link_take_knocks(cairn_link *link, void (*found)(cairn_link *link, uint32_t
     atomic_store(&head->knocked, false);
     for (uint32_t first = 0; first < near->count; first += KNOCK_BITS) {
         for (uint64_t bits = atomic_exchange(&head->knocks[first / KNOCK_BITS], 0); bits != 0; bits &= bits - 1) {
-            found(link, (uint32_t)near->neighbours[first + (uint32_t)__builtin_ctzll(bits)].card.rank);
+            found(link, (uint32_t)near->neighbours[first + (uint32_t)__builtin_ctzll(bits)].address.rank);
         }
     }
 }
@@ -165,7 +165,7 @@ static bool read_there(const neighbour *other, uint64_t address, void *data, siz
     const struct iovec there = {(void *)(uintptr_t)address, bytes};
 
     errno = 0;
-    return process_vm_readv(other->card.memory.pid, &here, 1, &there, 1, 0) == (ssize_t)bytes;
+    return process_vm_readv(other->address.memory.pid, &here, 1, &there, 1, 0) == (ssize_t)bytes;
 }
 
 /* The number of a process that has ended may be another one's, but not so soon: numbers are given
@@ -178,7 +178,7 @@ static bool is_same(neighbour *other)
     if (now - other->seen < SEEN_NS) {
         return true;
     }
-    if (!read_there(other, other->card.key_at, &key, sizeof key) || key != other->card.memory.key) {
+    if (!read_there(other, other->address.key_at, &key, sizeof key) || key != other->address.memory.key) {
         return false;
     }
     other->seen = now;
@@ -235,23 +235,23 @@ pulled link_pull(const link_peer *from, const lane_offer *offer, void *data, siz
 /* ---------------------------------------------------------------- begin and end */
 
 /* Collective among the processes of this host. The arrays have an entry for each. */
-static void join(cairn_link *link, MPI_Comm host, card *cards, char *can, char *theirs)
+static void join(cairn_link *link, MPI_Comm host, near_address *addresses, char *can, char *theirs)
 {
     struct near *near = link->near;
     neighbour *own = &near->neighbours[near->self];
 
-    own->card = (card){.memory.fd = -1, .key_at = (uint64_t)(uintptr_t)&near->key, .rank = link->own_rank};
+    own->address = (near_address){.memory.fd = -1, .key_at = (uint64_t)(uintptr_t)&near->key, .rank = link->own_rank};
     if (!cairn_config_equals(CONFIG_SHARED_MEMORY, "0") && near->count <= KNOCK_WORDS * KNOCK_BITS) {
-        own->head = cairn_shared_create("cairn", near->bytes, &own->card.memory);
-        near->key = own->card.memory.key;
+        own->head = cairn_shared_create("cairn", near->bytes, &own->address.memory);
+        near->key = own->address.memory.key;
     }
-    MPI_Allgather(&own->card, sizeof(card), MPI_BYTE, cards, sizeof(card), MPI_BYTE, host);
+    MPI_Allgather(&own->address, sizeof(near_address), MPI_BYTE, addresses, sizeof(near_address), MPI_BYTE, host);
     for (uint32_t i = 0; i < near->count; i++) {
         neighbour *other = &near->neighbours[i];
 
-        other->card = cards[i];
+        other->address = addresses[i];
         if (other != own && own->head != NULL) {
-            other->head = cairn_shared_map(&other->card.memory, near->bytes);
+            other->head = cairn_shared_map(&other->address.memory, near->bytes);
             can[i] = (char)(other->head == NULL ? 0 : CAN_MAP | (is_same(other) ? CAN_READ : 0));
         }
     }
@@ -264,7 +264,7 @@ static void join(cairn_link *link, MPI_Comm host, card *cards, char *can, char *
     if (own->head != NULL) {
         link->knocked = &own->head->knocked;
         link->bell = &own->head->bell;
-        link->bell_fd = own->card.memory.fd;
+        link->bell_fd = own->address.memory.fd;
     }
 }
 
@@ -282,10 +282,10 @@ void link_open_near(cairn_link *link)
     link->one_host = (uint32_t)count == link->launched;
     if (count > 1) {
         struct near *near = calloc(1, sizeof *near + ((size_t)count * sizeof(neighbour)));
-        card *cards = calloc((size_t)count, sizeof *cards);
+        near_address *addresses = calloc((size_t)count, sizeof *addresses);
         char *flags = calloc((size_t)count, 2);
 
-        if (near == NULL || cards == NULL || flags == NULL) {
+        if (near == NULL || addresses == NULL || flags == NULL) {
             cairn_link_abort(link, CAIRN_EXIT_FAILURE); /* the others wait for this one */
         }
         near->count = (uint32_t)count;
@@ -293,8 +293,8 @@ void link_open_near(cairn_link *link)
         near->shape = shape_for(link, near->count);
         near->bytes = CAIRN_BELL_FILE_BYTES + (near->count * lane_bytes(near->shape));
         link->near = near;
-        join(link, host, cards, flags, flags + count);
-        free(cards);
+        join(link, host, addresses, flags, flags + count);
+        free(addresses);
         free(flags);
     }
     MPI_Comm_free(&host);

@@ -22,7 +22,7 @@ cairn_status link_make_room(cairn_link *link, bool vectors, cairn_error *error)
     link->heads = (MPI_Request *)calloc(link->count, sizeof(MPI_Request));
     if (link->peers == NULL || link->by_number == NULL || link->by_rank == NULL || link->polled == NULL ||
         link->heard == NULL || link->heads == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "links to %u processes", link->count);
+        return cairn_fail(error, CAIRN_E_NOMEM, "links to %u ranks", link->count);
     }
     return CAIRN_OK;
 }

@@ -99,7 +99,7 @@ static void image_written(cairn_process *p, cairn_task *task)
     cairn_image *image = &((image_task *)(void *)task)->image;
 
     if (task->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, task->error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, task->error.text);
     }
     if (!p->consensus->failed) {
         consensus_check(p, cairn_replica_imaged(p->consensus->replica, image->slot, task->status, cairn_now_us()));
@@ -124,7 +124,7 @@ static void host_image(void *context, cairn_image *image)
 
 static void host_say(void *context, const char *line)
 {
-    fprintf(stderr, "cairn: process %u: %s\n", ((cairn_process *)context)->self, line);
+    fprintf(stderr, "cairn: rank %u: %s\n", ((cairn_process *)context)->self, line);
 }
 
 static cairn_trace_phase phase_of(mp_kind message)

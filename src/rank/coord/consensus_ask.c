@@ -88,7 +88,7 @@ static void refuse_now(consensus *c, uint64_t tag)
     if (c->over) {
         refuse(c, tag, CAIRN_E_FULL, CAIRN_CONSENSUS_OVER_TEXT);
     } else {
-        refuse(c, tag, CAIRN_E_IO, "this process has left the coordination service");
+        refuse(c, tag, CAIRN_E_IO, "this rank has left the coordination service");
     }
 }
 
@@ -109,7 +109,7 @@ void consensus_out_of_service(cairn_process *p, const char *why)
         return;
     }
     c->failed = true;
-    fprintf(stderr, "cairn: process %u has left the coordination service: %s\n", p->self, why);
+    fprintf(stderr, "cairn: rank %u has left the coordination service: %s\n", p->self, why);
     consensus_refuse_all(c);
     cairn_send_control(p, CAIRN_SPREAD_ALL, CONTROL_UNSERVED, 0);
     cairn_consensus_unserved(p, p->self);

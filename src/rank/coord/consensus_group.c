@@ -130,9 +130,9 @@ cairn_status consensus_count_logs(cairn_process *p, cairn_status opened, cairn_e
     }
     if (worst != CAIRN_OK) {
         if (opened != CAIRN_OK && opened != worst) {
-            fprintf(stderr, "cairn: process %u: %s\n", p->self, error->text);
+            fprintf(stderr, "cairn: rank %u: %s\n", p->self, error->text);
         }
-        return opened == worst ? opened : cairn_fail(error, worst, "another process cannot open its consensus log");
+        return opened == worst ? opened : cairn_fail(error, worst, "another rank cannot open its consensus log");
     }
     if (voters < px_majority(g->acceptor_count)) {
         return cairn_fail(

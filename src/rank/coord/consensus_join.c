@@ -35,7 +35,7 @@ static cairn_status explain_wait(const cairn_process *p, cairn_status status, ca
         return cairn_fail(error, CAIRN_E_IO, "%s", p->consensus->log.error.text);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_fail(error, status, "waited %.3g s for the processes to elect a leader", p->deadline);
+        return cairn_fail(error, status, "waited %.3g s for the ranks to elect a leader", p->deadline);
     }
     return status;
 }
@@ -90,7 +90,7 @@ static cairn_status catch_up(cairn_process *p, cairn_status own, cairn_error *er
         return status != CAIRN_OK ? status : own;
     }
     if (revision == UINT64_MAX) {
-        return cairn_fail(error, CAIRN_E_IO, "another process cannot join the consensus group");
+        return cairn_fail(error, CAIRN_E_IO, "another rank cannot join the consensus group");
     }
     own = await_revision(p, revision, error);
     return p->consensus->group.formed ? own : consensus_form_group(p, own, error);

@@ -1,4 +1,4 @@
-/* What the files of the runtime's member of the coordination service share. A file of service/
+/* What the files of the runtime's member of the coordination service share. A file of rank/coord
  * calls only those above it.
  *
  *   consensus_peers.c    which peer speaks for which member; long messages

@@ -348,12 +348,12 @@ cairn_status cairn_socket_start(cairn_process *p, cairn_error *error)
     }
     p->sockets = calloc(1, sizeof *p->sockets);
     if (p->sockets == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: the socket of process %u", p->dir, p->self);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: the socket of rank %u", p->dir, p->self);
     }
     status = cairn_server_start(&p->sockets->server, p->dir, p->self, on_news, p, &why);
     if (status != CAIRN_OK) {
         /* Not every file system can hold a socket, and the job does not need it. */
-        fprintf(stderr, "cairn: process %u: %s; `cairn kv` cannot connect to this process\n", p->self, why.text);
+        fprintf(stderr, "cairn: rank %u: %s; `cairn kv` cannot connect to this rank\n", p->self, why.text);
         free(p->sockets);
         p->sockets = NULL;
     }

@@ -77,7 +77,7 @@ void cairn_attendance_close(cairn_process *p)
     membership *own = p->membership;
 
     if (cairn_config_flag(CONFIG_STATS)) {
-        fprintf(stderr, "cairn: process %u: sent %llu messages to join and %llu to leave\n", p->self,
+        fprintf(stderr, "cairn: rank %u: sent %llu messages to join and %llu to leave\n", p->self,
                 (unsigned long long)own->ready.sent, (unsigned long long)own->left.sent);
     }
     free(own->ready.core);
@@ -218,7 +218,7 @@ cairn_status cairn_await_all_leaving(cairn_process *p)
     }
     if (status == CAIRN_E_TIMEOUT && !roll_is_complete(call)) {
         return cairn_fail(&p->error, status,
-                          "cairn_finalize: only %u of %u processes called it within %.3g s; process %u did not",
+                          "cairn_finalize: only %u of %u ranks called it within %.3g s; rank %u did not",
                           roll_answer_count(call), p->count, p->deadline, roll_first_missing(call));
     }
     /* The core's own timeout ends this wait. */

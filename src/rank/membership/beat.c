@@ -1,6 +1,6 @@
 /* This rank's heartbeat (rundir/heartbeat.h), and its part in summing up those of all ranks
- * (heartbeat/relay.h). Only a rank that publishes polls DIR. The others learn of the supervisor's
- * requests, and that the launch is superseded, from their parents. */
+ * (heartbeat/beat_relay.h). Only a rank that publishes polls DIR. The others learn of the
+ * supervisor's requests, and that the launch is superseded, from their parents. */
 #include "rank/membership/membership_parts.h"
 
 #include "foundation/os/durable.h"
@@ -11,7 +11,7 @@
 #include "foundation/rundir/paths.h"
 #include "protocols/heartbeat/file.h"
 #include "rank/coord/consensus.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/membership/result.h"
 
 #include <errno.h>
@@ -166,7 +166,7 @@ static void publish(const cairn_process *p)
                                           .count = p->count,
                                           .round = state.relay.round,
                                           .report = report_now(p),
-                                          .history = cairn_history_now()};
+                                          .history = cairn_launch_history_now()};
     const bool is_root = state.relay.parent == SPANNING_NONE;
 
     beat_file_write(p->dir, is_root ? BEAT_ROOT : p->self, &publication);

@@ -16,8 +16,7 @@ static void warn_no_sockets(const cairn_process *p, int error)
     } else if (error == EADDRINUSE) {
         (void)snprintf(why, sizeof why, "no port is free (%s)", cairn_config_name(CONFIG_LIVENESS_PORTS));
     }
-    (void)fprintf(stderr,
-                  "cairn: process %u has no liveness sockets, and may be declared lost when it is only slow: %s\n",
+    (void)fprintf(stderr, "cairn: rank %u has no liveness sockets, and may be declared lost when it is only slow: %s\n",
                   p->self, why[0] != '\0' ? why : strerror(error));
 }
 

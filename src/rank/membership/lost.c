@@ -3,7 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/time.h"
 #include "rank/coord/consensus.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/membership/membership_parts.h"
 #include "rank/runtime/messages/channels.h"
 #include "rank/runtime/tracing.h"
@@ -24,7 +24,7 @@ void cairn_fenced(cairn_process *p)
     /* Not through exit(): what is left in stdio's buffers may have been said by another one by now.
      * And its last sign of life stays that of a process that was killed. */
     if (p->self < p->count) {
-        fprintf(stderr, "cairn: process %u: declared lost by the others\n", p->self);
+        fprintf(stderr, "cairn: rank %u: declared lost by the others\n", p->self);
     }
     _exit(CAIRN_EXIT_AGAIN);
 }
@@ -43,7 +43,7 @@ void cairn_lose(cairn_process *p, uint32_t who, bool is_own_proposal)
         return;
     }
     if (!CAIRN_RESERVE(own->losses, own->loss_capacity, own->loss_count + 1)) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "the loss of process %u", who);
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "the loss of rank %u", who);
         return;
     }
     own->lost[who] = is_own_proposal ? LOST_TO_REPORT : LOST_DECIDED;
@@ -111,9 +111,9 @@ __attribute__((destructor)) static void end_others_at_exit(void)
  * run`'s. */
 static void end_launch(cairn_process *p, uint32_t who)
 {
-    cairn_set_fatal(p, CAIRN_E_PEER, "process %u is lost", who);
+    cairn_set_fatal(p, CAIRN_E_PEER, "rank %u is lost", who);
     if (cairn_consensus_leads(p)) {
-        fprintf(stderr, "cairn: process %u is lost, and this job cannot continue without it\n", who);
+        fprintf(stderr, "cairn: rank %u is lost, and this job cannot continue without it\n", who);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }
@@ -136,10 +136,10 @@ static void lose(cairn_process *p, uint32_t who)
         end_launch(p, who);
         return;
     }
-    cairn_history_survived(who);
+    cairn_launch_history_survived(who);
     /* The others may have finished leaving, or have elected another leader, since the proposal. */
     if (reports && own->on_lost != NULL) {
-        fprintf(stderr, "cairn: process %u is lost; the others continue%s\n", who,
+        fprintf(stderr, "cairn: rank %u is lost; the others continue%s\n", who,
                 p->gone == 1 && p->dir[0] != '\0' ? "; no more snapshots in this launch" : "");
     }
     cairn_attendance_lost(p, who);

@@ -1,10 +1,10 @@
-/* "cairn: process 2 recovered in place on a spare from snapshot 7, noticed after ...". Process 0
+/* "cairn: rank 2 recovered in place on a spare from snapshot 7, noticed after ...". Process 0
  * learns first that a recovery is complete, and what was replaced. Only the rank that proposed the
  * view knows when the lost processes were last heard, so that rank prints the line. */
 #include "rank/recovery/recover_parts.h"
 
 #include "foundation/base/text.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/recovery/partner/partner.h"
 
 #include <string.h>
@@ -35,12 +35,12 @@ static uint32_t count_replaced(const rc_view *view, uint32_t resumed)
     return total;
 }
 
-/* "process 1", "processes 0, 1 and 3", "processes 0, 1, ... 15 and 112 more". */
+/* "rank 1", "ranks 0, 1 and 3", "ranks 0, 1, ... 15 and 112 more". */
 static void append_names(char text[TEXT_BYTES], const rc_view *view, uint32_t resumed, uint32_t total)
 {
     uint32_t process = next_replaced(view, resumed, 0);
 
-    (void)cairn_text_append(text, TEXT_BYTES, "%s", cairn_plural_of(total, "process", "processes"));
+    (void)cairn_text_append(text, TEXT_BYTES, "%s", cairn_plural_of(total, "rank", "ranks"));
     for (uint32_t named = 0; named < total && named < NAMES_MAX; named++) {
         const char *separator = named + 1 == total ? " and" : ",";
 
@@ -52,7 +52,7 @@ static void append_names(char text[TEXT_BYTES], const rc_view *view, uint32_t re
     }
 }
 
-/* " (from the memory of process 3)", " (1 from its file; 2 from the memory of its group)". */
+/* " (from the memory of rank 3)", " (1 from its file; 2 from the memory of its group)". */
 static void append_sources(char text[TEXT_BYTES], const rc_view *view, const rc_message *all, uint32_t total)
 {
     uint32_t named = 0;
@@ -94,10 +94,10 @@ void recovery_announce(cairn_process *p, const rc_message *all)
     const uint32_t proposer = recovery_peer_of(p, view->proposer);
     char text[TEXT_BYTES] = "";
 
-    cairn_history_began((beat_start){.snapshot = view->snapshot,
-                                     .view = view->number,
-                                     .replaced = total,
-                                     .first_replaced = next_replaced(view, all->resumed, 0)});
+    cairn_launch_history_began((beat_start){.snapshot = view->snapshot,
+                                            .view = view->number,
+                                            .replaced = total,
+                                            .first_replaced = next_replaced(view, all->resumed, 0)});
     append_names(text, view, all->resumed, total);
     (void)cairn_text_append(text, sizeof text, " recovered in place on %s from snapshot %llu",
                             total == 1 ? "a spare" : "spares", (unsigned long long)view->snapshot);

@@ -38,10 +38,9 @@ static cairn_status cannot(cairn_process *p, uint64_t number)
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
-    fprintf(
-        stderr,
-        "cairn: process %u: its part of snapshot %llu was not in DIR and is lost: rolling back to an older snapshot\n",
-        p->self, (unsigned long long)number);
+    fprintf(stderr,
+            "cairn: rank %u: its part of snapshot %llu was not in DIR and is lost: rolling back to an older snapshot\n",
+            p->self, (unsigned long long)number);
     cairn_levels_void(p, rc_current(&p->recovery->core)->number, number);
     while (status == CAIRN_OK) {
         status = cairn_pause(p, &w);
@@ -86,7 +85,7 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
     }
     if (status == CAIRN_OK && p->copies != NULL && out != NULL) {
         fprintf(stderr,
-                "cairn: process %u: no copy of its part of snapshot %llu is in memory; it was read from its "
+                "cairn: rank %u: no copy of its part of snapshot %llu is in memory; it was read from its "
                 "file\n",
                 p->self, (unsigned long long)number);
     }
@@ -102,7 +101,7 @@ static cairn_status wait_for_all(cairn_process *p)
         status = cairn_pause(p, &w);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_fail(&p->error, status, "cairn_recover: not all processes restored their state within %.3g s",
+        return cairn_fail(&p->error, status, "cairn_recover: not all ranks restored their state within %.3g s",
                           p->deadline);
     }
     return status;

@@ -28,7 +28,7 @@ static void on_heard(void *context, const cairn_response *response)
     if (!cairn_consensus_leads(p) || (who = rc_lost(&r->core)) == RC_NONE) {
         return;
     }
-    fprintf(stderr, "cairn: process %u is lost, and %s\n", who,
+    fprintf(stderr, "cairn: rank %u is lost, and %s\n", who,
             r->obstacle == RC_NO_SPARE ? "there is no spare left to replace it"
                                        : "no snapshot is committed to roll back to");
     cairn_end_all(p, CAIRN_EXIT_AGAIN);
@@ -89,7 +89,7 @@ static void look_at_start(cairn_process *p, double now)
     } else if (r->early <= 0.0) {
         r->early = now;
     } else if (now > r->early + EARLY_SECONDS) {
-        fprintf(stderr, "cairn: process %u has ended before it called cairn_restore\n", process);
+        fprintf(stderr, "cairn: rank %u has ended before it called cairn_restore\n", process);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }

@@ -54,7 +54,7 @@ void cairn_recovery_free(cairn_process *p)
         return;
     }
     if (cairn_config_flag(CONFIG_STATS)) {
-        fprintf(stderr, "cairn: process %u: sent %llu messages to recover, in %u views\n", p->self,
+        fprintf(stderr, "cairn: rank %u: sent %llu messages to recover, in %u views\n", p->self,
                 (unsigned long long)r->sent, rc_current(&r->core)->number);
     }
     free(r->moves);

@@ -63,7 +63,7 @@ static cairn_status take_over(cairn_process *p)
         cairn_set_started(p);
         cairn_forget_fatal(p); /* another view may have come meanwhile */
         cairn_set_fatal(p, CAIRN_E_ROLLBACK,
-                        "this process replaces a failed one: it must call cairn_restore before it communicates");
+                        "this rank replaces a failed one: it must call cairn_restore before it communicates");
     }
     return status;
 }

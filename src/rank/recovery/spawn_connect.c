@@ -218,7 +218,7 @@ static void spawn_one(cairn_process *p)
     if (status == CAIRN_OK) {
         invite(p);
     } else {
-        fprintf(stderr, "cairn: process %u: no spare rank could be spawned: %s\n", p->self, error.text);
+        fprintf(stderr, "cairn: rank %u: no spare rank could be spawned: %s\n", p->self, error.text);
         give_up(p);
     }
     free(peer_of);
@@ -233,7 +233,7 @@ static void connect_one(cairn_process *p, uint32_t parent)
     cairn_error error;
 
     if (cairn_link_connect(p->link, offer->place, recovery_own_rank(p), offer->port, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, error.text);
         return;
     }
     cairn_set_host(p, offer->place, offer->host);

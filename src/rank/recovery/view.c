@@ -9,7 +9,7 @@
 #include "foundation/base/invariant.h"
 #include "foundation/os/time.h"
 #include "rank/coord/keys.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/membership/result.h"
 #include "rank/recovery/partner/partner.h"
 #include "rank/runtime/tracing.h"
@@ -38,7 +38,7 @@ void recovery_read_view(cairn_process *p)
         return;
     }
     if (!recovery_decode_view(p, kv->value, kv->bytes, &view)) {
-        cairn_set_fatal(p, CAIRN_E_BUG, "the key %s holds no view of %u processes", key, p->count);
+        cairn_set_fatal(p, CAIRN_E_BUG, "the key %s holds no view of %u ranks", key, p->count);
         return;
     }
     cairn_set_view_revision(p, kv->modified);
@@ -152,7 +152,7 @@ static void install(cairn_process *p)
 
     if (p->finishing) {
         /* Its part of the answer is out already; that of the lost process is not. */
-        fprintf(stderr, "cairn: a process was lost while others were exiting\n");
+        fprintf(stderr, "cairn: a rank was lost while others were exiting\n");
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     cairn_say_result(p, -1);
@@ -160,7 +160,7 @@ static void install(cairn_process *p)
         move_process(p, view->moves[r->moved].process, view->moves[r->moved].rank);
     }
     if (!was_spare || r->taking) { /* a spare sees recoveries that it has no part in */
-        cairn_history_failed(r->heard > 0.0 ? r->heard : cairn_monotonic());
+        cairn_launch_history_failed(r->heard > 0.0 ? r->heard : cairn_monotonic());
     }
     cairn_set_incarnation(p, p->launch + view->number);
     cairn_attendance_viewed(p);
@@ -174,7 +174,7 @@ static void install(cairn_process *p)
         return;
     }
     cairn_checkpoint_rolled_back(p, view->snapshot);
-    cairn_set_fatal(p, CAIRN_E_ROLLBACK, "a process was lost: all roll back to snapshot %llu",
+    cairn_set_fatal(p, CAIRN_E_ROLLBACK, "a rank was lost: all roll back to snapshot %llu",
                     (unsigned long long)view->snapshot);
 }
 

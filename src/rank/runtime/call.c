@@ -11,7 +11,7 @@ cairn_status cairn_refuse_call(cairn_process *p, uint32_t peer, bool any, size_t
         return cairn_say(p, CAIRN_E_STOPPED, "%s: this run was stopped on request", call);
     }
     if (peer >= p->count && !(any && peer == CAIRN_ANY)) {
-        return cairn_say(p, CAIRN_E_RANGE, "%s: process %u of %u does not exist", call, peer, p->count);
+        return cairn_say(p, CAIRN_E_RANGE, "%s: rank %u of %u does not exist", call, peer, p->count);
     }
     return cairn_say(p, CAIRN_E_INVALID, "%s: no buffer for %zu bytes", call, bytes);
 }
@@ -28,9 +28,9 @@ cairn_status cairn_complain(cairn_process *p, cairn_status status, uint32_t from
         return status;
     }
     if (from == CAIRN_ANY) {
-        (void)snprintf(whom, sizeof whom, "any process");
+        (void)snprintf(whom, sizeof whom, "any rank");
     } else {
-        (void)snprintf(whom, sizeof whom, "process %u", from);
+        (void)snprintf(whom, sizeof whom, "rank %u", from);
     }
     return cairn_say(p, status, "%s: no message from %s within %.3g s", what, whom, p->deadline);
 }

@@ -65,7 +65,7 @@ static void add_incoming(cairn_process *p, node *n)
     runtime *own = runtime_of(p);
 
     if (!CAIRN_RESERVE(own->incoming, own->incoming_capacity, own->incoming_count + 1)) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "messages from process %u", n->from);
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "messages from rank %u", n->from);
         return;
     }
     n->references++;
@@ -100,7 +100,7 @@ static bool pull(cairn_process *p, node *n, void *data)
         return data == n->payload && cairn_transfer_done(p->link, n->transfer);
     }
     if (status != CAIRN_OK && status != CAIRN_E_PEER) {
-        cairn_set_fatal(p, status == CAIRN_E_AGAIN ? CAIRN_E_NOMEM : status, "receiving %llu bytes from process %u",
+        cairn_set_fatal(p, status == CAIRN_E_AGAIN ? CAIRN_E_NOMEM : status, "receiving %llu bytes from rank %u",
                         (unsigned long long)n->bytes, n->from);
     }
     return status == CAIRN_OK;
@@ -152,16 +152,15 @@ static node *receive_payload(cairn_process *p, const cairn_frame *frame, node *n
     if (n->payload == NULL) {
         n->transfer = cairn_link_leave_announced(p->link, frame);
         if (n->transfer == NULL) {
-            cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of process %u", frame->from);
+            cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of rank %u", frame->from);
         }
     } else if (receive_announced(p, frame, n) != CAIRN_OK) {
-        cairn_set_fatal(p, CAIRN_E_MPI, "receiving %llu bytes from process %u", (unsigned long long)e->bytes,
-                        frame->from);
+        cairn_set_fatal(p, CAIRN_E_MPI, "receiving %llu bytes from rank %u", (unsigned long long)e->bytes, frame->from);
     }
     if (n->transfer != NULL && n->direct && p->survive) {
         aside = cairn_node_new(p, e, frame->vector, frame->from, NULL, NULL);
         if (aside == NULL) {
-            cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of process %u", frame->from);
+            cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of rank %u", frame->from);
             return n;
         }
         aside->stream = n->stream;
@@ -207,7 +206,7 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
     }
     n = cairn_node_new(p, e, frame->vector, frame->from, is_long ? NULL : frame->payload, leave ? no_payload : direct);
     if (n == NULL) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from rank %u", (unsigned long long)e->bytes,
                         frame->from);
         return;
     }
@@ -268,7 +267,7 @@ static void drop_frame(cairn_process *p, const cairn_frame *frame)
     }
     n = cairn_node_new(p, e, NULL, frame->from, NULL, NULL);
     if (n == NULL || receive_announced(p, frame, n) != CAIRN_OK) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "an old message of %llu bytes from process %u", (unsigned long long)e->bytes,
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "an old message of %llu bytes from rank %u", (unsigned long long)e->bytes,
                         frame->from);
         return;
     }
@@ -290,7 +289,7 @@ static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
         return;
     }
     if (((e->flags & CAIRN_FLAG_LONG) == 0 || !may_go_direct(p, e)) && !give_buffer(n)) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from rank %u", (unsigned long long)e->bytes,
                         frame->from);
     } else if ((e->flags & CAIRN_FLAG_LONG) != 0) {
         (void)receive_payload(p, frame, n); /* returns n, which is not direct */
@@ -317,7 +316,7 @@ static void take_frame(cairn_process *p, const cairn_frame *frame)
     const cairn_envelope *e = frame->envelope;
 
     if (e->magic != CAIRN_MAGIC) {
-        cairn_set_fatal(p, CAIRN_E_PEER, "a message from process %u is not one of Cairn's", frame->from);
+        cairn_set_fatal(p, CAIRN_E_PEER, "a message from rank %u is not one of Cairn's", frame->from);
     } else if (e->incarnation != p->incarnation && !(p->recover && is_timeless(e))) {
         drop_frame(p, frame);
     } else if (e->kind == CAIRN_KIND_DATA || e->kind == CAIRN_KIND_COLLECTIVE) {
@@ -329,7 +328,7 @@ static void take_frame(cairn_process *p, const cairn_frame *frame)
             dispatch_flow(p, frame);
         }
     } else if (!p->hooks->frame(p, frame)) {
-        cairn_set_fatal(p, CAIRN_E_PEER, "process %u sent a message of unknown kind %u", frame->from, e->kind);
+        cairn_set_fatal(p, CAIRN_E_PEER, "rank %u sent a message of unknown kind %u", frame->from, e->kind);
     }
 }
 

@@ -25,7 +25,7 @@ static void heed_failed_links(cairn_process *p)
     const uint32_t peer = cairn_link_failed(p->link, p->survive ? p->deadline * FAILED_SHARE : 0.0);
 
     if (peer != UINT32_MAX && !p->finishing && !p->stopped) {
-        cairn_set_fatal(p, CAIRN_E_PEER, "MPI cannot reach process %u%s", peer,
+        cairn_set_fatal(p, CAIRN_E_PEER, "MPI cannot reach rank %u%s", peer,
                         p->survive ? ", which has not been declared lost" : "");
     }
 }

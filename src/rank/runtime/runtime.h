@@ -20,7 +20,7 @@
 #include "foundation/base/registers.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/blocked_by.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 #include "rank/channel/link.h"
 #include "rank/runtime/control.h"
 #include "rank/runtime/hooks.h"
@@ -52,7 +52,7 @@ typedef struct cairn_gate {
 } cairn_gate;
 
 /* Only the files of runtime/ write to what is marked so; the modules above read it, and have the
- * functions of "how this process stands" to change it. lint.owners compiles them with const for
+ * functions of "how this rank stands" to change it. lint.owners compiles them with const for
  * this word. */
 #ifndef CAIRN_OWNED
 #define CAIRN_OWNED

@@ -54,7 +54,7 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
         return;
     }
     if (p->traced != p->incarnation && begin(p) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u is not traced any more: %s\n", p->self, p->error.text);
+        fprintf(stderr, "cairn: rank %u is not traced any more: %s\n", p->self, p->error.text);
         cairn_tracing_end(p);
         return;
     }

@@ -1,4 +1,4 @@
-/* What checkpoint/ does as a whole: beginning, going back, ending. */
+/* What rank/snapshot does as a whole: beginning, going back, ending. */
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 

@@ -1,4 +1,4 @@
-/* Snapshots: recording, writing, committing, levels, restoring. What the rooms above call. The
+/* Snapshots: recording, writing, committing, levels, restoring. What the modules above call. The
  * caller holds the gate (cairn_enter). */
 #ifndef CAIRN_PROCESS_CHECKPOINT_H
 #define CAIRN_PROCESS_CHECKPOINT_H

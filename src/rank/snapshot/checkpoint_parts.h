@@ -1,4 +1,4 @@
-/* What only the files of checkpoint/ know. A file calls only those above it.
+/* What only the files of rank/snapshot know. A file calls only those above it.
  *
  *   protect.c      what the job protects
  *   reshape.c      regions that change their shape, or come and go

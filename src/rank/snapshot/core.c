@@ -5,7 +5,7 @@
 
 #include "foundation/base/invariant.h"
 #include "foundation/os/time.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/runtime/tracing.h"
 
 #include <inttypes.h>
@@ -102,7 +102,7 @@ static void note_abandoned(cairn_process *p, uint64_t attempt, cl_reason reason)
     own->stats.failed += failed;
     cairn_snapshot_ended(p, false, failed, attempt);
     if (failed && p->self == COORDINATOR && own->retries == 0) { /* a temporary refusal is no miss */
-        cairn_history_missed(attempt, cairn_level_of(p, attempt), reason == CL_REASON_NO_SPACE);
+        cairn_launch_history_missed(attempt, cairn_level_of(p, attempt), reason == CL_REASON_NO_SPACE);
     }
     if (reason != CL_REASON_LOST && shared) {
         cairn_part_remove(&p->writer, attempt);
@@ -117,12 +117,12 @@ static void tell_supervisor(const cairn_process *p, const cut *c)
     const checkpoint *own = p->checkpoint;
 
     if (p->self == COORDINATOR) {
-        cairn_history_paused(own->parts.totals.blocked);
-        cairn_history_committed((beat_commits){.duration = own->stats.latency,
-                                               .number = c->head.number,
-                                               .steps = c->head.step + 1,
-                                               .level = cairn_level_of(p, c->head.number)},
-                                own->stats.blocked_total);
+        cairn_launch_history_paused(own->parts.totals.blocked);
+        cairn_launch_history_committed((beat_commits){.duration = own->stats.latency,
+                                                      .number = c->head.number,
+                                                      .steps = c->head.step + 1,
+                                                      .level = cairn_level_of(p, c->head.number)},
+                                       own->stats.blocked_total);
     }
 }
 

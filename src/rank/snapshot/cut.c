@@ -79,7 +79,7 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
         return;
     }
     if (own->captured != NULL) {
-        cairn_stock_put(&own->captured->stock, (sized_arena){c->arena, c->arena_bytes});
+        cairn_next_arena_put(&own->captured->next, (sized_arena){c->arena, c->arena_bytes});
         c->arena = NULL;
         c->arena_bytes = 0;
     }

@@ -2,7 +2,7 @@
 #ifndef CAIRN_PROCESS_CUT_H
 #define CAIRN_PROCESS_CUT_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 #include "rank/runtime/messages/channels.h"
 
 typedef struct cut {

@@ -2,7 +2,7 @@
 #include "rank/snapshot/captured/parts.h"
 
 #include "foundation/os/time.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 
 #include <math.h>
 
@@ -47,7 +47,7 @@ static const char *why_no_last(const cairn_process *p, double now)
     checkpoint *own = p->checkpoint;
 
     if (p->gone > 0) {
-        return "a process is lost";
+        return "a rank is lost";
     }
     if (!own->restored_once) {
         return cannot_restore(p, now) ? "the job has not reached cairn_restore yet" : NULL;
@@ -121,9 +121,9 @@ void cairn_schedule_drive(cairn_process *p, double now)
         return;
     }
     if (own->restored_once) { /* a copy to DIR waits for the next local snapshot */
-        cairn_history_scheduled(own->level.on && own->flush.interval >= 0.0
-                                    ? own->flush.interval + fmax(own->level.interval[CAIRN_LEVEL_LOCAL], 0.0)
-                                    : cairn_snapshot_period(p));
+        cairn_launch_history_scheduled(own->level.on && own->flush.interval >= 0.0
+                                           ? own->flush.interval + fmax(own->level.interval[CAIRN_LEVEL_LOCAL], 0.0)
+                                           : cairn_snapshot_period(p));
     }
     why = own->stop_requested && !p->stopped && !p->finishing ? why_no_last(p, now) : NULL;
     if (why != NULL) {
@@ -180,7 +180,7 @@ cairn_status cairn_snapshot(cairn_process *p)
     if (!p->checkpoint->can_snapshot) {
         return cairn_say(p, CAIRN_E_STATE, "cairn_snapshot: %s",
                          p->dir[0] == '\0' ? "this run has no directory for snapshots"
-                         : p->gone > 0     ? "a process is lost"
+                         : p->gone > 0     ? "a rank is lost"
                                            : "before cairn_restore");
     }
     if (p->checkpoint->level.on) {

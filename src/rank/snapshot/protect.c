@@ -357,7 +357,7 @@ cairn_status cairn_protect_captured(cairn_process *p, const char *name, const ca
     }
     captured->hooks = capturer;
     captured->context = context;
-    cairn_stock_init(&captured->stock);
+    cairn_next_arena_init(&captured->next);
     cairn_enter(p);
     own->captured = captured;
     own->captured_region = region;

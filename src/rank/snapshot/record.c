@@ -63,7 +63,7 @@ static bool locate_regions(cairn_process *p, cut *c)
 {
     for (cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
         if (cairn_region_locate(r, NULL) != CAIRN_OK) {
-            fprintf(stderr, "cairn: process %u: snapshot %llu not recorded: %s\n", p->self,
+            fprintf(stderr, "cairn: rank %u: snapshot %llu not recorded: %s\n", p->self,
                     (unsigned long long)c->head.number, p->error.text);
             c->refused = true;
             return false;
@@ -104,7 +104,7 @@ static bool record_states(cairn_process *p, cut *c)
             const cairn_status status = cairn_region_save(r, s);
 
             if (status != CAIRN_OK) {
-                fprintf(stderr, "cairn: process %u: snapshot %llu: state %s was not saved: %s\n", p->self,
+                fprintf(stderr, "cairn: rank %u: snapshot %llu: state %s was not saved: %s\n", p->self,
                         (unsigned long long)c->head.number, s->name, cairn_status_text(status));
                 c->refused = true;
                 return false;

@@ -188,8 +188,7 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
         return cairn_say(p, CAIRN_E_STOPPED, "%s", cairn_status_text(CAIRN_E_STOPPED));
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_say(p, status, "cairn_safepoint: not all processes agreed on a snapshot within %.3g s",
-                         p->deadline);
+        return cairn_say(p, status, "cairn_safepoint: not all ranks agreed on a snapshot within %.3g s", p->deadline);
     }
     cairn_exit_call(p);
     return status;
@@ -357,7 +356,7 @@ cairn_status cairn_serve(cairn_process *p, const cairn_handlers *handlers, void 
         cairn_tentative_served(p);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_say(p, status, "cairn_serve: no message from any process within %.3g s", p->deadline);
+        return cairn_say(p, status, "cairn_serve: no message from any rank within %.3g s", p->deadline);
     }
     if (status == CAIRN_E_STOPPED) {
         stop_files(p);

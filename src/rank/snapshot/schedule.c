@@ -5,7 +5,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 #include "rank/snapshot/requests/requested.h"
 
 #include <inttypes.h>
@@ -156,7 +156,7 @@ void cairn_schedule_begin(cairn_process *p)
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);
     if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */
-        cairn_history_began((beat_start){.snapshot = own->stats.last});
+        cairn_launch_history_began((beat_start){.snapshot = own->stats.last});
     }
 }
 

@@ -121,7 +121,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .saves_temporary = true,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
-    cairn_files_trust(is_restored, c);
+    cairn_mapped_files_trust(is_restored, c);
     return cairn_journal_open(&c->journal, &options, error);
 }
 
@@ -237,7 +237,7 @@ static companion *new_companion(char **command)
     (void)pthread_mutex_init(&c->files_mutex, NULL);
     c->argv = (const char *const *)command;
     c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
-    c->is_shielded = cairn_config_is_set(CONFIG_TERM);
+    c->has_signal_filter = cairn_config_is_set(CONFIG_TERM);
     return c;
 }
 

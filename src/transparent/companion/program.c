@@ -79,7 +79,7 @@ static cairn_tree_options options_of(companion *c)
 {
     return (cairn_tree_options){.tools = c->tools,
                                 .files = c->mapped,
-                                .shielded = c->is_shielded,
+                                .has_signal_filter = c->has_signal_filter,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
@@ -278,11 +278,11 @@ static bool has_missed_process(program *own, int exit_status, int *signal)
     return own->has_exited ? exit_status > SIGNAL_STATUS : now > own->missed_at + MISSED_SECONDS;
 }
 
-/* A program that the tree cannot shield may have obeyed the batch system, and left its work
+/* A program that has no signal filter may have obeyed the batch system, and left its work
  * undone. */
 static bool may_have_obeyed(const companion *c)
 {
-    return c->is_shielded && (cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2));
+    return c->has_signal_filter && (cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2));
 }
 
 static program_state judge(companion *c)

@@ -28,12 +28,12 @@ typedef struct saved_head {
 } saved_head;
 
 /* What the ranks tell each other before their programs start. */
-typedef struct card {
+typedef struct window_address {
     uint64_t place, pid, fd, inode; /* of its memfd */
     uint64_t max_bytes;             /* of a file */
     uint64_t first_host;            /* UINT64_MAX: the run begins */
     uint64_t region_bytes;
-} card;
+} window_address;
 
 struct cairn_windows {
     cairn_process *process;
@@ -167,7 +167,7 @@ static void detach(cairn_windows *windows)
 
 /* Every rank creates a memfd, and that of a host's lowest rank is used. A failure leaves fd at
  * -1. */
-static card own_card(cairn_windows *windows)
+static window_address own_address(cairn_windows *windows)
 {
     struct stat status = {0};
     struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
@@ -175,32 +175,32 @@ static card own_card(cairn_windows *windows)
     windows->fd = memfd_create("cairn-windows", MFD_CLOEXEC);
     (void)fstat(windows->fd, &status);
     (void)getrlimit(RLIMIT_FSIZE, &limit);
-    return (card){.place = cairn_place(),
-                  .pid = (uint64_t)getpid(),
-                  .fd = (uint64_t)windows->fd,
-                  .inode = status.st_ino,
-                  .max_bytes = limit.rlim_cur < MEMORY_BYTES ? limit.rlim_cur : MEMORY_BYTES,
-                  .first_host = windows->head.format == 0 ? UINT64_MAX : windows->head.first_host,
-                  .region_bytes = windows->head.region_bytes};
+    return (window_address){.place = cairn_place(),
+                            .pid = (uint64_t)getpid(),
+                            .fd = (uint64_t)windows->fd,
+                            .inode = status.st_ino,
+                            .max_bytes = limit.rlim_cur < MEMORY_BYTES ? limit.rlim_cur : MEMORY_BYTES,
+                            .first_host = windows->head.format == 0 ? UINT64_MAX : windows->head.first_host,
+                            .region_bytes = windows->head.region_bytes};
 }
 
-static uint32_t lowest_beside(const card *cards, uint32_t rank)
+static uint32_t lowest_beside(const window_address *addresses, uint32_t rank)
 {
     uint32_t lowest = 0;
 
-    while (cards[lowest].place != cards[rank].place) {
+    while (addresses[lowest].place != addresses[rank].place) {
         lowest++;
     }
     return lowest;
 }
 
-static cairn_status check_placement(const cairn_windows *windows, const card *cards, cairn_error *error)
+static cairn_status check_placement(const cairn_windows *windows, const window_address *addresses, cairn_error *error)
 {
     for (size_t i = 0; i < windows->entry_count; i++) {
         const window_entry *entry = &windows->entries[i];
         const uint64_t first = (entry->offset / windows->head.region_bytes) - 1;
 
-        if (entry->state >= WINDOW_JOINED && cards[first].place != cards[windows->rank].place) {
+        if (entry->state >= WINDOW_JOINED && addresses[first].place != addresses[windows->rank].place) {
             return cairn_fail(error, CAIRN_E_MISMATCH,
                               "ranks %" PRIu64 " and %" PRIu32 " share a window of MPI_Win_allocate_shared, and must "
                               "be on one host as they were at the snapshot",
@@ -211,14 +211,15 @@ static cairn_status check_placement(const cairn_windows *windows, const card *ca
 }
 
 /* The regions are as large as the limit on files allows, unless a program relies on their size. */
-static cairn_status choose_region(const cairn_windows *windows, const card *cards, uint64_t *region, cairn_error *error)
+static cairn_status choose_region(const cairn_windows *windows, const window_address *addresses, uint64_t *region,
+                                  cairn_error *error)
 {
     uint64_t allowed = MEMORY_BYTES;
     uint64_t in_use = 0;
 
     for (uint32_t rank = 0; rank < windows->count; rank++) {
-        allowed = cards[rank].max_bytes < allowed ? cards[rank].max_bytes : allowed;
-        in_use = cards[rank].region_bytes > in_use ? cards[rank].region_bytes : in_use;
+        allowed = addresses[rank].max_bytes < allowed ? addresses[rank].max_bytes : allowed;
+        in_use = addresses[rank].region_bytes > in_use ? addresses[rank].region_bytes : in_use;
     }
     allowed = allowed / (windows->count + 1) / WINDOW_PAGE * WINDOW_PAGE;
     if (in_use > allowed || allowed < window_host_bytes(windows->count)) {
@@ -229,7 +230,7 @@ static cairn_status choose_region(const cairn_windows *windows, const card *card
     return CAIRN_OK;
 }
 
-static cairn_status attach(cairn_windows *windows, const card *lowest, uint64_t region, cairn_error *error)
+static cairn_status attach(cairn_windows *windows, const window_address *lowest, uint64_t region, cairn_error *error)
 {
     struct stat status;
 
@@ -295,14 +296,15 @@ static cairn_status restore(const cairn_windows *windows, const char *slices, ca
     return status;
 }
 
-static cairn_status prepare(cairn_windows *windows, const card *cards, const void *slices, cairn_error *error)
+static cairn_status prepare(cairn_windows *windows, const window_address *addresses, const void *slices,
+                            cairn_error *error)
 {
-    const uint32_t lowest = lowest_beside(cards, windows->rank);
+    const uint32_t lowest = lowest_beside(addresses, windows->rank);
     uint64_t region = 0;
-    cairn_status status = check_placement(windows, cards, error);
+    cairn_status status = check_placement(windows, addresses, error);
 
-    status = status != CAIRN_OK ? status : choose_region(windows, cards, &region, error);
-    status = status != CAIRN_OK ? status : attach(windows, &cards[lowest], region, error);
+    status = status != CAIRN_OK ? status : choose_region(windows, addresses, &region, error);
+    status = status != CAIRN_OK ? status : attach(windows, &addresses[lowest], region, error);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -310,8 +312,8 @@ static cairn_status prepare(cairn_windows *windows, const card *cards, const voi
 
     host->region_bytes = region;
     for (uint32_t rank = 0; lowest == windows->rank && rank < windows->count; rank++) {
-        host->ranks[rank].first_host =
-            cards[rank].first_host == UINT64_MAX ? lowest_beside(cards, rank) : (uint32_t)cards[rank].first_host;
+        host->ranks[rank].first_host = addresses[rank].first_host == UINT64_MAX ? lowest_beside(addresses, rank)
+                                                                                : (uint32_t)addresses[rank].first_host;
     }
     host->ranks[windows->rank].is_here = true;
     host->ranks[windows->rank].is_in_use = windows->head.region_bytes != 0;
@@ -321,24 +323,24 @@ static cairn_status prepare(cairn_windows *windows, const card *cards, const voi
 
 cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_t *bytes, cairn_error *refusal)
 {
-    const size_t words = windows->count * (sizeof(card) / sizeof(uint64_t));
+    const size_t words = windows->count * (sizeof(window_address) / sizeof(uint64_t));
     const size_t slice_bytes = cairn_windows_slice_bytes(windows);
-    card *cards = calloc(windows->count, sizeof *cards);
+    window_address *addresses = calloc(windows->count, sizeof *addresses);
 
-    if (cards == NULL) {
+    if (addresses == NULL) {
         return CAIRN_E_NOMEM;
     }
     detach(windows);
-    cards[windows->rank] = own_card(windows);
-    const cairn_status status = cairn_allreduce(windows->process, cards, cards, words, CAIRN_U64, CAIRN_MAX);
+    addresses[windows->rank] = own_address(windows);
+    const cairn_status status = cairn_allreduce(windows->process, addresses, addresses, words, CAIRN_U64, CAIRN_MAX);
 
     if (status == CAIRN_OK && slice_bytes > *bytes) {
         (void)cairn_fail(refusal, CAIRN_E_CORRUPT, "its shared windows are incomplete");
     } else if (status == CAIRN_OK) {
         *bytes -= slice_bytes;
-        refusal->status = prepare(windows, cards, slice_bytes == 0 ? "" : (const char *)data + *bytes, refusal);
+        refusal->status = prepare(windows, addresses, slice_bytes == 0 ? "" : (const char *)data + *bytes, refusal);
     }
-    free(cards);
+    free(addresses);
     return status;
 }
 

@@ -38,18 +38,18 @@ enum {
 #define CAIRN_VDSO_FUNCTIONS      6
 
 /* The ids of a restored thread or process. */
-typedef struct cairn_control_id {
+typedef struct cairn_tree_control_id {
     int32_t stable;   /* as the program knows it */
     int32_t real;     /* the kernel's */
     int32_t previous; /* the kernel's when the image was taken */
     int32_t library;  /* glibc's, which it stores in the locks that the thread holds */
-} cairn_control_id;
+} cairn_tree_control_id;
 
 /* The newest events. Each is a signal times CAIRN_ID_LIMIT plus a process id. */
-typedef struct cairn_control_ring {
+typedef struct cairn_tree_control_ring {
     _Atomic uint32_t count;
     _Atomic uint32_t events[CAIRN_CONTROL_RING];
-} cairn_control_ring;
+} cairn_tree_control_ring;
 
 /* A stop has two steps. The owner writes cairn_slot_wanted into a slot and sends its index with the
  * signal; the thread replaces it by the address of its cairn_stopped_thread. When all have done so
@@ -65,7 +65,7 @@ typedef struct cairn_control_ring {
 /* A restored tree has its old ids for real if the keeper can give it a PID namespace
  * (keeper/namespace.h). The table of ids is then empty once it runs. All ids in the control block
  * are those inside the namespace, but for `owner` and `outer_program`. */
-typedef struct cairn_control_namespace {
+typedef struct cairn_tree_control_namespace {
     /* The owner's request. */
     int32_t parent_id; /* for the program's parent; 0: no namespace is wanted */
     int32_t loader_id, highest_id;
@@ -84,26 +84,26 @@ typedef struct cairn_control_namespace {
 
     _Atomic int32_t outer_program;
     _Atomic uint32_t clone_lock; /* held from choosing an id until a thread has it */
-} cairn_control_namespace;
+} cairn_tree_control_namespace;
 
 #define CAIRN_NS_PER_TICK 10000000 /* of the times in /proc/PID/stat */
 
 /* The start times of the restored processes, by which psutil and Java recognise them. */
-typedef struct cairn_control_births {
+typedef struct cairn_tree_control_births {
     uint64_t restored_at; /* in ticks; a process that has started later only has the same id */
     uint32_t count;
     struct {
         int32_t stable;
         uint64_t ticks;
     } items[CAIRN_CONTROL_THREADS];
-} cairn_control_births;
+} cairn_tree_control_births;
 
 #define CAIRN_CONTROL_EXTERNALS 16
 
-typedef struct cairn_control {
+typedef struct cairn_tree_control {
     uint32_t version;
     int32_t owner, keeper;
-    int32_t is_shielded;
+    int32_t has_signal_filter;
     char tools[4096]; /* the directory of Cairn's libraries */
     _Atomic int32_t program;
     _Atomic int32_t start_error; /* the errno of executing the program */
@@ -123,13 +123,13 @@ typedef struct cairn_control {
     _Atomic int32_t restore_error;
     char restore_step[64];
 
-    cairn_control_ring sent_to_groups; /* signals from processes of the tree, without an id */
-    cairn_control_ring senders;        /* of any signal, in the tree */
-    cairn_control_ring deaths;         /* by signals that the tree has not sent */
+    cairn_tree_control_ring sent_to_groups; /* signals from processes of the tree, without an id */
+    cairn_tree_control_ring senders;        /* of any signal, in the tree */
+    cairn_tree_control_ring deaths;         /* by signals that the tree has not sent */
     _Alignas(8) unsigned char clocks[CAIRN_CONTROL_CLOCK_BYTES];
 
     uint32_t id_count; /* the ids do not change while the tree runs */
-    cairn_control_id ids[CAIRN_CONTROL_THREADS];
+    cairn_tree_control_id ids[CAIRN_CONTROL_THREADS];
     _Atomic uint64_t slots[CAIRN_CONTROL_THREADS];
 
     /* By process id, and sparse. The low half has the signals that the tree has sent to the
@@ -138,14 +138,14 @@ typedef struct cairn_control {
     _Atomic uint32_t sent[CAIRN_ID_LIMIT];
 
     /* Agents of image version 1 know nothing from here on. */
-    cairn_control_namespace namespace;
+    cairn_tree_control_namespace namespace;
     int32_t session, real_session; /* around the tree: its first id, and the kernel's now */
     struct {
         uint64_t id;
         int32_t fd; /* the owner's */
     } externals[CAIRN_CONTROL_EXTERNALS];
     uint32_t external_count;
-    cairn_control_births births;
+    cairn_tree_control_births births;
     struct {
         char directory[4096]; /* "": there are none */
         uint64_t device;
@@ -166,10 +166,10 @@ typedef struct cairn_control {
         _Atomic int32_t is_begun, is_complete;
         char text[500];
     } refusal; /* cairn_agent_note_refusal */
-} cairn_control;
+} cairn_tree_control;
 
 /* The part of it that every agent has mapped. */
-#define CAIRN_CONTROL_FIRST_BYTES (offsetof(cairn_control, sent) + (CAIRN_ID_LIMIT * sizeof(uint32_t)))
+#define CAIRN_CONTROL_FIRST_BYTES (offsetof(cairn_tree_control, sent) + (CAIRN_ID_LIMIT * sizeof(uint32_t)))
 
 /* What the owner reads in the memory of a stopped process. */
 typedef struct cairn_stopped_process {
@@ -195,7 +195,7 @@ static inline uint64_t cairn_slot_wanted(uint32_t round, int32_t thread)
     return (uint64_t)round << 32 | (uint64_t)thread << 3 | CAIRN_SLOT_WANTED;
 }
 
-static inline int32_t cairn_id_real(const cairn_control *control, int32_t stable)
+static inline int32_t cairn_id_real(const cairn_tree_control *control, int32_t stable)
 {
     for (uint32_t i = 0; i < control->id_count; i++) {
         if (control->ids[i].stable == stable) {
@@ -207,7 +207,7 @@ static inline int32_t cairn_id_real(const cairn_control *control, int32_t stable
 
 /* A new process has the kernel's id, unless that is the stable id of a restored one. It then gets
  * an id that the kernel never gives. */
-static inline int32_t cairn_id_stable(const cairn_control *control, int32_t real)
+static inline int32_t cairn_id_stable(const cairn_tree_control *control, int32_t real)
 {
     for (uint32_t i = 0; i < control->id_count; i++) {
         if (control->ids[i].real == real) {
@@ -223,10 +223,10 @@ static inline int32_t cairn_id_stable(const cairn_control *control, int32_t real
 
 /* Whether a restore must not use this id, so that a system call with an old id reaches no other
  * thread of the tree. */
-static inline bool cairn_id_is_taken(const cairn_control *control, int32_t real)
+static inline bool cairn_id_is_taken(const cairn_tree_control *control, int32_t real)
 {
     for (uint32_t i = 0; i < control->id_count; i++) {
-        const cairn_control_id *id = &control->ids[i];
+        const cairn_tree_control_id *id = &control->ids[i];
 
         if (id->stable == real || id->previous == real || id->library == real) {
             return true;
@@ -236,7 +236,7 @@ static inline bool cairn_id_is_taken(const cairn_control *control, int32_t real)
 }
 
 /* `shown` is the start time in the process's /proc/PID/stat, as the tree sees it. */
-static inline uint64_t cairn_control_birth(const cairn_control *control, int32_t stable, uint64_t shown)
+static inline uint64_t cairn_tree_control_birth(const cairn_tree_control *control, int32_t stable, uint64_t shown)
 {
     for (uint32_t i = 0; i < control->births.count && shown <= control->births.restored_at; i++) {
         if (control->births.items[i].stable == stable) {
@@ -246,12 +246,12 @@ static inline uint64_t cairn_control_birth(const cairn_control *control, int32_t
     return shown;
 }
 
-static inline void cairn_ring_add(cairn_control_ring *ring, int32_t pid, int signal)
+static inline void cairn_ring_add(cairn_tree_control_ring *ring, int32_t pid, int signal)
 {
     ring->events[ring->count++ % CAIRN_CONTROL_RING] = ((uint32_t)signal * CAIRN_ID_LIMIT) + (uint32_t)pid;
 }
 
-static inline bool cairn_ring_has(const cairn_control_ring *ring, int32_t pid, int signal)
+static inline bool cairn_ring_has(const cairn_tree_control_ring *ring, int32_t pid, int signal)
 {
     for (uint32_t i = 0; i < CAIRN_CONTROL_RING; i++) {
         if (ring->events[i] == ((uint32_t)signal * CAIRN_ID_LIMIT) + (uint32_t)pid) {
@@ -286,7 +286,7 @@ static inline uint32_t cairn_sent_bit(int signal)
 #define CAIRN_SENT_IS_WATCHED (1U << SIGPIPE)
 
 /* The signals that the tree has sent to a process, or to any group while the process existed. */
-static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32_t pid)
+static inline uint32_t cairn_tree_control_sent_to(const cairn_tree_control *control, int32_t pid)
 {
     const uint32_t entry = control->sent[pid];
     const uint32_t count = control->sent_to_groups.count;
@@ -302,12 +302,12 @@ static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32
 
 /* Records that a signal has killed a process, unless that is the program's own business. Returns
  * whether it is news, of which the keeper must be told by SIGCHLD. */
-static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
+static inline bool cairn_tree_control_note_death(cairn_tree_control *control, int32_t pid, int signal)
 {
     const bool is_failure = cairn_signal_is_crash(signal) || signal == CAIRN_CUT_SIGNAL ||
                             (cairn_signal_is_kill(signal) && (control->sent[pid] & CAIRN_SENT_IS_WATCHED) != 0);
 
-    if (!is_failure || (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
+    if (!is_failure || (cairn_tree_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
         cairn_ring_has(&control->deaths, pid, signal)) {
         return false;
     }

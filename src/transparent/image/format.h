@@ -64,7 +64,7 @@ typedef struct cairn_image_process {
     uint32_t thread_count, mapping_count;
     uint32_t own_limits; /* a bit for each resource whose limit is not the host's to choose */
     uint32_t auxv_bytes;
-    uint64_t sent; /* cairn_control_sent_to: it may yet die of one of these signals */
+    uint64_t sent; /* cairn_tree_control_sent_to: it may yet die of one of these signals */
     uint64_t entry, thread_pointer;
     uint64_t vdso;                                 /* the kernel's */
     uint64_t first_vdso;                           /* glibc's, which is plain memory if the kernel has changed since */
@@ -76,7 +76,7 @@ typedef struct cairn_image_process {
 } cairn_image_process;
 
 typedef struct cairn_image_thread {
-    int32_t stable, previous, library; /* as in cairn_control_id */
+    int32_t stable, previous, library; /* as in cairn_tree_control_id */
     uint32_t affinity;
 } cairn_image_thread;
 

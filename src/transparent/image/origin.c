@@ -9,14 +9,15 @@
 
 static void add_process(const cairn_tree *tree, const cairn_tree_process *member, cairn_pack *section)
 {
-    const cairn_control *control = tree->control;
+    const cairn_tree_control *control = tree->control;
     const int64_t shift = control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME] / CAIRN_NS_PER_TICK;
     cairn_origin_process process = {0};
     cairn_tree_stat stat;
 
     if (cairn_tree_read_stat(member->pid, &stat)) {
-        process.started = cairn_control_birth(control, cairn_id_stable(control, cairn_tree_inner(tree, member->pid)),
-                                              stat.fields[CAIRN_STAT_STARTED] + (uint64_t)shift);
+        process.started =
+            cairn_tree_control_birth(control, cairn_id_stable(control, cairn_tree_inner(tree, member->pid)),
+                                     stat.fields[CAIRN_STAT_STARTED] + (uint64_t)shift);
     }
     if (getpgid(member->pid) != getpgid(tree->parent)) {
         process.group = cairn_id_stable(control, cairn_proc_inner_group(member->pid));
@@ -48,7 +49,7 @@ static void add_cpu(const cairn_tree *tree, cairn_pack *section)
 void cairn_origin_capture(cairn_image_capture *capture, cairn_image_tree *whole)
 {
     const cairn_tree *tree = capture->tree;
-    const cairn_control *control = tree->control;
+    const cairn_tree_control *control = tree->control;
     cairn_pack *section = &capture->sections[CAIRN_SECTION_IDENTITIES];
     cairn_origin_tree origin = {.session = control->session};
 

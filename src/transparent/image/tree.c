@@ -32,7 +32,7 @@ bool cairn_tree_is_supported(void)
     return prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &bytes, 0, 0) == 0;
 }
 
-static void publish_journal(cairn_control *control, const char *directory)
+static void publish_journal(cairn_tree_control *control, const char *directory)
 {
     char path[CAIRN_PATH_BYTES];
     struct stat origin;
@@ -50,11 +50,11 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     struct rlimit limit;
 
     /* ftruncate would raise SIGXFSZ. */
-    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < sizeof(cairn_control)) {
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < sizeof(cairn_tree_control)) {
         (void)cairn_fail(error, CAIRN_E_INVALID,
                          "the memory that controls the program needs a limit on file sizes (ulimit -f) of at least "
                          "%zu KiB",
-                         (sizeof(cairn_control) + 1023) / 1024);
+                         (sizeof(cairn_tree_control) + 1023) / 1024);
         return CAIRN_E_INVALID;
     }
     cairn_tree *tree = calloc(1, sizeof *tree);
@@ -66,9 +66,9 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     }
     tree->socket = -1;
     tree->control_fd = memfd_create(CAIRN_CONTROL_NAME, MFD_CLOEXEC);
-    if (tree->control_fd >= 0 && ftruncate(tree->control_fd, sizeof(cairn_control)) == 0 &&
+    if (tree->control_fd >= 0 && ftruncate(tree->control_fd, sizeof(cairn_tree_control)) == 0 &&
         (tree->files_directory = strdup(options->files)) != NULL) {
-        control = mmap(NULL, sizeof(cairn_control), PROT_READ | PROT_WRITE, MAP_SHARED, tree->control_fd, 0);
+        control = mmap(NULL, sizeof(cairn_tree_control), PROT_READ | PROT_WRITE, MAP_SHARED, tree->control_fd, 0);
     }
     if (control == MAP_FAILED) {
         (void)cairn_fail_errno(error, errno, CAIRN_CONTROL_NAME, "cannot create shared memory");
@@ -78,7 +78,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     tree->control = control;
     tree->control->version = CAIRN_CONTROL_VERSION;
     tree->control->owner = getpid();
-    tree->control->is_shielded = options->shielded;
+    tree->control->has_signal_filter = options->has_signal_filter;
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
     for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
         tree->control->externals[i].id = options->externals.items[i].id;
@@ -311,7 +311,7 @@ bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status)
 
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
 {
-    const cairn_control_ring *deaths = &tree->control->deaths;
+    const cairn_tree_control_ring *deaths = &tree->control->deaths;
 
     read_notices(tree);
     const uint32_t count = deaths->count;

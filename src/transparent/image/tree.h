@@ -48,7 +48,7 @@ typedef struct cairn_tree_options {
     void *context;
     /* The processes drop SIGTERM, SIGUSR1 and SIGUSR2 unless the tree or its owner has sent them. A
      * batch system sends these to every process of a job, and the owner is to answer them. */
-    bool shielded;
+    bool has_signal_filter;
 
     /* These are for a restore. */
     bool translates_ids; /* it gets no PID namespace, even if the host allows one */

@@ -1,4 +1,4 @@
-/* The clocks that a time namespace can shift, in the order of cairn_control_namespace. */
+/* The clocks that a time namespace can shift, in the order of cairn_tree_control_namespace. */
 #ifndef CAIRN_IMAGE_TREE_CLOCKS_H
 #define CAIRN_IMAGE_TREE_CLOCKS_H
 

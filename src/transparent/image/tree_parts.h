@@ -39,7 +39,7 @@ struct cairn_tree {
     pid_t program, parent; /* the parent is the keeper, or in namespaces a descendant of it */
     int socket;
     bool is_keeper_lost;
-    cairn_control *control;
+    cairn_tree_control *control;
     int control_fd;
     uint32_t deaths_taken;
     char *files_directory;

@@ -23,8 +23,8 @@ static bool fetch(jn_request *request, uint64_t address, void *data, size_t byte
 
 static void lose_sight(const jn_request *request, const char *reason)
 {
-    if (request->journal->blindness.status == CAIRN_OK) {
-        (void)cairn_fail(&request->journal->blindness, CAIRN_E_STATE, "%s", reason);
+    if (request->journal->cannot_record.status == CAIRN_OK) {
+        (void)cairn_fail(&request->journal->cannot_record, CAIRN_E_STATE, "%s", reason);
     }
 }
 
@@ -218,7 +218,7 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
     if (jn_read_memory(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
         return;
     }
-    const int failure = jn_channel_shield(&journal->channel, thread);
+    const int failure = jn_channel_restart_calls(&journal->channel, thread);
 
     if (failure != 0 && !journal->channel.has_warned && jn_channel_is_waiting(&journal->channel, request->call)) {
         journal->channel.has_warned = true;

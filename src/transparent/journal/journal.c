@@ -101,7 +101,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
-        journal->blindness.status = CAIRN_OK;
+        journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;
     atomic_store(&journal->is_halted, false);
@@ -260,8 +260,8 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
         return cairn_fail(error, CAIRN_E_INVALID, "the journal cannot be cut for attempt %" PRIu64 " now", attempt);
     }
-    if (journal->is_watching && journal->blindness.status != CAIRN_OK) {
-        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->blindness.text);
+    if (journal->is_watching && journal->cannot_record.status != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->cannot_record.text);
     }
     if (cairn_journal_check(journal, NULL) != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_STATE, "%s", journal->halt.text);
@@ -281,7 +281,7 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     }
     for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
         if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
-            (void)cairn_fail(&journal->blindness, CAIRN_E_STATE, "no memory for the journal");
+            (void)cairn_fail(&journal->cannot_record, CAIRN_E_STATE, "no memory for the journal");
         }
     }
     if (status != CAIRN_OK) { /* the last segment continues, and has saved them */

@@ -34,7 +34,7 @@ static int give_up(cairn_journal *journal, const char *reason)
         return failure;
     }
     warn(journal, reason,
-         journal->blindness.status != CAIRN_OK
+         journal->cannot_record.status != CAIRN_OK
              ? "the program continues, but its files cannot be rolled back any more"
              : "the program continues, but its files cannot be rolled back until the next snapshot");
     return 0;
@@ -46,17 +46,17 @@ typedef enum verdict { ALLOW, KILL, HALT } verdict;
  * never be recorded; a journal that cannot be written now may be writable after a resume. */
 static verdict commit(cairn_journal *journal, const jn_request *request)
 {
-    const bool is_blind = journal->blindness.status != CAIRN_OK;
+    const bool cannot_record = journal->cannot_record.status != CAIRN_OK;
     int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
     cairn_error reason;
 
     if (written == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
         return KILL;
     }
-    if (is_blind || (written == 0 && request->failure != 0)) {
+    if (cannot_record || (written == 0 && request->failure != 0)) {
         (void)cairn_fail(&reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s",
                          request->subject[0] != '\0' ? request->subject : "an open file", strerror(request->failure));
-        written = give_up(journal, is_blind ? journal->blindness.text : reason.text);
+        written = give_up(journal, cannot_record ? journal->cannot_record.text : reason.text);
     }
     if (written != 0 && !atomic_load(&journal->is_halted)) {
         (void)cairn_fail_errno(&journal->halt, written, journal->directory, "write the journal");
@@ -131,8 +131,8 @@ static void greet(cairn_journal *journal)
 {
     int32_t answer = 0;
 
-    if (jn_channel_greet(&journal->channel, &answer, &journal->blindness) != CAIRN_OK &&
-        give_up(journal, journal->blindness.text) != 0) {
+    if (jn_channel_greet(&journal->channel, &answer, &journal->cannot_record) != CAIRN_OK &&
+        give_up(journal, journal->cannot_record.text) != 0) {
         answer = -ENOSPC;
     }
     jn_channel_reply(&journal->channel, answer);

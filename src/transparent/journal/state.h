@@ -81,7 +81,7 @@ struct cairn_journal {
     jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
     jn_table names_left;         /* by inode, of files that have lost one of several names */
     jn_table threads;            /* that have a JN_PROCESS entry in the segment */
-    cairn_error blindness;       /* why calls may go unseen, for as long as the program runs */
+    cairn_error cannot_record;   /* why calls may go unseen, for as long as the program runs */
     cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
     atomic_bool is_halted;
 

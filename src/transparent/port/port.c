@@ -19,12 +19,12 @@ static size_t whole_pages(size_t bytes)
 
 port_layout port_layout_for(uint32_t count)
 {
-    port_layout layout = {.cards = sizeof(port_header), .span = SPAN_MAX};
+    port_layout layout = {.addresses = sizeof(port_header), .span = SPAN_MAX};
 
     while (layout.span > SPAN_MIN && (uint64_t)layout.span * count > SPANS_ALL) {
         layout.span /= 2;
     }
-    layout.polled = layout.cards + (count * sizeof(port_card));
+    layout.polled = layout.addresses + (count * sizeof(port_address));
     layout.controls = whole_pages(layout.polled + (count * sizeof(uint32_t)));
     layout.up = whole_pages(layout.controls + (count * sizeof(stamped_control)));
     layout.down = layout.up + PORT_RELAY_SPAN;
@@ -40,7 +40,7 @@ port port_at(void *memory, uint32_t count)
     char *bytes = memory;
 
     return (port){.header = header,
-                  .cards = (port_card *)(void *)(bytes + layout.cards),
+                  .addresses = (port_address *)(void *)(bytes + layout.addresses),
                   .polled = (uint32_t *)(void *)(bytes + layout.polled),
                   .up = {.control = &header->up, .data = bytes + layout.up, .span = PORT_RELAY_SPAN},
                   .down = {.control = &header->down, .data = bytes + layout.down, .span = PORT_RELAY_SPAN},
@@ -67,20 +67,21 @@ void *port_map(void *address, int fd, size_t offset, size_t bytes)
     return memory;
 }
 
-static bool is_port_of(int fd, const port_card *card, const port_layout *layout)
+static bool is_port_of(int fd, const port_address *address, const port_layout *layout)
 {
     struct stat status;
     uint64_t key = 0;
 
     return fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && (size_t)status.st_size == layout->bytes &&
-           cairn_pread_all(fd, &key, sizeof key, offsetof(port_header, key)) == (ssize_t)sizeof key && key == card->key;
+           cairn_pread_all(fd, &key, sizeof key, offsetof(port_header, key)) == (ssize_t)sizeof key &&
+           key == address->key;
 }
 
-port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_address *address, const port_layout *layout,
                                 uint32_t from, char **lane)
 {
-    int fd = open_file(card->pid, card->fd);
-    port_header *front = fd >= 0 && is_port_of(fd, card, layout) ? port_map(NULL, fd, 0, layout->up) : NULL;
+    int fd = open_file(address->pid, address->fd);
+    port_header *front = fd >= 0 && is_port_of(fd, address, layout) ? port_map(NULL, fd, 0, layout->up) : NULL;
 
     if (front != NULL && lane != NULL) {
         *lane = port_map(NULL, fd, port_lane_offset(layout, from), layout->span);

@@ -1,7 +1,7 @@
 /* The port of a rank under --transparent: memory that its companion shares with its program, and
  * with the companions and programs of the same host. It has no name, so it ends with its users.
  *
- *   header | a card for each rank | ranks to poll | lane controls | up | down | a lane from each rank
+ *   header | all addresses | ranks to poll | lane controls | up | down | a lane from each rank
  *
  * `up` leads from the program to its companion, and `down` back. Only the lanes of ranks on this
  * host are ever touched. The layout depends on the number of ranks alone, so that an image finds it
@@ -51,11 +51,11 @@ typedef struct port_piece {
 } port_piece;
 
 /* Where to find the port of a rank. */
-typedef struct port_card {
+typedef struct port_address {
     uint64_t key;
     int32_t pid; /* of its companion; 0: there is no lane to this rank */
     int32_t fd;
-} port_card;
+} port_address;
 
 typedef enum port_phase { PORT_NO_MPI, PORT_INITIALIZED, PORT_FINALIZED, PORT_ABORTED, PORT_EXITED } port_phase;
 
@@ -94,7 +94,7 @@ _Static_assert(offsetof(port_header, phase) == STAMPED_LINE, "stored images expe
 
 /* Offsets in a port. */
 typedef struct port_layout {
-    size_t cards, polled, controls;
+    size_t addresses, polled, controls;
     size_t up; /* all before it is the front, which neighbours map too */
     size_t down, lanes, bytes;
     uint32_t span; /* of each lane */
@@ -105,7 +105,7 @@ port_layout port_layout_for(uint32_t count);
 /* A mapped port. */
 typedef struct port {
     port_header *header;
-    port_card *cards;
+    port_address *addresses;
     uint32_t *polled;
     stamped_lane up, down;
     port_layout layout;
@@ -138,8 +138,8 @@ int cairn_port_open_file(pid_t pid, int fd);
 void *port_map(void *address, int fd, size_t offset, size_t bytes);
 /* Maps the front of a neighbour's port and, unless `lane` is NULL, the lane that leads to it from
  * `from`. `open_file` is cairn_port_open_file or does the same. NULL: it cannot be reached, or is
- * not the port that the card names. */
-port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+ * not the port that the address names. */
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_address *address, const port_layout *layout,
                                 uint32_t from, char **lane);
 
 #endif

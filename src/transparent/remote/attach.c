@@ -65,7 +65,7 @@ void back_abort(int exit_status, const char *format, ...)
         (void)vsnprintf(why, sizeof why, format, arguments);
         va_end(arguments);
         if (size > 0) {
-            (void)fprintf(stderr, "cairn: process %u: %s\n", rank, why);
+            (void)fprintf(stderr, "cairn: rank %u: %s\n", rank, why);
         } else {
             (void)fprintf(stderr, "cairn: %s\n", why);
         }

@@ -7,11 +7,11 @@
 #include "transparent/remote/remote.h"
 
 /* A queued message. Its bytes follow, unless it is deferred. */
-typedef struct letter {
-    struct letter *next;
+typedef struct queued_message {
+    struct queued_message *next;
     back_message message;
     bool is_complete;
-} letter;
+} queued_message;
 
 typedef struct source {
     uint32_t pieces;   /* taken so far */
@@ -21,7 +21,7 @@ typedef struct source {
     uint64_t left;
     bool *is_complete;
 
-    letter *first, *last;
+    queued_message *first, *last;
     struct source *next_ready;
     bool is_ready; /* it is in that list, although its queue may be empty by now */
 } source;
@@ -53,11 +53,11 @@ static void make_ready(source *s)
     }
 }
 
-static letter *enqueue(source *s, const back_message *message)
+static queued_message *enqueue(source *s, const back_message *message)
 {
-    letter *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
+    queued_message *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
 
-    *l = (letter){.message = *message, .is_complete = message->deferred != NULL};
+    *l = (queued_message){.message = *message, .is_complete = message->deferred != NULL};
     *(s->first == NULL ? &s->first : &s->last->next) = l;
     s->last = l;
     make_ready(s);
@@ -67,7 +67,8 @@ static letter *enqueue(source *s, const back_message *message)
 void inbox_add_own(uint32_t word, const void *data, size_t bytes)
 {
     source *s = &sources[back_rank()];
-    letter *l = enqueue(s, &(back_message){.from = back_rank(), .word = word, .bytes = bytes, .number = ++s->messages});
+    queued_message *l =
+        enqueue(s, &(back_message){.from = back_rank(), .word = word, .bytes = bytes, .number = ++s->messages});
 
     if (bytes > 0) {
         memcpy(l + 1, data, bytes);
@@ -108,7 +109,7 @@ static source *next_ready(void)
 void inbox_claim_queued(claim *wanted)
 {
     source *s = wanted->from == BACK_ANY ? next_ready() : &sources[wanted->from];
-    letter *l = s == NULL ? NULL : s->first;
+    queued_message *l = s == NULL ? NULL : s->first;
 
     if (l == NULL) {
         return;
@@ -139,7 +140,7 @@ uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, c
 {
     uint64_t taken = sources[from].messages;
 
-    for (const letter *l = sources[from].first; l != NULL; l = l->next, taken--) {
+    for (const queued_message *l = sources[from].first; l != NULL; l = l->next, taken--) {
         visit(&l->message, l->is_complete && l->message.deferred == NULL ? l + 1 : NULL, context);
     }
     return taken;
@@ -190,7 +191,7 @@ static bool start_message(uint32_t from, const port_piece *piece, claim *wanted)
             expect(s, data, message.bytes, &wanted->is_complete);
         }
     } else {
-        letter *l = enqueue(s, &message);
+        queued_message *l = enqueue(s, &message);
 
         if (message.deferred == NULL) {
             expect(s, (char *)(l + 1), message.bytes, &l->is_complete);

@@ -98,7 +98,7 @@ void lone_begin(int *argc, char ***argv, bool threads)
 
     undo_settings(removed);
     if (code != MPI_SUCCESS) {
-        remote_fail("MPI_Init: Open MPI does not start as a lone process", 0);
+        remote_fail("MPI_Init: Open MPI does not start as a lone rank", 0);
     }
 }
 

@@ -88,9 +88,9 @@ static __attribute__((noinline)) void reconnect(route *r, uint32_t to)
     cairn_agent_defer(); /* no image may have a descriptor of another rank's port */
     disconnect(r);
     r->epoch = atomic_load(&remote_port.header->epoch);
-    if (remote_port.cards[to].pid != 0) {
+    if (remote_port.addresses[to].pid != 0) {
         r->neighbour =
-            port_map_neighbour(cairn_agent_open_memfd, &remote_port.cards[to], layout, back_rank(), &lane.data);
+            port_map_neighbour(cairn_agent_open_memfd, &remote_port.addresses[to], layout, back_rank(), &lane.data);
     }
     if (r->neighbour != NULL) {
         lane.control = port_control(r->neighbour, layout, back_rank());
@@ -114,7 +114,7 @@ bool routes_are_relayed(uint32_t rank)
     if (rank == BACK_ANY || rank == back_rank()) {
         return remote_port.header->needs_polling;
     }
-    return remote_port.cards[rank].pid == 0;
+    return remote_port.addresses[rank].pid == 0;
 }
 
 /* Doubles the limit if it may. */

@@ -246,7 +246,7 @@ static void finish(cairn_process *p)
     (void)output_cut();
 }
 
-void cairn_files_join(cairn_process *p)
+void cairn_undo_files_join(cairn_process *p)
 {
     static const cairn_file_hooks hooks = {.load = rollback_load,
                                            .restored = rollback_restored,

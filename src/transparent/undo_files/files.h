@@ -11,6 +11,6 @@
 
 /* Collective, at the end of cairn_init, with the gate. From then on the calling thread, and the
  * threads and processes that it starts, are recorded. A failure ends the run. */
-void cairn_files_join(cairn_process *p);
+void cairn_undo_files_join(cairn_process *p);
 
 #endif

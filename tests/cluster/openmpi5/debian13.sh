@@ -117,7 +117,7 @@ the_demo() {
     run ./dev demo
     expect_code 0 "demo"
     expect_text "$out" '^Both runs gave the same answer, to the last digit' "demo"
-    expect_text "$err" 'process 2 was killed \(signal 9\); restart 1 of' "demo"
+    expect_text "$err" 'rank 2 was killed \(signal 9\); restart 1 of' "demo"
     expect_text "$err" 'restarted from snapshot' "demo"
     expect_no_text "$err" "--kill did nothing|prterun|PMIX|PRTE|MPI_ABORT|errno|^-----|^\[[^0-9]|reachable pairing" "demo"
     limit=60

@@ -42,7 +42,7 @@ across_hosts() {
     CAIRN_KILL_WAITS=1 on_hosts -n 2 --spares 1 --interval 0.1 --kill 1@60% --dir "$room/killed" -- "${heat[@]}"
     expect_code 0 "two hosts, killed"
     expect_text "$room/killed/log/mpirun.log" '^.stone:.* with signal' "two hosts: the rank was on the other"
-    expect_text "$err" 'process 1 recovered in place' "two hosts, killed"
+    expect_text "$err" 'rank 1 recovered in place' "two hosts, killed"
     expect_text "$err" 'done in .* 0 restarts' "two hosts, killed"
     cmp -s "$out" "$room/heat.txt" || fail "two hosts, killed: another answer than that of heat_killed"
     echo "- two hosts: a program that nobody changed; the other one lacks libcairnmpi"

@@ -20,7 +20,7 @@ heat_killed() {
         CAIRN_KILL_WAITS=1 quiet_run -n 4 --interval 0.1 --kill $kill --dir "$room/heat" -- "${heat[@]}"
         expect_code 0 "heat, killed $kill"
         cmp -s "$out" "$room/heat.txt" || fail "heat, killed $kill: another answer"
-        expect_text "$err" 'process [023] was killed \(signal 9\); restart 1 of' "heat, killed $kill"
+        expect_text "$err" 'rank [023] was killed \(signal 9\); restart 1 of' "heat, killed $kill"
         expect_text "$err" 'restarted from snapshot' "heat, killed $kill"
         expect_text "$room/heat/log/mpirun.log" 'prterun noticed' "heat, killed $kill: the log"
         rm -rf "$room/heat"
@@ -80,7 +80,7 @@ in_place() {
     CAIRN_KILL_WAITS=1 quiet_run -n 3 --spares 1 --interval 0.1 --kill 2@60% --dir "$room/in-place" -- "$jobs/heat" --size 240 --steps 700 --work 2000
     expect_code 0 "in place"
     cmp -s "$out" "$room/expected.heat" || fail "in place: another answer"
-    expect_text "$err" 'process 2 recovered in place on a spare from snapshot' "in place"
+    expect_text "$err" 'rank 2 recovered in place on a spare from snapshot' "in place"
     expect_text "$err" 'done in .* 0 restarts' "in place"
 }
 
@@ -108,7 +108,7 @@ over_the_layer() {
     expect_deaths 1 "libcairnmpi: killed"
     layer --spares 1 -- "$room/recover" 20 500 1:0:wait:5
     expect_text "$out" '^3 processes: the right answer$' "libcairnmpi: in place"
-    expect_text "$err" 'process 1 recovered in place on a spare' "libcairnmpi: in place"
+    expect_text "$err" 'rank 1 recovered in place on a spare' "libcairnmpi: in place"
 }
 
 # The lone Open MPI in each program is this one too, and so is saved and restored.

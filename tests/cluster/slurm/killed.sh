@@ -11,7 +11,7 @@ killed() {
         start_daemon "$victim"
     fi
     on "$victim" kill -KILL "$(process_of "$victim")"
-    await 60 "$what" says 'process [0-2] was killed \(signal 9\); restart [0-9]+ of'
+    await 60 "$what" says 'rank [0-2] was killed \(signal 9\); restart [0-9]+ of'
     ends_well "$what"
     expect_text "$log" 'restarted from snapshot' "$what"
 }

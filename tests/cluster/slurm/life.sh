@@ -50,7 +50,7 @@ life() {
 
     what="going back in a smaller allocation, with a requeue"
     resume 2 --from "$first"
-    await 40 "$what" says "restarted from snapshot $first .* of 3 processes on 2" || return
+    await 40 "$what" says "restarted from snapshot $first .* of 3 ranks on 2" || return
     on head scancel --batch --signal=TERM "$id" # as when the time limit is near
     await 60 "$what" says 'start 1 on '
     ends_well "$what" "$room/heat"

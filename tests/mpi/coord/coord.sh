@@ -319,8 +319,8 @@ run "${kv[@]}" list alive/ --json
 [ "$(grep -c '"version":1,' "$out")" -eq 7 ] || fail "not seven keys, each written once: $(cat "$out")"
 run "${kv[@]}" get counter
 expect_text "$out" '^60$' "after the leader died"
-until_true 20 grep -q "process $leader is lost; the others continue" "$room/server" ||
-    fail "nobody says that process $leader is lost"
+until_true 20 grep -q "rank $leader is lost; the others continue" "$room/server" ||
+    fail "nobody says that rank $leader is lost"
 kill -TERM "$server"
 stopped
 expect_code 0 "told to stop with one lost"

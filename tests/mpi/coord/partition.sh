@@ -184,7 +184,7 @@ until_true 30 has_leader || fail "no leader"
 who=$(leader)
 victim=$(rank_pid "$dir" "$who")
 divide "$who" both
-until_true 40 grep -q "process $who is lost; the others continue" "$err" || fail "process $who is not declared lost"
+until_true 40 grep -q "rank $who is lost; the others continue" "$err" || fail "process $who is not declared lost"
 heal "$who"
 until_true 60 gone "$victim" || fail "process $who was declared lost, and lives"
 mark

@@ -141,7 +141,7 @@ mapfile -t ranks < <(ranks_of "$pid")
 must_kill "$pid" "$(mpirun_of "$pid")" "${ranks[@]}"
 finish
 start 1
-until_true 5 grep -q 'table tail: the replica of process 1 is excluded' "$err" ||
+until_true 5 grep -q 'table tail: the replica of rank 1 is excluded' "$err" ||
     fail "a copy is left out without a word"
 stop
 report

@@ -83,8 +83,8 @@ stop
 start 1
 for table in ep lp ea; do
     is_said "$table"
-    ends_with 1 'start at least 2 processes' --table "$table" get a
-    ends_with 1 'start at least 2 processes' --table "$table" put a newer
+    ends_with 1 'start at least 2 ranks' --table "$table" get a
+    ends_with 1 'start at least 2 ranks' --table "$table" put a newer
 done
 stop
 start 2

@@ -27,6 +27,6 @@ echo "- mistakes"
 run "$cairn" run --quiet -n 1 --dir mistakes --restarts 0 -- ./kinds mistakes
 [ "$code" -ne 0 ] || fail "an uncaught error was ignored"
 [ "$(cat "$out")" = "from save" ] || show=$out fail "mistakes"
-expect_text "$err" '^cairn: process 0: protect: values is protected already$' "an uncaught error"
+expect_text "$err" '^cairn: rank 0: protect: values is protected already$' "an uncaught error"
 expect_no_text "$err" 'terminate called|signal' "an uncaught error"
 report

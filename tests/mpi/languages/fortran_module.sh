@@ -50,7 +50,7 @@ echo "- mistakes"
 run mpirun -n 1 "${raw[@]}" ./versions mistakes
 expect_code 1 "an error without stat"
 [ "$(cat "$out")" = "the last mistake" ] || show=$out fail "mistakes"
-expect_text "$err" '^cairn: process 0: cairn_protect: last is not contiguous$' "an error without stat"
+expect_text "$err" '^cairn: rank 0: cairn_protect: last is not contiguous$' "an error without stat"
 [ "$(grep -c 'state grid seems to have an allocatable or pointer component' "$err")" -eq 1 ] || fail "no single warning"
 for argument in a 'a + 1' '(a)' 'a([1, 3])' 1.0; do
     echo "use cairn; real :: a(3); call cairn_protect('a', $argument); end" >temporary.f90

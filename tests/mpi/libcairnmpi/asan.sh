@@ -44,5 +44,5 @@ launch 9 "the user's options hold, and an overflow is found" -n 1 --trace -- ./d
 expect_text "$err" 'heap-buffer-overflow' "$what"
 launch 0 "linked, and recovered in place" -n 3 --interval 0.05 --spares 1 -- ./linked 20 500 1:0:wait:5
 expect_text "$out" '^3 processes: the right answer$' "$what"
-expect_text "$err" 'process 1 recovered in place' "$what"
+expect_text "$err" 'rank 1 recovered in place' "$what"
 report

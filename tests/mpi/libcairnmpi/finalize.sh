@@ -32,7 +32,7 @@ for way in "-- ./plain" "--mpi=yes -- ./plain" "-- ./linked" "--spares 1 -- ./pl
         echo "- $what"
         run "$cairn" run --dir dir --start-over -n 2 "${arguments[@]}" "$ranks"
         expect_code 1 "$what"
-        expect_text "$err" '^cairn: run: process [01] exited without calling MPI_Finalize.* not restarted' "$what"
+        expect_text "$err" '^cairn: run: rank [01] exited without calling MPI_Finalize.* not restarted' "$what"
         # mpirun 4.1 itself may crash before it names the cause. Only that is a reason to restart.
         grep -v '^cairn: run: mpirun was killed (signal 11); restart ' "$err" >"$room/rest"
         expect_no_text "$room/rest" '; restart |: done' "$what"

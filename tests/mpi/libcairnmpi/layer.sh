@@ -54,11 +54,11 @@ expect_text "$out" '^3 processes, 4 threads: all right$' "threads"
 echo "- what is missing stops the program"
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" missing
 expect_code 3 "a missing function"
-expect_text "$err" '^cairn: process 0: MPI_Comm_spawn: libcairnmpi does not have this function$' "a missing function"
+expect_text "$err" '^cairn: rank 0: MPI_Comm_spawn: libcairnmpi does not have this function$' "a missing function"
 
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" long
 expect_code 3 "a datatype of 4 GiB"
-expect_text "$err" '^cairn: process 0: libcairnmpi does not support datatypes of 2 GiB or more' "a datatype of 4 GiB"
+expect_text "$err" '^cairn: rank 0: libcairnmpi does not support datatypes of 2 GiB or more' "a datatype of 4 GiB"
 
 echo "- an error of MPI has the same exit status"
 for program in plain_calls layer_calls; do

@@ -79,5 +79,5 @@ run env KILLS="0:$((moments / 2)):0" KILLS_ROOM="$room/kills" KILLS_AFTER="$room
 expect_code 0 "$what"
 cmp -s "$out" "$room/answer-3" || show=$out fail "$what: another answer"
 # Open MPI 5 cannot spawn.
-[ ${#raw[@]} -gt 0 ] || expect_text "$err" '^cairn: process 0 recovered in place' "$what"
+[ ${#raw[@]} -gt 0 ] || expect_text "$err" '^cairn: rank 0 recovered in place' "$what"
 report

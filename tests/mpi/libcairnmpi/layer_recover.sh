@@ -49,11 +49,11 @@ EARLY=1 killed 2 1 0 1
 expect_text "$err" 'rank 1 ended before it had joined; restart ' "a death in MPI_Init"
 CAIRN_SPAWNS=4 killed 2 0 1 0 1:0:reduce:50
 CHANGED=1 killed 2 1 0 1 1:0:safe:50
-expect_text "$err" 'before cairn_restore this program sends other messages to process 0 than the first time' "another start"
+expect_text "$err" 'before cairn_restore this program sends other messages to rank 0 than the first time' "another start"
 
 AWAY=1 killed 2 1 0 1 0:0:wait:20
 expect_text "$err" 'the function that called cairn_mpi_restore has returned' "another function"
-expect_text "$err" 'this program cannot roll back in place \(it needs cairn_mpi_restore\): a process was lost' \
+expect_text "$err" 'this program cannot roll back in place \(it needs cairn_mpi_restore\): a rank was lost' \
     "another function"
 
 echo "- in C++, by an exception"
@@ -62,7 +62,7 @@ if mpicxx -O1 -I "$top/include" "$top/tests/mpi/libcairnmpi/layer_unwind.cpp" -o
     run "$cairn" run --quiet -n 2 --spares 1 --dir "$room/dir" --interval 0.02 -- "$room/unwind"
     expect_code 0 "C++"
     expect_text "$out" '^right, all ended$' "C++"
-    expect_text "$err" '^cairn: process 1 recovered in place' "C++"
+    expect_text "$err" '^cairn: rank 1 recovered in place' "C++"
     rm -rf "$room/dir"
 else
     fail "C++: it cannot be compiled"

@@ -35,7 +35,7 @@ fatal() {
     echo "- $what"
     run "$cairn" run --dir "$room/fatal-$1" --restarts 1 -n 2 "${@:3}" -- "$program" fatal "$1"
     [ "$code" -ne 0 ] || fail "$what: exit status 0"
-    expect_text "$err" "^cairn: process [01]: $2" "$what"
+    expect_text "$err" "^cairn: rank [01]: $2" "$what"
     expect_no_text "$err" 'restart 1 of|vanished' "$what"
 }
 fatal open 'MPI_File_open: MPI_ERR_NO_SUCH_FILE'

@@ -43,7 +43,7 @@ fi
 echo "- without a supervisor"
 run mpirun --oversubscribe "${raw[@]}" -n 2 -x "LD_PRELOAD=$build/src/libcairnmpi.so" "$tools/plain_mismatch" reduce
 expect_code 87 "mpirun"
-expect_text "$err" '^cairn: process 1: mistake \(collective-root\): MPI_Reduce .* roots or operations' "mpirun"
+expect_text "$err" '^cairn: rank 1: mistake \(collective-root\): MPI_Reduce .* roots or operations' "mpirun"
 
 echo "- under --watch mpi"
 finds call collective-call 'MPI_Allreduce meets MPI_Allgather on MPI_COMM_WORLD' \

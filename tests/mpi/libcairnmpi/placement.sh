@@ -53,6 +53,6 @@ until_true 60 grep -q 'recovered in place\|; restart ' "$err" || fail "no recove
 touch "$room/gate"
 finish
 expect_digest "a recovery in place"
-expect_text "$err" 'process 4 recovered in place' "a recovery in place"
+expect_text "$err" 'rank 4 recovered in place' "a recovery in place"
 expect_no_text "$err" '; restart ' "a recovery in place"
 report

@@ -54,7 +54,7 @@ other_ranks() {
 
     fresh 85 'fixed arrived stop' 3
     again 1 'fixed arrived' 2
-    says 'has messages in flight: it restarts on 3 processes, not on 2'
+    says 'has messages in flight: it restarts on 3 ranks, not on 2'
 }
 
 [ $# -gt 0 ] || set -- relaunch rollback versions other_ranks

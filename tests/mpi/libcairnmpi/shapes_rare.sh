@@ -39,7 +39,7 @@ more_ranks() {
 refused_ranks() {
     fresh 85 'blocks stop' 3 --files host
     again 1 'blocks' 2
-    says 'state block.* is per process, so this snapshot restarts only on 3 processes, not on 2'
+    says 'state block.* is per rank, so this snapshot restarts only on 3 ranks, not on 2'
     fresh 85 'flight stop' 2
     again 1 'flight' 3
     says 'has messages in flight'

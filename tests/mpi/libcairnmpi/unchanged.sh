@@ -108,9 +108,9 @@ expect_text "$err" 'sh uses MPI without Cairn, and would use the spares as ranks
 (sleep 5 && open_gate) & # `cairn run` looks three times, once a second
 launch 0 --spares 1 -- env "LD_PRELOAD=$tools/preload_gate.so" "GATE=$room/gate" GATE_AT=loading "$jobs/heat" --steps 10
 launch 3 --mpi=yes -- "$tools/plain_lacks" join
-expect_text "$err" '^cairn: process [01]: MPI_Comm_join: libcairnmpi does not have this function$' "$what"
+expect_text "$err" '^cairn: rank [01]: MPI_Comm_join: libcairnmpi does not have this function$' "$what"
 launch 3 --mpi=yes -- "$tools/plain_lacks" type
-expect_text "$err" '^cairn: process [01]: MPI_Type_size: MPI_ERR_TYPE: invalid datatype$' "$what"
+expect_text "$err" '^cairn: rank [01]: MPI_Type_size: MPI_ERR_TYPE: invalid datatype$' "$what"
 expect_no_text "$err" '; restart ' "$what"
 launch 0 --mpi=auto -- sh -c 'echo one'
 expect_text "$err" 'sh runs without libcairnmpi: nothing shows that it uses MPI' "$what"
@@ -121,7 +121,7 @@ expect_text "$err" '^cairn: this job uses Cairn itself, but --mpi has preloaded 
 launch 7 --mpi=yes -- "$ring" 20 . exit
 launch 0 --mpi=auto -- "$ring" 20 . abort
 launch 69 --mpi=auto --restarts 0 -- "$ring" 20 . again
-expect_text "$err" 'process 1 gave up \(exit status 75' "$what"
+expect_text "$err" 'rank 1 gave up \(exit status 75' "$what"
 launch 134 --mpi=yes -- "$ring" 20 . crash
 expect_text "$err" 'not restarted$' "$what"
 

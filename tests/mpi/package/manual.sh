@@ -58,7 +58,7 @@ pattern_of() {
 # Progress is printed when a run takes long, and a notice when a recovery takes more than a second.
 seen() {
     sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//
-        /^cairn: run: process [0-9]+ died; the job is relaunched unless /d' "$1"
+        /^cairn: run: rank [0-9]+ died; the job is relaunched unless /d' "$1"
 }
 
 # A sign and a plural vary with their number.

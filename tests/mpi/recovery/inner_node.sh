@@ -22,10 +22,10 @@ keys=$("$cairn" kv --dir "$dir" status --json | sed -n 's/.*"keys":"\{0,1\}\([0-
 stopped=$(rank_pid "$dir" 2)
 killed=$(rank_pid "$dir" 8)
 kill -STOP "$stopped"
-until_true 30 grep -q 'process 2 recovered in place' "$err" || fail "the stopped rank is not replaced"
+until_true 30 grep -q 'rank 2 recovered in place' "$err" || fail "the stopped rank is not replaced"
 kill -CONT "$stopped" 2>/dev/null # it ends when it learns that it is lost
 must_kill "$killed"
-until_true 30 grep -q 'process 8 recovered in place' "$err" || fail "the killed rank is not replaced"
+until_true 30 grep -q 'rank 8 recovered in place' "$err" || fail "the killed rank is not replaced"
 let_go
 finish
 expect_code 0 "inner nodes"

@@ -23,7 +23,7 @@ for pages in 5 9; do
     echo "- $what"
     run "$cairn" run --quiet -n 2 --spares 1 --dir "$room/small/dir" -- "${job[@]}"
     expect_code 73 "$what"
-    expect_text "$err" '^cairn: process 0: .*([Ss]pace|full)' "$what"
+    expect_text "$err" '^cairn: rank 0: .*([Ss]pace|full)' "$what"
     expect_no_text "$err" '; restart ' "$what"
     umount --lazy "$room/small"
 done

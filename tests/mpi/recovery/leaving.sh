@@ -24,7 +24,7 @@ expect_left 8
 expect_no_text "$err" 'is lost' "$what"
 # A leaf sends its answer and COMPLETE; when leaving also CONFIRM, and some of that again to a new parent.
 for leaf in 2 3 5 6 8 9; do
-    expect_text "$err" "^cairn: process $leaf: sent [1-3] messages to join and [1-9] to leave$" "$what"
+    expect_text "$err" "^cairn: rank $leaf: sent [1-3] messages to join and [1-9] to leave$" "$what"
 done
 
 what="with a spare, an inner node is killed in cairn_finalize"
@@ -35,10 +35,10 @@ what="an inner node dies while the others are in cairn_finalize"
 leave --survive -- "$tools/program_lost" 10 leaving 4
 expect_code 0 "$what"
 [ "$(grep -c '^leaving: process [0-9]*, 0 failures' "$out")" -eq 9 ] || fail "$what: not all came to their end"
-expect_text "$err" 'process 4 is lost; the others continue' "$what"
+expect_text "$err" 'rank 4 is lost; the others continue' "$what"
 
 what="an inner node does not call cairn_finalize"
 leave --restarts 0 -- "$tools/program_leaving" late 7
 [ "$code" -ne 0 ] || fail "$what: status 0"
-expect_text "$err" 'cairn_finalize: only 9 of 10 processes called it within 0.1 s; process 7 did not' "$what"
+expect_text "$err" 'cairn_finalize: only 9 of 10 ranks called it within 0.1 s; rank 7 did not' "$what"
 report

@@ -20,7 +20,7 @@ lose() {
     expect_no_text "$err" 'not true|PMIX|MPI_ABORT|errno' "$name without $victim"
     expect_text "$err" 'done in .* 0 restarts' "$name without $victim"
     [ "$name" = leaving ] || [ "$name" = late ] ||
-        expect_text "$err" "process $victim is lost; the others continue; no more snapshots" "$name without $victim"
+        expect_text "$err" "rank $victim is lost; the others continue; no more snapshots" "$name without $victim"
 }
 
 for name in ${1:-received torn sent collective serve snapshot leaving late}; do
@@ -39,7 +39,7 @@ survive() {
 echo "- cairn run: a job that is not made for it is restarted"
 survive unready 1
 expect_code 0 "unready"
-expect_text "$err" 'process 1 is lost' "unready"
+expect_text "$err" 'rank 1 is lost' "unready"
 expect_text "$err" 'done in .* 1 restart' "unready"
 [ "$(grep -c '^unready: process [0-9]*, 0 failures' "$out")" -eq 4 ] || fail "unready: not all in the second launch"
 

@@ -81,7 +81,7 @@ for name in heat bank; do
     lose_parts
     must_kill "$(pid_of 2)"
     answered 1
-    expect_text "$err" '^cairn: process 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of process 3\), noticed' "what is said"
+    expect_text "$err" '^cairn: rank 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of rank 3\), noticed' "what is said"
 done
 
 echo "- process 0, which coordinates; its file is there, but cannot be read as one"
@@ -92,30 +92,30 @@ for part in "$dir"/snapshots/*/process-000000.h5; do
 done
 must_kill "$(pid_of 0)"
 answered 1
-expect_text "$err" 'process 0 .* \(from the memory of process 1\)' "what is said"
+expect_text "$err" 'rank 0 .* \(from the memory of rank 1\)' "what is said"
 
 echo "- one after the other: what was kept is copied again to who took the place, without another snapshot"
 place heat 4 2
 snapshot 4
 lose_parts
 must_kill "$(pid_of 2)"
-until_true 30 grep -q 'process 2 recovered' "$err" || fail "$what: no recovery"
+until_true 30 grep -q 'rank 2 recovered' "$err" || fail "$what: no recovery"
 until_true 30 held 4 || fail "$what: not copied again"
 must_kill "$(pid_of 3)"
 answered 2
-expect_text "$err" 'process 2 .* \(from the memory of process 3\)' "the first"
-expect_text "$err" 'process 3 .* \(from the memory of process 0\)' "the second"
+expect_text "$err" 'rank 2 .* \(from the memory of rank 3\)' "the first"
+expect_text "$err" 'rank 3 .* \(from the memory of rank 0\)' "the second"
 
 echo "- the one that took the place dies: its own part was kept, too"
 place bank 4 2
 snapshot 4
 lose_parts
 must_kill "$(pid_of 1)"
-until_true 30 grep -q 'process 1 recovered' "$err" || fail "$what: no recovery"
+until_true 30 grep -q 'rank 1 recovered' "$err" || fail "$what: no recovery"
 until_true 30 held 4 || fail "$what: not copied again"
 must_kill "$(pid_of 1)"
 answered 2
-[ "$(grep -c 'process 1 .* (from the memory of process 2)' "$err")" -eq 2 ] || fail "$what: not from memory both times"
+[ "$(grep -c 'rank 1 .* (from the memory of rank 2)' "$err")" -eq 2 ] || fail "$what: not from memory both times"
 
 case $(mpirun --version 2>/dev/null) in
 *'(Open MPI) 5.'*) ;; # spawns nothing
@@ -126,10 +126,10 @@ case $(mpirun --version 2>/dev/null) in
     snapshot 3
     lose_parts
     must_kill "$(pid_of 1)"
-    until_true 30 grep -q 'process 1 recovered' "$err" || fail "$what: no recovery"
+    until_true 30 grep -q 'rank 1 recovered' "$err" || fail "$what: no recovery"
     until_true 30 held 3 || fail "$what: not copied again"
     answered 1
-    expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "what is said"
+    expect_text "$err" 'rank 1 .* \(from the memory of rank 2\)' "what is said"
     export CAIRN_SPAWNS=0
     ;;
 esac
@@ -141,10 +141,10 @@ rm -f "$dir"/snapshots/*/process-000003.h5
 kill -STOP "$(pid_of 2)" "$(pid_of 3)" # so that neither is noticed before the other
 must_kill "$(pid_of 2)" "$(pid_of 3)"
 answered -
-expect_text "$err" 'process 2: no copy of its part of snapshot [0-9]+ is in memory; it was read from its file' \
+expect_text "$err" 'rank 2: no copy of its part of snapshot [0-9]+ is in memory; it was read from its file' \
     "what is said"
 expect_text "$err" '2 from its file' "the sources"
-expect_text "$err" 'from the memory of process 0' "the sources"
+expect_text "$err" 'from the memory of rank 0' "the sources"
 
 echo "- copies that change in memory are noticed: the file serves"
 export CAIRN_SHARED_MEMORY=0 # the damage is done in MPI_Isend
@@ -155,7 +155,7 @@ snapshot 3
 until_true 30 grep -q kept "$room/said" || fail "$what: nothing was changed"
 must_kill "$(pid_of 1)"
 answered 1
-expect_text "$err" 'process 1: the copy of its part of snapshot [0-9]+ in the memory of process 2 is damaged' "what is said"
+expect_text "$err" 'rank 1: the copy of its part of snapshot [0-9]+ in the memory of rank 2 is damaged' "what is said"
 expect_text "$err" '\(from its file\)' "the source"
 
 echo "- copies that change on their way are refused"

@@ -57,7 +57,7 @@ for one in 'off partner' 'shared=off,memory=0.3 partner' 'off xor' 'shared=off,m
     expect_code 0 "a host's processes"
     cmp -s "$out" "$room/expected" || fail "another answer"
     expect_text "$err" 'recovered in place on (a spare|spares) from' "what is said"
-    [ "$(grep -o 'from the memory of \(process [02]\|its group\)' "$err" | wc -l)" -eq 2 ] || fail "not both from the memory of the other host"
+    [ "$(grep -o 'from the memory of \(rank [02]\|its group\)' "$err" | wc -l)" -eq 2 ] || fail "not both from the memory of the other host"
     ! grep -E 'restart|from its file|older snapshot' "$err" || fail "more than that"
     rm -rf "$dir"
 done

@@ -71,7 +71,7 @@ for name in heat bank; do
     until_true 30 in_memory || fail "$what: no snapshot in memory"
     must_kill "$(pid_of 2)"
     answered 1 0
-    expect_text "$err" 'process 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of process 3\)' "what is said"
+    expect_text "$err" 'rank 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of rank 3\)' "what is said"
     [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something was written: $(ls "$dir/snapshots")"
 done
 
@@ -105,7 +105,7 @@ until_true 30 in_memory || fail "$what: no snapshot in memory"
 kill -STOP "$(pid_of 2)" "$(pid_of 3)"
 must_kill "$(pid_of 2)" "$(pid_of 3)"
 answered - 0
-expect_text "$err" 'process [23]: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
+expect_text "$err" 'rank [23]: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
 
 echo "- the same when there is none in DIR: a new launch"
 place bank 4 2 shared=off,memory=0.2

@@ -70,7 +70,7 @@ carried_by_another() {
 }
 
 killed 1 heat 4 1 --kill 2@50%
-expect_text "$err" '^cairn: process 2 recovered in place on a spare from snapshot [0-9]+, noticed after [0-9.]+ s, [0-9.]+ s in all$' "what is said"
+expect_text "$err" '^cairn: rank 2 recovered in place on a spare from snapshot [0-9]+, noticed after [0-9.]+ s, [0-9.]+ s in all$' "what is said"
 killed 1 bank 4 1 --kill 1@60%
 killed 1 heat 4 1 --kill 0@40%
 killed 1 heat 2 1 --kill 1@55%
@@ -141,7 +141,7 @@ export CAIRN_SPAWNS=0
 echo "- neither spare nor spawning: a new launch"
 CAIRN_KILL_WAITS=1 LINGER_TIMES=5 place bank 3 1 --kill 1@50% --kill 2@80%
 LINGER_TIMES=5 answered 1 1
-expect_text "$err" 'process 2 is lost, and there is no spare left to replace it' "what is said"
+expect_text "$err" 'rank 2 is lost, and there is no spare left to replace it' "what is said"
 
 echo "- before the first snapshot: a new launch"
 place bank 3 1 --kill 1@0

@@ -24,7 +24,7 @@ command_at() { # RATE
 
 # How many processes were replaced, by what the leaders said.
 replaced() {
-    sed -n 's/^cairn: process\(es\)\? \([0-9, and]*\) recovered in place .*/\2/p' "$err" | grep -Eo '[0-9]+' | wc -l
+    sed -n 's/^cairn: ranks\? \([0-9, and]*\) recovered in place .*/\2/p' "$err" | grep -Eo '[0-9]+' | wc -l
 }
 
 # A relaunch is right when there was nothing to go back to, when the spares are used up, when a majority of those that
@@ -84,7 +84,7 @@ expect_code 69 "no restart is allowed"
 run "$cairn" run --dir "$dir" -n 3 --spares 2 --interval 30 --kill 1@80% -- "${command[@]}"
 expect_code 0 "on 3 processes after 4"
 cmp -s "$out" "$expected" || fail "on 3 processes after 4: another answer"
-expect_text "$err" 'of 4 processes on 3' "on 3 processes after 4"
+expect_text "$err" 'of 4 ranks on 3' "on 3 processes after 4"
 command_at 1500K
 
 # Wrong input is refused as ever, and once.

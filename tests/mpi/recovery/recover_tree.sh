@@ -27,7 +27,7 @@ request_snapshot() {
 }
 
 has_recovered() {
-    grep -Eq "^cairn: process[a-z0-9, ]* $1[ ,].*recovered in place" "$err"
+    grep -Eq "^cairn: rank[a-z0-9, ]* $1[ ,].*recovered in place" "$err"
 }
 
 CAIRN_STATS=1 begin_lasting 1000 "$cairn" run --quiet --dir "$dir" --hostfile "$room/hosts" -n 10 --spares 4 \
@@ -46,14 +46,14 @@ expect_code 0 "two recoveries"
 cmp -s "$out" "$room/expected" || fail "another answer"
 expect_no_text "$err" '; restart ' "two recoveries"
 # Each partner is four processes further on, and so on another host.
-expect_text "$err" '(\(|4 )from the memory of process 8' "the inner node's part"
-expect_text "$err" '(\(|6 )from the memory of process 0' "a leaf's part"
+expect_text "$err" '(\(|4 )from the memory of rank 8' "the inner node's part"
+expect_text "$err" '(\(|6 )from the memory of rank 0' "a leaf's part"
 
 # In each view, a process sends READY to its parent and RESUME to its children.
-views=$(sed -n 's/^cairn: process 9: sent .* messages to recover, in \([0-9]*\) views$/\1/p' "$err")
+views=$(sed -n 's/^cairn: rank 9: sent .* messages to recover, in \([0-9]*\) views$/\1/p' "$err")
 [ "${views:-9}" -le 4 ] || fail "$views views"
 for expected in 0:3 1:3 2:1 3:1 4:3 5:1 6:1 7:3 8:1 9:1; do
-    sent=$(sed -n "s/^cairn: process ${expected%:*}: sent \([0-9]*\) messages to recover.*/\1/p" "$err")
+    sent=$(sed -n "s/^cairn: rank ${expected%:*}: sent \([0-9]*\) messages to recover.*/\1/p" "$err")
     if [ "${sent:-0}" -lt "${expected#*:}" ] || [ "$sent" -gt $((${expected#*:} * views)) ]; then
         fail "process ${expected%:*} has sent $sent messages in $views views"
     fi

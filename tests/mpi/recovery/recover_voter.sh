@@ -22,7 +22,7 @@ for round in 1 2 3; do
     for job in "$room/$round"-*; do
         show=$job/err
         expect_text "$job/out" '^seven 1400$' "job ${job##*/}"
-        expect_text "$job/err" '^cairn: process 0 recovered in place' "job ${job##*/}"
+        expect_text "$job/err" '^cairn: rank 0 recovered in place' "job ${job##*/}"
     done
 done
 report

@@ -35,7 +35,7 @@ for signal in KILL STOP; do
     begun=$EPOCHREALTIME
     victim=$(pid_of 2)
     kill -"$signal" "$victim"
-    until_true 10 grep -q 'process 2 is lost' "$err" || fail "SIG$signal: not noticed"
+    until_true 10 grep -q 'rank 2 is lost' "$err" || fail "SIG$signal: not noticed"
     took=$(awk -v a="$begun" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.2f", b - a }')
     echo "  noticed after $took s"
     kill -CONT "$victim" 2>/dev/null # it ends by itself when it hears that it is lost

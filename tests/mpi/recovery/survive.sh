@@ -103,7 +103,7 @@ run "$cairn" run --survive -n 4 --interval off --kill 3@90% --dir "$room/mixed" 
 expect_code 0 "4 with --survive again"
 same "4 with --survive again"
 
-echo "- stopped on request after process 0 was lost"
+echo "- stopped on request after rank 0 was lost"
 CAIRN_KILL_WAITS=1 begin_lasting_scan "$cairn" run --survive -n 3 --interval 0.2 --kill 0@40% --dir "$room/stop" -- \
     "${scan[@]}"
 until_true 20 rank_shows "$room/stop" 1 ' lost 1 ' || fail "stop: nobody was lost"
@@ -123,7 +123,7 @@ rm -rf "$room/heat"
 run "$cairn" run --survive -n 4 --interval 0.1 --kill 2@60% --dir "$room/heat" -- "${heat[@]}"
 expect_code 0 "heat"
 cmp -s "$out" "$room/heat.txt" || fail "heat: another answer"
-expect_text "$err" 'process 2 is lost' "heat"
+expect_text "$err" 'rank 2 is lost' "heat"
 expect_text "$err" 'restart 1 of' "heat"
 
 report

@@ -83,7 +83,7 @@ for one in 'large 4 1 xor' 'large 5 1 xor=3' 'bank 5 1 xor=2' 'heat 2 1 xor=16';
     lose_parts
     must_kill "$(pid_of 1)"
     answered 1
-    expect_text "$err" '^cairn: process 1 recovered in place on a spare from snapshot [0-9]+ \(from the memory of its group\), noticed' "what is said"
+    expect_text "$err" '^cairn: rank 1 recovered in place on a spare from snapshot [0-9]+ \(from the memory of its group\), noticed' "what is said"
 done
 
 echo "- one after the other, process 0 too: what is worked out is in the parities again, without another snapshot"
@@ -122,7 +122,7 @@ until_true 30 running 4 || give_up "$what: never ran"
 until_true 30 held 4 || fail "$what: no snapshot in memory"
 must_kill "$(pid_of 2)"
 answered 1
-expect_text "$err" 'process 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of its group\)' "what is said"
+expect_text "$err" 'rank 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of its group\)' "what is said"
 [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something was written: $(ls "$dir/snapshots")"
 
 case $(mpirun --version 2>/dev/null) in
@@ -136,7 +136,7 @@ case $(mpirun --version 2>/dev/null) in
     until_true 30 recovered 1 || fail "$what: no recovery"
     until_true 30 held 4 || fail "$what: not in the parities again"
     answered 1
-    expect_text "$err" 'process 1 .* \(from the memory of its group\)' "what is said"
+    expect_text "$err" 'rank 1 .* \(from the memory of its group\)' "what is said"
     export CAIRN_SPAWNS=0
     ;;
 esac
@@ -150,7 +150,7 @@ snapshot 4
 until_true 30 grep -q kept "$room/said" || fail "$what: nothing was changed"
 must_kill "$(pid_of 1)"
 answered 1
-expect_text "$err" 'process 1: the XOR parity of its part of snapshot [0-9]+ in memory is damaged' "what is said"
+expect_text "$err" 'rank 1: the XOR parity of its part of snapshot [0-9]+ in memory is damaged' "what is said"
 expect_text "$err" '\(from its file\)' "the source"
 
 echo "- pieces that change on their way are refused"

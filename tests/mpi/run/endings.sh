@@ -38,7 +38,7 @@ for more in "" "--spares 1"; do
     run "$cairn" run --quiet -n 2 $more --interval 0 --dir "$room/dir" --start-over -- env LD_PRELOAD="$tools/preload_finishing.so" "${scan[@]}"
     expect_code 0 "scan $more"
     cmp -s "$out" "$room/expected" || fail "scan $more: another answer, or not once"
-    expect_text "$err" 'process 1 is lost|process 1 was killed|a process was lost' "scan $more"
+    expect_text "$err" 'rank 1 is lost|rank 1 was killed|a rank was lost' "scan $more"
 done
 
 echo "- the job succeeds, and the script around it fails"
@@ -60,7 +60,7 @@ for ending in 'exit 3' 'kill -KILL $$' 'echo finished'; do
         expect_text "$out" '^finished$' "a slow script"
     else
         [[ $code = [13] ]] || fail "a slow script, $ending: exit status $code"
-        expect_text "$err" 'sh failed after process 1 had ended' "a slow script, $ending"
+        expect_text "$err" 'sh failed after rank 1 had ended' "a slow script, $ending"
     fi
 done
 

@@ -71,7 +71,7 @@ until_true 30 has_committed "$dir" || fail "no snapshot"
 must_kill "$(pgrep -P "$(daemon_of "$(mpirun_of "$pid")" cairn)" | tail -n 1)"
 let_go
 finish
-disturbed "a rank on the other host" 'process [23] was killed \(signal 9\)'
+disturbed "a rank on the other host" 'rank [23] was killed \(signal 9\)'
 
 echo "- mpirun is killed"
 begin_lasting 1000 "${start[@]}"
@@ -107,7 +107,7 @@ expect_text "$out" '^4 processes: the right answer$' "$what"
 expect_text "$err" 'restarted from snapshot' "$what"
 layer "the same in place" --spares 1 -- "$tools/layer_recover" 20 500 3:0:alltoall:5
 expect_text "$out" '^4 processes: the right answer$' "$what"
-expect_text "$err" 'process 3 recovered in place' "$what"
+expect_text "$err" 'rank 3 recovered in place' "$what"
 rm -rf "$dir"
 
 what="a host without the library"
@@ -153,7 +153,7 @@ survived() {
     expect_text "$err" 'done in .* 0 restarts' "$1"
     rm -rf "$dir"
 }
-expect_text "$err" 'process 3 is lost; the others continue' "a rank is killed, survive mode"
+expect_text "$err" 'rank 3 is lost; the others continue' "a rank is killed, survive mode"
 survived "a rank is killed, survive mode"
 begin_lasting_scan "${survive[@]}" -- "$jobs/scan" --read-rate 1M "${query[@]}"
 until_true 30 rank_shows "$dir" 3 running || fail "never began"
@@ -161,7 +161,7 @@ sleep 0.5
 must_kill "$(daemon_of "$(mpirun_of "$pid")" cairn)"
 let_go
 finish
-expect_text "$err" '2 processes were lost' "a daemon is killed, survive mode"
+expect_text "$err" '2 ranks were lost' "a daemon is killed, survive mode"
 survived "a daemon is killed, survive mode"
 
 # Nobody would be suspected for its silence: the kernels of other hosts say that it has ended. Six ranks alone on their hosts: one
@@ -192,7 +192,7 @@ for whom in leader other; do
     finish
     expect_code 0 "alone: $whom"
     cmp -s "$out" "$room/expected" || fail "alone: $whom: another answer"
-    expect_text "$err" "process $victim recovered in place on a spare" "alone: $whom"
+    expect_text "$err" "rank $victim recovered in place on a spare" "alone: $whom"
     rm -rf "$dir"
 done
 

@@ -7,7 +7,7 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 export CAIRN_SPAWNS=0
-in_place='^cairn: process 0 recovered in place'
+in_place='^cairn: rank 0 recovered in place'
 cd "$room" && mkdir work || exit
 
 # fed SCRIPT COMMAND...: SCRIPT starts the command, with the input that it has made of the file $0.

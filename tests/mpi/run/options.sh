@@ -64,6 +64,6 @@ echo "- a wait that is too long"
 rm -rf "$dir"
 run "$cairn" run --dir "$dir" -n 2 --interval off --wait-timeout "$slowness" --restarts 0 -- "$tools/program_wait"
 expect_code 69 "--wait-timeout"
-expect_text "$err" "no message from process 1 within $slowness s" "--wait-timeout"
-expect_text "$err" 'process 0 gave up \(exit status 75' "--wait-timeout"
+expect_text "$err" "no message from rank 1 within $slowness s" "--wait-timeout"
+expect_text "$err" 'rank 0 gave up \(exit status 75' "--wait-timeout"
 report

@@ -36,7 +36,7 @@ check_operations() {
         give_up "$what: no rounds"
     must_kill "$(rank_pid "$dir" 2)"
     finish
-    expect_text "$err" 'process 2 was killed' "$what"
+    expect_text "$err" 'rank 2 was killed' "$what"
 
     ticks=$(of '^open-read stop$')
     echo "  $rounds rounds, $ticks ticks of the supervisor: $(of '^open') opens, $(of '^stat') stats"

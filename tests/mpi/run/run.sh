@@ -40,7 +40,7 @@ expect_text "$dir/log/mpirun.log" '^== launch 1' "the log"
 fresh
 run "$cairn" run --dir "$dir" --restarts 0 -n 1 -- sh -c 'printf half; sleep 0.3; kill -9 $$'
 expect_no_text "$err" 'mpirun noticed|-----|Primary job' "mpirun's noise behind half a line of output"
-expect_text "$err" 'process 0 was killed \(signal 9\)' "who died, behind half a line of output"
+expect_text "$err" 'rank 0 was killed \(signal 9\)' "who died, behind half a line of output"
 
 echo "- the job's own failure is passed on and not restarted"
 for how in exit:3 abort:3; do
@@ -48,12 +48,12 @@ for how in exit:3 abort:3; do
     run "$cairn" run --dir "$dir" -n 2 -- "$fake" --at 3 1 $how
     expect_code 3 "$how"
     expect_no_text "$err" 'restart 1' "$how"
-    expect_text "$err" 'process 1 ended with exit status 3' "$how"
+    expect_text "$err" 'rank 1 ended with exit status 3' "$how"
 done
 fresh
 run "$cairn" run --dir "$dir" -n 3 -- "$fake" --at 3 1 exit:0
 expect_code 1 "exit:0 in the middle of the job"
-expect_text "$err" 'process 1 ended with exit status 0 in the middle of the job' "exit:0 in the middle of the job"
+expect_text "$err" 'rank 1 ended with exit status 0 in the middle of the job' "exit:0 in the middle of the job"
 expect_no_text "$err" 'vanished|; restart' "exit:0 in the middle of the job"
 fresh
 run "$cairn" run --dir "$dir" -n 2 -- "$fake" --no-such-option
@@ -72,9 +72,9 @@ while read -r how pattern; do
     expect_text "$err" "$pattern; restart 1 of 10; no snapshot was committed yet: starting from the beginning" "$how"
     expect_text "$out" '^fake: 20 steps$' "$how"
 done <<'CASES'
-signal:9 process 1 was killed \(signal 9\)
-signal:11 process 1 crashed \(signal 11.*\)
-exit:75 process 1 gave up \(exit status 75.*\)
+signal:9 rank 1 was killed \(signal 9\)
+signal:11 rank 1 crashed \(signal 11.*\)
+exit:75 rank 1 gave up \(exit status 75.*\)
 CASES
 fresh
 run "$cairn" run --dir "$dir" -n 2 -- "$fake" --before signal:9
@@ -84,7 +84,7 @@ echo "- killed when the answer is out: no second answer"
 fresh
 run "$cairn" run --dir "$dir" -n 3 -- "$fake" --late
 expect_code 0 "killed at the end"
-expect_text "$err" 'process 1 was killed \(signal 9\), but the job had ended by then' "killed at the end"
+expect_text "$err" 'rank 1 was killed \(signal 9\), but the job had ended by then' "killed at the end"
 [ "$(wc -l <"$out")" -eq 1 ] || fail "killed at the end: the answer is not there once"
 
 echo "- hang"
@@ -102,7 +102,7 @@ expect_code 0 "an earlier library"
 expect_text "$err" "rank 2 \(.*\) stalled at step 4; restart 1" "an earlier library"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --survive -- "$fake" --old --at 3 1 exit:3
-expect_text "$err" 'process 1 ended with exit status 3' "an earlier library"
+expect_text "$err" 'rank 1 ended with exit status 3' "an earlier library"
 
 echo "- gives up"
 fresh
@@ -110,7 +110,7 @@ run "$cairn" run --dir "$dir" -n 2 --restarts 2 -- "$fake" --at 3 1 signal:9 --a
 expect_code 69 "gives up"
 expect_text "$err" 'still failing after 2 restarts' "gives up"
 expect_text "$err" "To resume: $cairn resume $dir\$" "gives up"
-[ "$(grep -c 'launch [0-9]: process 1 was killed' "$err")" -eq 3 ] || fail "gives up: three failures are not told"
+[ "$(grep -c 'launch [0-9]: rank 1 was killed' "$err")" -eq 3 ] || fail "gives up: three failures are not told"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 0 -- "$fake" --at 3 1 signal:9
 expect_code 69 "no restart allowed"

@@ -19,7 +19,7 @@ else
     grep -q '^<svg ' curve.svg && grep -q 'class="Amdahl"' curve.svg && grep -q 'class="Gustafson"' curve.svg &&
         [ "$(grep -c 'class="measured"><title>' curve.svg)" -eq 2 ] && grep -q '^</svg>$' curve.svg || fail "the SVG is not whole"
 fi
-expect_text "$err" 'scale: 2 processes, run 2 of 2: [0-9.]+ s' "a line for each run"
+expect_text "$err" 'scale: 2 ranks, run 2 of 2: [0-9.]+ s' "a line for each run"
 cp "$out" sweep.json
 if command -v node >/dev/null; then
     run node -e '
@@ -48,7 +48,7 @@ echo "- weak scaling: each grown problem also runs on one process, unless it fai
 problem='echo "size $0 on $OMPI_COMM_WORLD_SIZE" >>"$1"; [ "$0/$OMPI_COMM_WORLD_SIZE" != 30/1 ]'
 run "$cairn" scale --weak -n 1,2,3 --repeat 2 --no-trace --json --dir weak -- sh -c "$problem" '{10:20:30}' "$room/sizes"
 [ "$code" -eq 0 ] || grep -q 'no law can be fitted' "$err" || fail "weak scaling: exit status $code"
-expect_text "$err" 'the problem of 3 processes does not run on one' "weak scaling"
+expect_text "$err" 'the problem of 3 ranks does not run on one' "weak scaling"
 [ "$(sort sizes | uniq -c | tr -s ' \n' ' ')" = " 2 size 10 on 1 2 size 20 on 1 4 size 20 on 2 1 size 30 on 1 6 size 30 on 3 " ] ||
     show=sizes fail "weak scaling: other runs than expected"
 [ "$(grep -oE '"sequential": ?(null|[0-9])' "$out" | sed 's/.*[0-9]$/time/; s/.*null/none/' | xargs)" = "time time none" ] ||
@@ -61,13 +61,13 @@ expect_no_text "$out" '[1-9][0-9][0-9][.][0-9] % .*serial' "more processes are s
 echo "- an MPI program that knows nothing of Cairn, and more processes than cores"
 run "$cairn" scale -n 1,1000 --no-trace --repeat 1 -- /bin/false
 [ "$code" -ne 0 ] || fail "a program that fails"
-expect_text "$err" 'the run on 1 process ended with status 1' "a program that fails"
+expect_text "$err" 'the run on 1 rank ended with status 1' "a program that fails"
 cores=$(sed -n 's/.*"cores":\([0-9]*\).*/\1/p' sweep/1/costs.json)
 run "$cairn" scale -n "$((cores + 1)),$((cores + 2))" --repeat 1 --no-trace --quiet -- "$tools/plain_ring"
 expect_code 1 "more processes than cores"
 expect_text "$out" "^ +$((cores + 1))\* " "more processes than cores"
 expect_text "$out" "more processes than cores \($cores\)" "more processes than cores"
-expect_text "$err" 'no law can be fitted: two numbers of processes' "more processes than cores"
+expect_text "$err" 'no law can be fitted: two numbers of ranks' "more processes than cores"
 
 echo "- wrong command lines"
 refuse() { # refuse PATTERN ARGS...

@@ -34,9 +34,9 @@ expect_report cairn-heat '^cairn-heat: running$' 'progress +[0-9.]+%, step [0-9]
 what="a rank is killed"
 must_kill "$(rank_pid cairn-heat 1)"
 await_status cairn-heat '"seconds_down":[0-9]'
-expect_status cairn-heat '"cause":"process 1 was killed \(signal 9\)","launch":0,"recovery":"relaunch"' \
+expect_status cairn-heat '"cause":"rank 1 was killed \(signal 9\)","launch":0,"recovery":"relaunch"' \
     "$has_lost_work" '"state":"running"'
-expect_report cairn-heat ':[0-9]{2}  process 1 was killed' 'of work lost; relaunched after .*, from snapshot [1-9]'
+expect_report cairn-heat ':[0-9]{2}  rank 1 was killed' 'of work lost; relaunched after .*, from snapshot [1-9]'
 
 what="stopped, and watched until then"
 "$cairn" status --watch --interval 0.1 --json >"$room/watched" &

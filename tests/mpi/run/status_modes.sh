@@ -20,7 +20,7 @@ cost=$has_lost_work
 for rank in 1 0; do # the second is the one that reports to the supervisor
     until_true 30 last_event_is_snapshot spares || give_up "$what: no snapshot"
     must_kill "$(rank_pid spares "$rank")"
-    await_status spares "\"cause\":\"process $rank was lost\",\"launch\":0,\"recovery\":\"in_place\",$cost"
+    await_status spares "\"cause\":\"rank $rank was lost\",\"launch\":0,\"recovery\":\"in_place\",$cost"
     cost='"snapshot":[1-9][0-9]*,"seconds_lost":[0-9]' # the time of rank 0's last commit may be lost with it
 done
 let_go
@@ -32,7 +32,7 @@ what="a survived loss"
 begin "$cairn" run --dir survive -n 3 --survive -- "$jobs/coord" --quiet
 until_true 30 "$cairn" kv --dir survive put key value || give_up "$what: it does not run"
 must_kill "$(rank_pid survive 0)"
-await_status survive '"cause":"process 0 was lost","launch":0,"recovery":"survived"'
+await_status survive '"cause":"rank 0 was lost","launch":0,"recovery":"survived"'
 expect_report survive '^survive: running$' 'the others continued'
 "$cairn" stop survive >/dev/null
 finish

@@ -127,7 +127,7 @@ rm -rf "$dir"
 CAIRN_TERM=0.2 begin "$cairn" run --survive --dir "$dir" -n 2 --interval off -- "$tools/program_compute" 2 5
 until_true 30 all_run || fail "SIGTERM to one that computes: it does not run"
 kill -TERM "$(pid_of 1)"
-until_true 30 grep -q 'process 1 is lost' "$err" || fail "SIGTERM to one that computes: it lives"
+until_true 30 grep -q 'rank 1 is lost' "$err" || fail "SIGTERM to one that computes: it lives"
 finish
 rm -rf "$dir"
 
@@ -137,7 +137,7 @@ until_true 30 has_committed "$dir" || fail "superseded: no snapshot"
 sed -i 's/"launches": *1/"launches": 2/' "$dir/run.json"
 finish
 [ "$code" -ne 0 ] || fail "superseded: it came to its end"
-expect_text "$err" 'process [01]: launch 0 of .* was superseded by a later one: this process exits' "superseded"
+expect_text "$err" 'rank [01]: launch 0 of .* was superseded by a later one: this process exits' "superseded"
 rm -rf "$dir"
 
 echo "- one run makes room for another"
@@ -205,7 +205,7 @@ export CRASHES=$room/crashes SLURM_JOB_NODELIST=a
 rm -rf "$dir"
 CRASH=1 PATH=$room/fake:$PATH run "${go[@]}" --launcher srun -- "$jobs/bank" --accounts 10 --transfers 10
 expect_code 0 "one crash"
-expect_text "$err" 'process 0 crashed \(signal 11.*\); restart 1 of' "one crash"
+expect_text "$err" 'rank 0 crashed \(signal 11.*\); restart 1 of' "one crash"
 rm -rf "$dir" "$CRASHES"
 CRASH=100 PATH=$room/fake:$PATH run "${go[@]}" --launcher srun -- "$jobs/bank" --accounts 10 --transfers 10
 expect_code 139 "crashes again and again"

@@ -166,10 +166,10 @@ paused() {
             pick "$what"
             victim=$(pid_of "$who")
             kill -STOP "$victim"
-            until_true 40 grep -q "process $who is lost; the others continue" "$err" || fail "$what: not declared lost"
+            until_true 40 grep -q "rank $who is lost; the others continue" "$err" || fail "$what: not declared lost"
             kill -CONT "$victim"
             until_true 20 none_of "$victim" || fail "$what: was declared lost, and lives"
-            expect_text "$err" "process $who: declared lost by the others" "$what paused for too long"
+            expect_text "$err" "rank $who: declared lost by the others" "$what paused for too long"
             until_true 10 test -s "$hist/code-$who" || fail "$what: no exit status"
             [ "$(cat "$hist/code-$who")" = 75 ] || fail "$what: exit status $(cat "$hist/code-$who") instead of 75"
             others_go_on "$what paused for too long" "$who"

@@ -59,7 +59,7 @@ refuse() { # refuse JOB PATTERN ARGS...
     [ "$(grep -c "^$job: " "$err")" -eq 1 ] || fail "$job $*: not said exactly once"
     [ ! -s "$out" ] || fail "$job $*: something on stdout"
 }
-refuse heat '--size 2: fewer rows than processes \(3\)' --size 2
+refuse heat '--size 2: fewer rows than ranks \(3\)' --size 2
 refuse heat '--size x: must be an integer' --size x
 refuse heat '--steps -1: must be an integer' --steps -1
 refuse heat '--alpha 0: ' --alpha 0

@@ -37,6 +37,6 @@ expect_code 0 "$what"
 
 links 2 vader error
 [ "$code" -ne 0 ] || fail "$what: the job has succeeded"
-expect_text "$err" 'MPI cannot reach process 1' "$what"
+expect_text "$err" 'MPI cannot reach rank 1' "$what"
 expect_no_text "$err" '^links: (the error|a message has)' "$what"
 report

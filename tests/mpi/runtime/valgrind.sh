@@ -56,6 +56,6 @@ expect_clean heat
 
 CAIRN_INTERVAL=0.2 under_valgrind 1 "$jobs/heat" --size 60 --steps 300
 expect_code 0 "heat on another number of processes"
-grep -q "of 2 processes on 1" "$err" || fail "the restart of heat took no snapshot"
+grep -q "of 2 ranks on 1" "$err" || fail "the restart of heat took no snapshot"
 [ "$failures" -eq 0 ] && echo "no error of memory in bank and heat"
 exit $((failures > 0))

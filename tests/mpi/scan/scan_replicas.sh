@@ -52,7 +52,7 @@ echo "- nothing is wrong: replicas are not touched"
 copies "$flights"
 answer 3 "all is there" a b c
 expect_text "$err" '; 0 B from replicas, 0 times a file was read elsewhere$' "all is there"
-expect_text "$err" 'process 0: [0-9]+ blocks?, .*; process 2: [0-9]+ blocks?, [0-9.]+ [kM]?B, busy [0-9.]+ s' \
+expect_text "$err" 'rank 0: [0-9]+ blocks?, .*; rank 2: [0-9]+ blocks?, [0-9.]+ [kM]?B, busy [0-9.]+ s' \
     "what each did"
 [ "$(grep -oE '[0-9]* blocks?, [0-9.]* [kM]*B, busy' "$err" | awk '{ n += $1 } END { print n }')" -eq 61 ] ||
     fail "the blocks of all are not all"
@@ -62,7 +62,7 @@ rm "$room/a/2001-01-01.csv"
 truncate -s 1000 "$room/a/2001-01-02.csv"
 for n in 1 3; do
     answer "$n" "missing on $n" a b c
-    expect_text "$err" 'process [0-9]: .*/a/2001-01-01.csv: No such file or directory; reading .*/b/2001-01-01.csv' \
+    expect_text "$err" 'rank [0-9]: .*/a/2001-01-01.csv: No such file or directory; reading .*/b/2001-01-01.csv' \
         "missing on $n"
     expect_text "$err" '/a/2001-01-02.csv: has another size; reading .*/b/2001-01-02.csv' "another size on $n"
 done

@@ -43,7 +43,7 @@ fi
 
 echo "- a failure, and a stop"
 must_kill "$(rank_pid "$dir" 1)"
-await jobs/current/timeline '"kind":"recovery".*"kind":"failure","text":"[^"]*process 1 was killed'
+await jobs/current/timeline '"kind":"recovery".*"kind":"failure","text":"[^"]*rank 1 was killed'
 await jobs/current/output 'restart 1 of 1'
 ask DELETE jobs/current >/dev/null
 finish

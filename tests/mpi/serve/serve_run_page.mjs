@@ -85,7 +85,7 @@ async function signIn() {
 async function failure() {
     await awaitText('.facts', /Availability\s+[\d.]+ %/);
     process.kill(rankPid(dir, 1), 'SIGKILL');
-    await awaitText('.events', /Recovered from snapshot \d+[^]*Failure: .*process 1 was killed/);
+    await awaitText('.events', /Recovered from snapshot \d+[^]*Failure: .*rank 1 was killed/);
     await awaitText('.log', /restart 1 of/);
     await awaitText('.facts', /Failures\s+1\s/);
     await isRed('.events .problem');

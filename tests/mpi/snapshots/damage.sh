@@ -149,7 +149,7 @@ if small_disk 600k; then
     rm -rf "$room/small/dir"
     run "$cairn" run --dir "$room/small/dir" --spares 1 --kill 1@50% -n 2 -- "${large[@]}"
     expect_code 0 "no room at the begin: a death"
-    expect_text "$err" 'process 1 died, and the others cannot agree on it: .*; restart 1' "no room at the begin: a death"
+    expect_text "$err" 'rank 1 died, and the others cannot agree on it: .*; restart 1' "no room at the begin: a death"
     cmp -s "$out" "$room/expected" || fail "no room at the begin: a death: another answer"
 
     rm -rf "$room/small/dir"

@@ -45,7 +45,7 @@ cp -a "$dir" "$room/saved"
 
 echo "- another number of ranks, and a file for each"
 until_step 6 3 --files rank
-expect_text "$err" 'restarted from snapshot 4 .* of 6 processes on 3' "another number of ranks"
+expect_text "$err" 'restarted from snapshot 4 .* of 6 ranks on 3' "another number of ranks"
 expect_files 6 process-00000{0,1,2}
 # Rank 0 had the replicated state, and ranks 2 and 3 the slabs of the middle third.
 [ "$(opened_by 1)" = '000004/host-000000.h5 000004/host-000002.h5' ] || fail "rank 1 has opened $(opened_by 1)"

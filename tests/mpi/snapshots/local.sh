@@ -140,7 +140,7 @@ in_dir_and_newer
 block_folder "$local"
 must_kill "$(pid_of 1)"
 answered 1 0
-expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
+expect_text "$err" 'rank 1: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
 
 echo "- in place, with copies: from the partner, though the folder is gone"
 place shared=off,local=0.3 --spares 1 --copies partner
@@ -148,7 +148,7 @@ until_true 30 newer || fail "$what: no local snapshot"
 block_folder "$local"
 must_kill "$(pid_of 1)"
 answered 1 0
-expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "the source"
+expect_text "$err" 'rank 1 .* \(from the memory of rank 2\)' "the source"
 
 echo "- the folder cannot be written: the next one is in DIR"
 place shared=1000,local=0.2

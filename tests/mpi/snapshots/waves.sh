@@ -51,5 +51,5 @@ must_kill "$(rank_pid "$dir" 3)"
 kill -USR2 "$child"
 finish
 expect_code 85 "the stop without the parent"
-expect_text "$err" 'the job stops without a last snapshot: a process is lost' "the stop without the parent"
+expect_text "$err" 'the job stops without a last snapshot: a rank is lost' "the stop without the parent"
 report

@@ -133,7 +133,7 @@ run "$cairn" trace export --format dot --from 99999999 "$room/dir"
 expect_code 1 "an export of no event"
 run "$cairn" trace list --process 99 "$room/dir"
 expect_code 1 "events of a process that there is not"
-expect_text "$err" 'no trace of process 99' "events of a process that there is not"
+expect_text "$err" 'no trace of rank 99' "events of a process that there is not"
 run "$cairn" trace export --format xml "$room/dir"
 expect_code 2 "an unknown format"
 

@@ -31,7 +31,7 @@ afresh "a crash that repeats, after a relaunch"
 open_gates
 run_transparent -n 2 --interval off -- "${steps[@]}" 1@2:raise=11
 expect_code 139 "$what"
-expect_count "$err" 'process 1 crashed \(signal 11.*; restart 1 of' 1
+expect_count "$err" 'rank 1 crashed \(signal 11.*; restart 1 of' 1
 expect_count "$err" '^cairn: run: rank 1 crashed \(signal 11, .* at the same place' 1
 expect_count "$err" '; restart ' 1
 expect_count "$out" '^phase 2' 1

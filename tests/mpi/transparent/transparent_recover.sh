@@ -22,7 +22,7 @@ afresh "relaunched before and after the first snapshot, killed as a whole, stopp
 command=(-n 3 --interval off -- "${steps[@]}")
 begin_transparent "${command[@]}"
 reach 2 && kill_program 2 && await_recoveries 1
-expect_text "$err" 'process 2 was killed \(signal 9\); restart 1 .*starting from the beginning' "$what"
+expect_text "$err" 'rank 2 was killed \(signal 9\); restart 1 .*starting from the beginning' "$what"
 reach 3 && take_snapshot
 reach 4 && kill_program 0 && await_text "$err" 'restarted from snapshot'
 reach 5 && kill_job && collect_output

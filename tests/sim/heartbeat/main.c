@@ -11,7 +11,7 @@
  *   cost      a silent parent is sent few reports, and only its children publish, less often */
 #include "../chance.h"
 #include "../seeds.h"
-#include "protocols/heartbeat/relay.h"
+#include "protocols/heartbeat/beat_relay.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -83,7 +83,7 @@ int main(int argc, char **argv)
         void (*run)(void);
     } cases[] = {CASE(memory),       CASE(sparse),     CASE(shared),         CASE(name_cache),  CASE(attributes),
                  CASE(locks),        CASE(thread_ids), CASE(affinity),       CASE(main_exits),  CASE(busy),
-                 CASE(signals),      CASE(timers),     CASE(shield),         CASE(children),    CASE(own_kills),
+                 CASE(signals),      CASE(timers),     CASE(signal_filter),  CASE(children),    CASE(own_kills),
                  CASE(shell),        CASE(new_ids),    CASE(shared_outside), CASE(inheritance), CASE(thread_timer),
                  CASE(no_directory), CASE(no_agent),   CASE(undumpable),     CASE(deaf),        {"gate", gate}};
 

@@ -114,7 +114,7 @@ void case_timers(void)
 
 /* At the first gate another process sends all three signals, and at the second the owner sends
  * SIGUSR1. */
-void case_shield(void)
+void case_signal_filter(void)
 {
     struct sigaction action;
 

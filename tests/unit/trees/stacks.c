@@ -265,7 +265,7 @@ int main(int argc, char **argv)
         const char *name;
         void (*run)(void);
     } cases[] = {{"untouched", case_untouched},
-                 {"shield", case_dropped},
+                 {"signal_filter", case_dropped},
                  {"handlers", case_handlers},
                  {"no leak", case_no_leak}};
 

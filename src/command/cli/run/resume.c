@@ -420,7 +420,7 @@ int cairn_cli_resume(int argc, char **argv)
                                                  choose_workdir, merge_options,         restore_context};
     resumption r = {.settings = run_default_settings(&cairn_resume_usage)};
 
-    cairn_control_prepare(); /* checking a large input takes a while */
+    cairn_monitor_control_prepare(); /* checking a large input takes a while */
     int status = read_command_line(&r, argc, argv);
     for (size_t i = 0; status == RUN_CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
         status = steps[i](&r);

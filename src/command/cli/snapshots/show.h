@@ -3,7 +3,7 @@
 #define CAIRN_CLI_SHOW_H
 
 #include "foundation/base/json.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 /* --- show_part.c --- */
 /* Writes one element, with enough digits to tell it from any other. */

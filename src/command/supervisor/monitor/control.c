@@ -16,7 +16,7 @@
 #define REQUESTER_BYTES 128
 #define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
 
-void cairn_control_prepare(void)
+void cairn_monitor_control_prepare(void)
 {
     sigset_t held;
 
@@ -30,7 +30,7 @@ void cairn_control_prepare(void)
 /* A request to yield was made for this very supervisor. A request of `cairn stop` applies to a job
  * that was queued or requeued at the time: one that Slurm has restarted, or one whose batch script
  * says so with --obey-stop. Any other start is deliberate. */
-bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console)
+bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn_console *console)
 {
     char by[REQUESTER_BYTES];
     const cairn_stop_kind kind = cairn_stop_read(options->dir, by, sizeof by);
@@ -52,7 +52,7 @@ bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console
     return false;
 }
 
-cairn_status cairn_control_open(cairn_control *control, cairn_error *error)
+cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_error *error)
 {
     struct sigaction hangup;
     sigset_t handled;
@@ -74,7 +74,7 @@ cairn_status cairn_control_open(cairn_control *control, cairn_error *error)
     return control->signals >= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
 }
 
-void cairn_control_close(const char *dir, cairn_lock *lease)
+void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -85,7 +85,7 @@ void cairn_control_close(const char *dir, cairn_lock *lease)
     }
 }
 
-bool cairn_control_read_signals(cairn_control *control, double now)
+bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
     struct signalfd_siginfo info;
@@ -108,7 +108,7 @@ bool cairn_control_read_signals(cairn_control *control, double now)
     return is_new;
 }
 
-bool cairn_control_poll(cairn_control *control, double now)
+bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
     char by[REQUESTER_BYTES];
@@ -142,7 +142,7 @@ const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
     return shutdown->by_signal ? "requested by a signal" : "requested by the job";
 }
 
-void cairn_control_announce(const cairn_control *control, const char *plan)
+void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan)
 {
     const char *const requester = control->shutdown.requester;
     const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
@@ -151,7 +151,7 @@ void cairn_control_announce(const cairn_control *control, const char *plan)
                         requester[0] == '\0' ? "; a second signal kills the job" : "");
 }
 
-void cairn_control_pause(cairn_control *control, double seconds)
+void cairn_monitor_control_pause(cairn_monitor_control *control, double seconds)
 {
     const double end = cairn_monotonic() + seconds;
 
@@ -160,7 +160,7 @@ void cairn_control_pause(cairn_control *control, double seconds)
 
         (void)poll(&signals, 1, (int)(CAIRN_TICK_SECONDS * 1000));
         const double now = cairn_monotonic();
-        if (cairn_control_read_signals(control, now) || cairn_control_poll(control, now)) {
+        if (cairn_monitor_control_read_signals(control, now) || cairn_monitor_control_poll(control, now)) {
             const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
 
             cairn_console_event(control->console, &stop, "%sstopping instead of restarting",

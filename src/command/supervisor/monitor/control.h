@@ -29,33 +29,33 @@ typedef struct cairn_shutdown {
 /* Why the run stops, for its record: "requested by `cairn stop`". */
 const char *cairn_shutdown_cause(const cairn_shutdown *shutdown);
 
-typedef struct cairn_control {
+typedef struct cairn_monitor_control {
     const cairn_run_options *options;
     cairn_console *console;
     cairn_lock *lease; /* on DIR */
     int signals;       /* readable when a signal is pending, SIGCHLD included */
     bool snapshot_requested;
     cairn_shutdown shutdown;
-} cairn_control;
+} cairn_monitor_control;
 
 /* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */
-void cairn_control_prepare(void);
+void cairn_monitor_control_prepare(void);
 /* With the lock on DIR, before the first launch: returns whether an existing DIR/stop forbids this
  * start. Otherwise removes that file. */
-bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console);
+bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn_console *console);
 /* Takes over the signals. Set the first three fields before. */
-cairn_status cairn_control_open(cairn_control *control, cairn_error *error);
+cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_error *error);
 /* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
-void cairn_control_close(const char *dir, cairn_lock *lease);
+void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 
 /* These two return true if a shutdown has just been requested. The caller then announces it. */
-bool cairn_control_read_signals(cairn_control *control, double now);
+bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
 /* Checks DIR/stop, and forces a shutdown if the lease is lost. */
-bool cairn_control_poll(cairn_control *control, double now);
+bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
-void cairn_control_announce(const cairn_control *control, const char *plan);
+void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
 
 /* Waits between two launches. Returns early if a shutdown is requested. */
-void cairn_control_pause(cairn_control *control, double seconds);
+void cairn_monitor_control_pause(cairn_monitor_control *control, double seconds);
 
 #endif

@@ -97,14 +97,14 @@ static cairn_verdict check_tolerant(cairn_failure_watch *watch, const cairn_evid
     if (now - watch->since > wait.timeout) {
         return is_over
                    ? CAIRN_VERDICT(LINGERING)
-                   : cairn_verdict_restart("process %d died, and %s", wait.rank,
+                   : cairn_verdict_restart("rank %d died, and %s", wait.rank,
                                            cairn_ranks_lack_consensus(&evidence->ranks)
                                                ? "the others cannot agree on it: their disks are full or have failed"
                                                : "too few are left to agree on it");
     }
     if (!is_over && !watch->is_announced && now - watch->since > ANNOUNCE_SECONDS) {
         watch->is_announced = true;
-        cairn_console_print(console, "process %d died; the job is relaunched unless the others recover within %.0f s",
+        cairn_console_print(console, "rank %d died; the job is relaunched unless the others recover within %.0f s",
                             wait.rank, wait.timeout);
     }
     return CAIRN_VERDICT(NONE);
@@ -123,8 +123,7 @@ static cairn_verdict check_unnoticed(cairn_failure_watch *watch, const cairn_evi
         if (evidence->report.failed_rank >= 0) { /* it has noticed, and hangs in its own shutdown */
             return CAIRN_VERDICT(LINGERING);
         }
-        return cairn_verdict_restart("process %u died and %s did not notice", i,
-                                     evidence->plan->options->launcher->name);
+        return cairn_verdict_restart("rank %u died and %s did not notice", i, evidence->plan->options->launcher->name);
     }
     watch->since = 0;
     return CAIRN_VERDICT(NONE);

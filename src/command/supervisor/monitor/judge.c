@@ -84,10 +84,10 @@ static int32_t find_premature_exit(const cairn_ranks *ranks)
 
 static cairn_verdict killed(int32_t rank, int signal)
 {
-    char who[32] = "a process";
+    char who[32] = "a rank";
 
     if (rank >= 0) {
-        (void)snprintf(who, sizeof who, "process %d", rank);
+        (void)snprintf(who, sizeof who, "rank %d", rank);
     }
     return cairn_is_crash(signal) ? cairn_verdict_restart("%s crashed (signal %d, %s)", who, signal, strsignal(signal))
                                   : cairn_verdict_restart("%s was killed (signal %d)", who, signal);
@@ -104,7 +104,7 @@ static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
         return CAIRN_VERDICT(STOPPED);
     }
     if (status == CAIRN_EXIT_AGAIN) {
-        return cairn_verdict_restart("process %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
+        return cairn_verdict_restart("rank %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
     }
     return cairn_verdict_failed(status, "%s %d ended with exit status %d%s",
                                 e->plan->options->transparent ? COMPANION " of rank" : "process", rank, status,
@@ -115,7 +115,7 @@ static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
 static cairn_verdict unfinalized(int32_t rank, int status)
 {
     return cairn_verdict_failed(status != 0 ? status : CAIRN_EXIT_FAILURE,
-                                "process %d exited without calling MPI_Finalize", rank);
+                                "rank %d exited without calling MPI_Finalize", rank);
 }
 
 static cairn_verdict exited_prematurely(const cairn_evidence *e, int32_t rank)
@@ -125,8 +125,8 @@ static cairn_verdict exited_prematurely(const cairn_evidence *e, int32_t rank)
     if (kind == CAIRN_PROGRAM_UNMODIFIED || kind == CAIRN_PROGRAM_LINKED) {
         return unfinalized(rank, 0);
     }
-    return cairn_verdict_failed(
-        CAIRN_EXIT_FAILURE, "process %d ended with exit status 0 in the middle of the job, without cairn_leave", rank);
+    return cairn_verdict_failed(CAIRN_EXIT_FAILURE,
+                                "rank %d ended with exit status 0 in the middle of the job, without cairn_leave", rank);
 }
 
 /* Returns CAIRN_OUTCOME_NONE if no rank has vanished. */
@@ -150,7 +150,7 @@ static cairn_verdict vanished(const cairn_evidence *e)
     }
     return count == 0 ? CAIRN_VERDICT(NONE)
                       : cairn_verdict_restart("%s%s vanished (%s ended with status %d)",
-                                              cairn_plural_of(count, "process", "processes"), list,
+                                              cairn_plural_of(count, "rank", "ranks"), list,
                                               e->plan->options->launcher->name, launcher_status(e));
 }
 
@@ -198,17 +198,17 @@ static cairn_verdict judge_survivors(const cairn_evidence *e, int32_t finished)
         has_succeeded = has_succeeded || (rank->phase == CAIRN_PHASE_FINISHED && cairn_heartbeat_succeeded(rank));
     }
     if (!has_succeeded) {
-        return cairn_verdict_failed(
-            CAIRN_EXIT_FAILURE, "all processes died while exiting, before the job had reported whether it succeeded");
+        return cairn_verdict_failed(CAIRN_EXIT_FAILURE,
+                                    "all ranks died while exiting, before the job had reported whether it succeeded");
     }
     int32_t rank = cairn_evidence_failed_wrapper(e, &status);
     if (rank >= 0) {
-        return cairn_verdict_failed(status, "%s failed after process %d had ended with exit status 0", program, rank);
+        return cairn_verdict_failed(status, "%s failed after rank %d had ended with exit status 0", program, rank);
     }
     rank = cairn_evidence_pending_wrapper(e);
     if (rank >= 0) {
         return cairn_verdict_failed(CAIRN_EXIT_FAILURE,
-                                    "process %d ended with exit status 0, but mpirun did not report how %s ended there",
+                                    "rank %d ended with exit status 0, but mpirun did not report how %s ended there",
                                     rank, program);
     }
     return CAIRN_VERDICT(DONE);
@@ -236,7 +236,7 @@ static cairn_verdict judge_success(const cairn_evidence *e)
         if (cairn_rank_has_joined(rank) && rank->exit < 0 && rank->phase != CAIRN_PHASE_FINISHED) {
             return report->host_lost    ? host_lost(report)
                    : report->signal > 0 ? killed(report->failed_rank, report->signal)
-                                        : cairn_verdict_restart("process %u vanished without an exit status", i);
+                                        : cairn_verdict_restart("rank %u vanished without an exit status", i);
         }
     }
     return CAIRN_VERDICT(DONE);
@@ -268,7 +268,7 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
         return cairn_verdict_restart("the job gave up while it was starting (exit status 75)");
     }
     if (is_unmodified && report->exit_status > 0) {
-        return cairn_verdict_failed(status != 0 ? status : CAIRN_EXIT_FAILURE, "process %d ended with exit status %d",
+        return cairn_verdict_failed(status != 0 ? status : CAIRN_EXIT_FAILURE, "rank %d ended with exit status %d",
                                     report->failed_rank, report->exit_status);
     }
     if (status == 0) { /* failures are tolerated; on a full disk no rank can record its exit status */
@@ -309,7 +309,7 @@ static cairn_verdict judge_failure(const cairn_evidence *e)
     }
     /* That rank had done its work when it saw another one fail. */
     if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e) && !is_own_status(e, rank)) {
-        return weigh_loss(e, cairn_verdict_restart("a process was lost"), 0);
+        return weigh_loss(e, cairn_verdict_restart("a rank was lost"), 0);
     }
     if (status > 0) {
         return exited(e, rank, status);

@@ -4,8 +4,8 @@
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
-#include "command/supervisor/monitor/history.h"
 #include "command/supervisor/monitor/judge.h"
+#include "command/supervisor/monitor/launch_events.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
@@ -31,7 +31,7 @@
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
-    cairn_control *control;
+    cairn_monitor_control *control;
     cairn_console *console;
     cairn_progress_display *progress;
     cairn_launch *launch;
@@ -43,7 +43,7 @@ struct cairn_monitor {
     cairn_failure_watch failures;
     cairn_crash_watch crashes;
     cairn_stall_watch stall;
-    cairn_history_watch history;
+    cairn_launch_events_watch history;
     cairn_deadlock_watch *deadlock; /* NULL without --watch */
 
     bool has_ended;        /* the launcher has */
@@ -54,8 +54,8 @@ struct cairn_monitor {
     pid_t transaction_resolver; /* 0: none is running */
 };
 
-cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot, cairn_control *control,
-                                 cairn_progress_display *progress)
+cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot,
+                                 cairn_monitor_control *control, cairn_progress_display *progress)
 {
     const cairn_run_options *const options = plan->options;
     cairn_monitor *const m = calloc(1, sizeof *m);
@@ -67,7 +67,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->console = control->console;
     m->progress = progress;
     m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
-    m->history = (cairn_history_watch){.log = &m->console->record, .snapshot = newest_snapshot};
+    m->history = (cairn_launch_events_watch){.log = &m->console->record, .snapshot = newest_snapshot};
     m->evidence.plan = plan;
     m->evidence.shutdown = &control->shutdown;
     m->filter.console = m->console;
@@ -142,7 +142,7 @@ static void announce_shutdown(cairn_monitor *m)
     } else if (cairn_ranks_lack_consensus(ranks)) {
         plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
     }
-    cairn_control_announce(m->control, plan);
+    cairn_monitor_control_announce(m->control, plan);
 }
 
 /* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */
@@ -188,7 +188,7 @@ static void forward_requests(cairn_monitor *m)
 {
     const cairn_program *const program = m->evidence.plan->program;
     const cairn_ranks *const ranks = &m->evidence.ranks;
-    cairn_control *const control = m->control;
+    cairn_monitor_control *const control = m->control;
 
     if (control->snapshot_requested && program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         control->snapshot_requested = false;
@@ -334,8 +334,8 @@ static void warn_if_unwatched(cairn_monitor *m, bool is_due)
 static void tick(cairn_monitor *m, double now)
 {
     cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
-    cairn_history_update(&m->history, &m->evidence, false);
-    if (cairn_control_poll(m->control, now)) {
+    cairn_launch_events_update(&m->history, &m->evidence, false);
+    if (cairn_monitor_control_poll(m->control, now)) {
         announce_shutdown(m);
     }
     forward_requests(m);
@@ -438,7 +438,7 @@ static void handle_events(cairn_monitor *m, double deadline)
         fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {
-        if (cairn_control_read_signals(m->control, now)) {
+        if (cairn_monitor_control_read_signals(m->control, now)) {
             announce_shutdown(m);
         }
         reap_children(m);
@@ -464,7 +464,7 @@ static void drain(cairn_monitor *m)
     }
     cairn_filter_finish(&m->filter);
     cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
-    cairn_history_update(&m->history, &m->evidence, true);
+    cairn_launch_events_update(&m->history, &m->evidence, true);
     cairn_progress_assess(m->progress, &m->evidence, true);
     cairn_progress_record(m->progress, &m->evidence.ranks, cairn_monotonic());
     cairn_console_erase_bar(m->console);

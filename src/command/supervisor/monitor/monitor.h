@@ -12,8 +12,8 @@
 typedef struct cairn_monitor cairn_monitor;
 
 /* Call it before the launch starts. Returns NULL if there is no memory. */
-cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot, cairn_control *control,
-                                 cairn_progress_display *progress);
+cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot,
+                                 cairn_monitor_control *control, cairn_progress_display *progress);
 void cairn_monitor_free(cairn_monitor *monitor); /* accepts NULL */
 
 /* Returns when the launcher has ended and its output has been read. */

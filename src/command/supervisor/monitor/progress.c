@@ -130,7 +130,7 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
     const cairn_run_options *const options = evidence->plan->options;
     const cairn_program_kind kind = evidence->plan->program->kind;
     const cairn_ranks *const ranks = &evidence->ranks;
-    const beat_history *const history = &ranks->published.history;
+    const launch_history *const history = &ranks->published.history;
     const double age = now - evidence->started;
 
     if (kind == CAIRN_PROGRAM_UNMODIFIED || (kind == CAIRN_PROGRAM_UNKNOWN && ranks->joined == 0)) {
@@ -167,7 +167,7 @@ static void read_obstacle(cairn_progress_display *display, const cairn_launch_pl
 void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence *evidence, bool has_ended)
 {
     const cairn_ranks *const ranks = &evidence->ranks;
-    const beat_history *const history = &ranks->published.history;
+    const launch_history *const history = &ranks->published.history;
     const beat_misses *const misses = &history->misses;
     /* The root may have ended before it could publish its last commit. */
     const bool is_outdated =

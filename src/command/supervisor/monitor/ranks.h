@@ -1,10 +1,10 @@
 /* The ranks of a launch, as their heartbeats show them. Spares and the anchor are not among them; a
  * replacement has the number of the rank that it replaces.
  *
- * While all is well, a tick reads two files: the root's summary of all ranks (heartbeat/relay.h),
- * and the heartbeats of this host. Those of other hosts are read only when something is amiss, and
- * always before a verdict. Programs with an earlier libcairn publish no summary, so all their
- * heartbeats are read on every tick. */
+ * While all is well, a tick reads two files: the root's summary of all ranks
+ * (heartbeat/beat_relay.h), and the heartbeats of this host. Those of other hosts are read only
+ * when something is amiss, and always before a verdict. Programs with an earlier libcairn publish
+ * no summary, so all their heartbeats are read on every tick. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_RANKS_H
 #define CAIRN_SUPERVISOR_MONITOR_RANKS_H
 

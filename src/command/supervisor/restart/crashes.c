@@ -29,7 +29,7 @@ cairn_verdict cairn_crashes_check(cairn_crash_watch *watch, const cairn_evidence
     if (watch->signal != last.signal || watch->snapshot != last.snapshot || watch->view == last.view) {
         return CAIRN_VERDICT(NONE);
     }
-    cairn_verdict verdict = cairn_verdict_restart("a process crashed (signal %d, %s) again after a recovery in place",
+    cairn_verdict verdict = cairn_verdict_restart("a rank crashed (signal %d, %s) again after a recovery in place",
                                                   watch->signal, strsignal(watch->signal));
     verdict.has_crashed_twice = true;
     return verdict;

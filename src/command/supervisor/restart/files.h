@@ -3,7 +3,7 @@
 #define CAIRN_SUPERVISOR_RESTART_FILES_H
 
 #include "foundation/rundir/run_record.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 /* Whether the run's files roll back with its snapshots. Then going back makes the newer ones useless. */
 bool cairn_files_have_journal(const char *dir, const cairn_run_record *record);

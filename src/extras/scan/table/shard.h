@@ -17,7 +17,7 @@
 #ifndef CAIRN_DATASET_TABLE_SHARD_H
 #define CAIRN_DATASET_TABLE_SHARD_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 #define CAIRN_SHARD_RUN    UINT64_C(8192)
 #define CAIRN_SHARD_NAME   1024 /* bytes of the name of a dataset, with the zero that ends it */

@@ -1,7 +1,7 @@
 /* The text of a file that cannot be read from the middle: compressed (compressed.h), written in
  * another form (recode.h), or both.
  *
- * The files of this room:
+ * The files of this directory:
  *
  *   csv.c              rows and fields of text, by RFC 4180
  *   vectors.c          the same for many fields at once; vectors_four.h: numbers, four at a time

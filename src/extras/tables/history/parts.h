@@ -1,5 +1,5 @@
-/* What the files of this room share: a history whose names have numbers, and the versions of its
- * keys. */
+/* What the files of this directory share: a history whose names have numbers, and the versions of
+ * its keys. */
 #ifndef CAIRN_HISTORY_PARTS_H
 #define CAIRN_HISTORY_PARTS_H
 

@@ -11,7 +11,7 @@ static const tb_answer not_yet = {
     .status = CAIRN_E_AGAIN, .text = "the table is being created or changed", .elsewhere = TB_NOBODY};
 static const tb_answer has_failed = {
     .status = CAIRN_E_AGAIN,
-    .text = "the disk of this process's replica is full or has failed, and no other process has a replica",
+    .text = "the disk of this rank's replica is full or has failed, and no other rank has a replica",
     .elsewhere = TB_NOBODY};
 
 /* ---------------------------------------------------------------- trying */
@@ -106,7 +106,7 @@ static void attempt(cairn_process *p, table_ask *a, tb_question *question)
     } else if (question->at < p->count && a->answered != NULL) {
         tables_send_to(p, a, question->at);
     } else {
-        tables_refuse(p, a, CAIRN_E_RANGE, "there is no process %" PRIu32, question->at);
+        tables_refuse(p, a, CAIRN_E_RANGE, "there is no rank %" PRIu32, question->at);
     }
 }
 

@@ -43,7 +43,7 @@ static void refuse_status(cairn_process *p, table_ask *a)
                       t->caught_up);
     } else {
         tables_refuse(p, a, CAIRN_E_STATE,
-                      t->log.redo == NULL ? "another process still holds its log" : "it is being opened");
+                      t->log.redo == NULL ? "another rank still holds its log" : "it is being opened");
     }
 }
 

@@ -13,7 +13,7 @@ void tables_fail(cairn_process *p, const char *why)
         return;
     }
     t->failed = true;
-    fprintf(stderr, "cairn: process %u no longer holds replicas of tables: %s\n", p->self, why);
+    fprintf(stderr, "cairn: rank %u no longer holds replicas of tables: %s\n", p->self, why);
 }
 
 bool tables_check(table_copy *c, bool went_well)

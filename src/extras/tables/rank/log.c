@@ -47,7 +47,7 @@ cairn_status tables_open_log(cairn_process *p)
     (void)cairn_rundir_numbered(l->folder, p->dir, RUNDIR_REPLICA, p->self, NULL);
     status = redo_open(&l->redo, l->folder, p->self, false, said, &error);
     if (said[0] != '\0') {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, said);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, said);
     }
     if (status == CAIRN_OK) {
         status = cairn_log_thread_start(p, &l->thread, write_group, p, &error);
@@ -78,7 +78,7 @@ static void write_rest(cairn_process *p)
         tables_fail(p, l->thread.error.text);
     }
     if (tables_sync_losses(p) && redo_seal(l->redo) && redo_write(l->redo, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, error.text);
     }
 }
 
@@ -158,7 +158,7 @@ static void image_written(cairn_process *p, cairn_task *task)
 
     l->imaging = false;
     if (task->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, task->error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, task->error.text);
         l->image_bytes = redo_bytes(l->redo); /* not again at once */
     } else {
         l->image_bytes = image->pack.bytes;

@@ -148,10 +148,10 @@ static void say_left_out(const table_copy *c)
         }
         if (!redo_note_is(last_note(notes, id), REDO_SHIPPED)) {
             fprintf(stderr,
-                    "cairn: table %s: the replica of process %u is excluded, and may have writes that it had not "
+                    "cairn: table %s: the replica of rank %u is excluded, and may have writes that it had not "
                     "shipped: %s\n",
                     c->name, id,
-                    c->record.mode == TB_ANY_LAZY ? "they come back with that process" : "`cairn kv lost` lists them");
+                    c->record.mode == TB_ANY_LAZY ? "they come back with that rank" : "`cairn kv lost` lists them");
         }
     }
     json_decref(notes);
@@ -192,7 +192,7 @@ void tables_note_gone(const table_copy *c)
     cairn_error error;
 
     if (note(c, REDO_GONE, NULL, &error) != CAIRN_OK || redo_sync_lost(&copy, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", c->process->self, error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", c->process->self, error.text);
     }
 }
 

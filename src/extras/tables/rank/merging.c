@@ -140,8 +140,7 @@ static void note_failure(table_copy *c, const cairn_error *error, uint64_t now)
     table_merging *m = &c->merging;
 
     if (m->why[0] == '\0') {
-        fprintf(stderr,
-                "cairn: process %u: table %s: siblings are not merged, because the merge command fails: %s: %s\n",
+        fprintf(stderr, "cairn: rank %u: table %s: siblings are not merged, because the merge command fails: %s: %s\n",
                 c->process->self, c->name, c->record.command, error->text);
     }
     (void)snprintf(m->why, sizeof m->why, "%.159s", error->text);

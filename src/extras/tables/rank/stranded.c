@@ -53,8 +53,8 @@ void tables_why_stranded(const table_copy *c, char why[STRANDED_BYTES])
     const uint32_t process = c->stranded.process;
 
     if (c->stranded.status == CAIRN_E_STATE) {
-        (void)snprintf(why, STRANDED_BYTES, "its newest writes are with process %u: start at least %u processes",
-                       process, process + 1);
+        (void)snprintf(why, STRANDED_BYTES, "its newest writes are with rank %u: start at least %u ranks", process,
+                       process + 1);
     } else if (c->stranded.status == CAIRN_E_FULL) {
         (void)snprintf(why, STRANDED_BYTES,
                        "the disks of its replicas are full or have failed: free some space, and start the job again");

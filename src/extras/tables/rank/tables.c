@@ -218,8 +218,7 @@ static void bear(cairn_process *p, bool lost)
         tables_fail(p, "out of memory");
     }
     if (lost) {
-        fprintf(stderr, "cairn: process %u has lost its replicas of tables, and fetches them from the others\n",
-                p->self);
+        fprintf(stderr, "cairn: rank %u has lost its replicas of tables, and fetches them from the others\n", p->self);
     }
 }
 

@@ -60,8 +60,8 @@ static cairn_status read_file(cairn_trace_set *set, const char *path, const char
     cairn_status status = cairn_trace_read_line(path, run, &line, &labels, &wanted, error);
 
     if (status == CAIRN_OK && wanted && (line.process != process || line.incarnation != incarnation)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: its contents belong to a different process than its name says",
-                            path);
+        status =
+            cairn_fail(error, CAIRN_E_CORRUPT, "%s: its contents belong to a different rank than its name says", path);
     }
     if (status == CAIRN_OK && wanted && add(set, &line, labels)) {
         return CAIRN_OK;

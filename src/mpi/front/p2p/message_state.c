@@ -71,7 +71,7 @@ cairn_status message_save(back_sink *sink)
     cairn_status status;
 
     if (schedule_under_way() || message_claims() > 0 || windows_under_way()) {
-        fprintf(stderr, "cairn: process %u: no snapshot: %s is open at a safe point\n", back_rank(),
+        fprintf(stderr, "cairn: rank %u: no snapshot: %s is open at a safe point\n", back_rank(),
                 schedule_under_way()   ? "a nonblocking collective call"
                 : message_claims() > 0 ? "a message of MPI_Mprobe"
                                        : "a one-sided call, or a lock for it,");

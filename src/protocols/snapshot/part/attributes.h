@@ -1,9 +1,9 @@
-/* The HDF5 attributes that parts of all formats have (image.h). */
+/* The HDF5 attributes that parts of all formats have (part.h). */
 #ifndef CAIRN_SNAPSHOT_ATTRIBUTES_H
 #define CAIRN_SNAPSHOT_ATTRIBUTES_H
 
 #include "foundation/sealed/sealed.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 /* The values of the attribute `kind`; captured state has none. */
 extern const char *const cairn_state_kind_texts[CAIRN_STATE_CAPTURED];

@@ -6,7 +6,7 @@
 #ifndef CAIRN_SNAPSHOT_BLOCKS_H
 #define CAIRN_SNAPSHOT_BLOCKS_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 #define CAIRN_BLOCK_BYTES_MAX ((size_t)256 << 10)
 

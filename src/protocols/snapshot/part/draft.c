@@ -191,7 +191,7 @@ cairn_status cairn_part_describe(cairn_part_draft **draft, const cairn_part_cont
     }
     if (status != CAIRN_OK) {
         cairn_part_draft_free(made);
-        return cairn_fail(error, status, "the part of process %" PRIu32 ": %s", contents->head->process,
+        return cairn_fail(error, status, "the part of rank %" PRIu32 ": %s", contents->head->process,
                           status == CAIRN_E_STOPPED ? "not wanted any more" : "no memory");
     }
     *draft = made;

@@ -7,7 +7,7 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/rundir/output.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 #define CAIRN_FILE_STATE_NAME "cairn.files"
 /* The journal's cut for a snapshot is its number times this. The cuts at safe points that may become

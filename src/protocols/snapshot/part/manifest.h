@@ -9,7 +9,7 @@
 #define CAIRN_SNAPSHOT_MANIFEST_H
 
 #include "foundation/base/pack.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 typedef struct cairn_manifest {
     cairn_part_head head; /* job and run are empty */

@@ -1,4 +1,5 @@
-/* A process's part of a snapshot as bytes, to be kept in the memory of another process: what image.h is on disk.
+/* A process's part of a snapshot as bytes, to be kept in the memory of another process: what part.h
+ * is on disk.
  *
  * The bytes, little-endian (all processes of a job run the same program, so this is no format that lasts):
  *   "CAIRNPAR", bytes of the manifest (u64), manifest (manifest.h), zeros up to a multiple of 64

@@ -166,7 +166,7 @@ static cairn_status take_receipts(cairn_part_file *file, const cairn_part_receip
         cairn_index_part *part = &index->parts[i];
 
         if (receipt->bytes > part->bytes || receipt->manifest_bytes > receipt->bytes || receipt->manifest_bytes == 0) {
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: process %" PRIu64 " has not written its part", index->path,
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: rank %" PRIu64 " has not written its part", index->path,
                               part->process);
         }
         part->bytes = receipt->bytes;

@@ -1,5 +1,5 @@
 /* Part files of format 3, which hold the parts of one or more processes and may take unchanged
- * blocks from older files. docs/internals/parts.md has the format and its rules; image.h has the
+ * blocks from older files. docs/internals/parts.md has the format and its rules; part.h has the
  * functions that read a part.
  *
  * The processes of a file write it together, and one of them, the leader, manages it:
@@ -15,7 +15,7 @@
 #ifndef CAIRN_SNAPSHOT_PART_FILE_H
 #define CAIRN_SNAPSHOT_PART_FILE_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 /* A file links at most so many older ones, and none that is more generations older. */
 #define CAIRN_OLDER_MAX 31

@@ -187,7 +187,7 @@ static cairn_status parse(loader *load)
     memcpy(manifest->head.job, names.job, sizeof names.job);
     memcpy(manifest->head.run, names.run, sizeof names.run);
     if (manifest->head.process != part->row->process) {
-        return corrupt(load, "its manifest is of another process");
+        return corrupt(load, "its manifest is of another rank");
     }
     if (!has_sound_states(manifest)) {
         return corrupt(load, "a state has an invalid name, type or slab");
@@ -223,7 +223,7 @@ cairn_status cairn_stored_load(cairn_stored_part *part, const cairn_index *index
 
     *part = (cairn_stored_part){.index = index, .row = row};
     if (row == NULL) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: has no part of process %" PRIu32, index->path, process);
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: has no part of rank %" PRIu32, index->path, process);
     }
     const size_t bytes = (size_t)row->manifest_bytes;
     uint8_t *data = malloc(bytes + 1);
@@ -233,7 +233,7 @@ cairn_status cairn_stored_load(cairn_stored_part *part, const cairn_index *index
                    .end = row->offset + row->bytes - bytes,
                    .error = error};
 
-    (void)snprintf(load.where, sizeof load.where, "%s: process %" PRIu64, index->path, row->process);
+    (void)snprintf(load.where, sizeof load.where, "%s: rank %" PRIu64, index->path, row->process);
     if (data == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", load.where);
     }

@@ -14,7 +14,7 @@
 static cairn_status mismatch(const cairn_stored_part *part, const char *path, const char *group, const char *name,
                              cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_CORRUPT, "%s: process %" PRIu64 ": %s/%s: checksum does not match", path,
+    return cairn_fail(error, CAIRN_E_CORRUPT, "%s: rank %" PRIu64 ": %s/%s: checksum does not match", path,
                       part->row->process, group, name);
 }
 

@@ -2,7 +2,7 @@
 #ifndef CAIRN_SNAPSHOT_STORE_CUT_H
 #define CAIRN_SNAPSHOT_STORE_CUT_H
 
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 /* The checksums of all parts of a consistent cut add up to 0, modulo 2^64. A part's checksum is that
  * of its counters plus that of each of its messages in flight. */

@@ -39,9 +39,9 @@ static cairn_status check(const char *path, const char *run, cairn_local_entry *
     }
     const cairn_part_head *head = cairn_part_get_head(part);
     if (head->process != process || head->number != entry->number || strcmp(head->run, run) != 0) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is the part of another process, snapshot or run", path);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is the part of another rank, snapshot or run", path);
     } else if (entry->count != 0 && (head->count != entry->count || head->step != entry->step)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: has another step or process count than the other parts", path);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: has another step or rank count than the other parts", path);
     } else {
         entry->step = head->step;
         entry->count = head->count;

@@ -70,7 +70,7 @@ static cairn_status locate_host(const char *snapshot, uint32_t host, cairn_found
         }
     }
     free(info.processes);
-    return fits ? CAIRN_OK : cairn_fail(error, CAIRN_E_CORRUPT, "%s: has the parts of other processes", path);
+    return fits ? CAIRN_OK : cairn_fail(error, CAIRN_E_CORRUPT, "%s: has the parts of other ranks", path);
 }
 
 static bool has_host_file(const char *snapshot, uint32_t host)
@@ -119,7 +119,7 @@ cairn_status cairn_store_find_parts(const char *snapshot, cairn_found_parts *fou
     cairn_part_close(first);
     found->locations = calloc(found->head.count, sizeof *found->locations);
     if (found->locations == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %" PRIu32 " processes", path, found->head.count);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %" PRIu32 " ranks", path, found->head.count);
     }
     for (uint32_t i = 0; i < found->head.count && status == CAIRN_OK; i++) {
         status = found->locations[i].seal.bytes != 0 ? CAIRN_OK : locate(snapshot, i, found, error);

@@ -55,7 +55,7 @@ static cairn_status read_parts(const char *snapshot, rebuilt *record, cairn_erro
         status = add_part(snapshot, i, record, error);
     }
     if (status == CAIRN_OK && (record->seals == NULL || !cairn_pack_ok(&record->reports))) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %" PRIu32 " processes", snapshot, head->count);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %" PRIu32 " ranks", snapshot, head->count);
     }
     return status;
 }

@@ -60,7 +60,7 @@ static cairn_status get_record_head(const cairn_sealed_reader *reader, cairn_com
         return status;
     }
     if (commit->count == 0 || commit->count > reader->bytes / sizeof(uint64_t)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: count: %" PRIu32 " processes", reader->path, commit->count);
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: count: %" PRIu32 " ranks", reader->path, commit->count);
     }
     return CAIRN_OK;
 }
@@ -115,7 +115,7 @@ static cairn_status get_digests(const cairn_sealed_reader *reader, hid_t group, 
 
         if (!cairn_digest_parse(text, &owned->parts[i].digest) || text[CAIRN_DIGEST_TEXT_BYTES - 1] != '\0') {
             status =
-                cairn_fail(error, CAIRN_E_CORRUPT, "%s: parts/xxh3: no checksum of process %" PRIu32, reader->path, i);
+                cairn_fail(error, CAIRN_E_CORRUPT, "%s: parts/xxh3: no checksum of rank %" PRIu32, reader->path, i);
         }
     }
     free(texts);
@@ -187,8 +187,7 @@ static cairn_status get_hosts(const cairn_sealed_reader *reader, record *owned, 
 
         if (host != CAIRN_NO_HOST && (host > i || owned->hosts[host] != host ||
                                       memcmp(&owned->parts[host], &owned->parts[i], sizeof owned->parts[i]) != 0)) {
-            status =
-                cairn_fail(error, CAIRN_E_CORRUPT, "%s: parts/host: no file for process %" PRIu32, reader->path, i);
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: parts/host: no file for rank %" PRIu32, reader->path, i);
         }
     }
     (void)H5Gclose(group);
@@ -226,8 +225,7 @@ static cairn_status add_table(const cairn_sealed_reader *reader, const cairn_inp
     owned->commit.tables = owned->tables;
     for (size_t i = 0; status == CAIRN_OK && i < table->row_count; i++) {
         if (table->rows[i * columns] >= owned->commit.count) {
-            status =
-                cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: row %zu names no process", reader->path, input->name, i);
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: row %zu names no rank", reader->path, input->name, i);
         }
     }
     return status;

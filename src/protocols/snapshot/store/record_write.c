@@ -210,7 +210,7 @@ static cairn_status check_present(const char *dir, const cairn_commit *commit, c
         const uint32_t host = cairn_store_location(commit, i).host;
 
         if (cairn_is_first_of_file(i, host) && access(cairn_store_located_path(path, snapshot, i, host), F_OK) != 0) {
-            return cairn_fail_errno(error, errno, path, "look for it on the host of process 0");
+            return cairn_fail_errno(error, errno, path, "look for it on the host of rank 0");
         }
     }
     return CAIRN_OK;

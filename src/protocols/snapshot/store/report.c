@@ -186,8 +186,7 @@ cairn_status cairn_reports_unpack(cairn_unpack reports, uint32_t count, cairn_re
         one.data = cairn_unpack_text(&reports, &one.bytes);
         fits = unpack_report(&one, process, count, out, slabs);
         if (fits && one.bad) {
-            return cairn_fail(error, CAIRN_E_CORRUPT, "the report of process %" PRIu32 " is missing or invalid",
-                              process);
+            return cairn_fail(error, CAIRN_E_CORRUPT, "the report of rank %" PRIu32 " is missing or invalid", process);
         }
     }
     return fits ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the reports of %" PRIu32 " ranks", count);

@@ -164,8 +164,8 @@ cairn_status cairn_slabs_check(const cairn_global_array *array, const char *path
         if (one->type != first->type || one->rank != first->rank ||
             memcmp(cairn_global_shape(array, i), global, first->rank * sizeof *global) != 0) {
             return cairn_fail(error, CAIRN_E_CORRUPT,
-                              "%s: state %s: processes %" PRIu32 " and %" PRIu32 " do not agree on the global array",
-                              path, first->name, first->process, one->process);
+                              "%s: state %s: ranks %" PRIu32 " and %" PRIu32 " do not agree on the global array", path,
+                              first->name, first->process, one->process);
         }
         covered += cairn_slab_elements(array, i);
         weight += weight_of(cairn_slab_offset(array, i), cairn_slab_shape(array, i), one->rank);
@@ -175,7 +175,7 @@ cairn_status cairn_slabs_check(const cairn_global_array *array, const char *path
     }
     if (find_overlap(array, pair)) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s: state %s: the slabs of processes %" PRIu32 " and %" PRIu32 " overlap", path, first->name,
+                          "%s: state %s: the slabs of ranks %" PRIu32 " and %" PRIu32 " overlap", path, first->name,
                           pair[0], pair[1]);
     }
     return cairn_fail(error, CAIRN_E_CORRUPT,

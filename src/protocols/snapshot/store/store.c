@@ -42,7 +42,7 @@ cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, con
 {
     if (head->process != process || head->count != commit->count) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s: is the part of process %" PRIu32 " of %" PRIu32 ", not of %" PRIu32 " of %" PRIu32, path,
+                          "%s: is the part of rank %" PRIu32 " of %" PRIu32 ", not of %" PRIu32 " of %" PRIu32, path,
                           head->process, head->count, process, commit->count);
     }
     if (head->number != commit->number || strcmp(head->run, commit->run) != 0 || strcmp(head->job, commit->job) != 0) {
@@ -158,7 +158,7 @@ static cairn_status check_part(const char *dir, const cairn_commit *commit, uint
         cairn_part_close(part);
     }
     if (status == CAIRN_E_NOT_FOUND) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: the part of process %" PRIu32 " is missing",
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: the part of rank %" PRIu32 " is missing",
                           cairn_store_path_of(path, dir, commit, process), process);
     }
     return status;

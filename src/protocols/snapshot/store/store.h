@@ -21,7 +21,7 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/rundir/run_record.h"
-#include "protocols/snapshot/part/image.h"
+#include "protocols/snapshot/part/part.h"
 
 #include <stdio.h>
 

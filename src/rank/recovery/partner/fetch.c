@@ -79,18 +79,18 @@ static cut *open_part(cairn_process *p, uint64_t number, cairn_status *status)
 
     *status = CAIRN_E_NOT_FOUND;
     if (!rebuild_is_whole(c, total)) {
-        fprintf(stderr, "cairn: process %u: the XOR parity of its part of snapshot %llu in memory is damaged\n",
-                p->self, (unsigned long long)number);
+        fprintf(stderr, "cairn: rank %u: the XOR parity of its part of snapshot %llu in memory is damaged\n", p->self,
+                (unsigned long long)number);
         (void)copies_step(p, &gone);
         return NULL;
     }
     if (cairn_parcel_open(&o, c->rebuilt, total, &p->error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: %s\n", p->self, p->error.text);
+        fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
         return NULL;
     }
     if (o.head.number != number || o.head.process != p->self || o.head.count != p->count) {
-        fprintf(stderr, "cairn: process %u: the copy at process %u is the part of process %u in snapshot %llu\n",
-                p->self, c->fetched_from, o.head.process, (unsigned long long)o.head.number);
+        fprintf(stderr, "cairn: rank %u: the copy at rank %u is the part of rank %u in snapshot %llu\n", p->self,
+                c->fetched_from, o.head.process, (unsigned long long)o.head.number);
     } else {
         k = cut_of(p, &o);
         *status = k != NULL ? CAIRN_OK : cairn_fail(&p->error, CAIRN_E_NOMEM, "a part from memory");
@@ -140,8 +140,8 @@ cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **o
     if (c->has_fetched && status == CAIRN_OK) {
         status = adopt(p, number, out);
     } else if (status == CAIRN_E_TIMEOUT) {
-        status = cairn_fail(&p->error, status,
-                            "cairn_recover: no copy of this process's part was located within %.3g s", p->deadline);
+        status = cairn_fail(&p->error, status, "cairn_recover: no copy of this rank's part was located within %.3g s",
+                            p->deadline);
     } else if (status == CAIRN_OK) {
         status = CAIRN_E_NOT_FOUND;
     }

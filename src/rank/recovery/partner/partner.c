@@ -129,8 +129,7 @@ cairn_status cairn_copies_start(cairn_process *p)
                           cairn_config_name(CONFIG_COPIES), PC_GROUP_MAX, text);
     }
     if (p->count == 1) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: one process has no partner",
-                          cairn_config_name(CONFIG_COPIES));
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: one rank has no partner", cairn_config_name(CONFIG_COPIES));
     }
     p->copies = new_copies(p, size);
     if (p->copies == NULL) {

@@ -38,7 +38,7 @@ cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **o
 void cairn_copies_from(cairn_process *p, uint64_t number, uint32_t source);
 void cairn_copies_resumed(cairn_process *p);
 uint32_t cairn_copies_source(const cairn_process *p);
-/* Appends "from the memory of process 3" or the like. */
+/* Appends "from the memory of rank 3" or the like. */
 void cairn_copies_describe(uint32_t source, char *text, size_t capacity);
 
 #endif

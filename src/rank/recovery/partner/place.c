@@ -21,7 +21,7 @@ static bool begin_placing(cairn_process *p, placing *out)
     uint32_t *host = malloc(((2 * count) + pl_scratch_count(p->count, p->peers)) * sizeof *host);
 
     if (host == NULL) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "placing the copies of %u processes", p->count);
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "placing the copies of %u ranks", p->count);
         return false;
     }
     memcpy(host, p->hosts, count * sizeof *host);

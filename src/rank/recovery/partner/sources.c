@@ -33,7 +33,7 @@ void cairn_copies_describe(uint32_t source, char *text, size_t capacity)
     if (source == CAIRN_FROM_GROUP) {
         (void)cairn_text_append(text, capacity, "from the memory of its group");
     } else if (source >= CAIRN_FROM_MEMORY) {
-        (void)cairn_text_append(text, capacity, "from the memory of process %u", source - CAIRN_FROM_MEMORY);
+        (void)cairn_text_append(text, capacity, "from the memory of rank %u", source - CAIRN_FROM_MEMORY);
     } else {
         (void)cairn_text_append(text, capacity, "from its %s", source == CAIRN_FROM_FILE ? "file" : "own memory");
     }

@@ -37,13 +37,12 @@ bool copies_step(cairn_process *p, const pc_event *event)
         cairn_levels_held(p, out.number, true);
     }
     if (out.refused) {
-        fprintf(stderr, "cairn: process %u: process %u cannot keep the copy of its part of snapshot %llu in memory\n",
+        fprintf(stderr, "cairn: rank %u: rank %u cannot keep the copy of its part of snapshot %llu in memory\n",
                 p->self, out.peer, (unsigned long long)out.number);
         cairn_levels_held(p, out.number, false);
     }
     if (out.damaged) {
-        fprintf(stderr,
-                "cairn: process %u: the copy of its part of snapshot %llu in the memory of process %u is damaged\n",
+        fprintf(stderr, "cairn: rank %u: the copy of its part of snapshot %llu in the memory of rank %u is damaged\n",
                 p->self, (unsigned long long)out.number, out.peer);
     }
     if (out.fetched) {

@@ -88,7 +88,7 @@ static void send_piece(cairn_process *p, const pc_send *s, piece *x)
     }
     send_note(p, s->to, &x->note);
     if (cairn_link_send_long(p->link, s->to, x->data, x->note.bytes, &x->transfer) != CAIRN_OK) {
-        cairn_set_fatal(p, CAIRN_E_MPI, "sending a copy to process %u", s->to);
+        cairn_set_fatal(p, CAIRN_E_MPI, "sending a copy to rank %u", s->to);
         free_piece(c, x);
         return;
     }
@@ -154,7 +154,7 @@ static void receive_piece(cairn_process *p, uint32_t from, const copy_note *note
     piece *x = note->bytes <= PIECE_BYTES ? new_piece(c) : NULL;
 
     if (x == NULL || cairn_link_receive_long(p->link, from, x->data, note->bytes, &x->transfer) != CAIRN_OK) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "a piece of a copy from process %u", from);
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "a piece of a copy from rank %u", from);
         return;
     }
     x->next = NULL;

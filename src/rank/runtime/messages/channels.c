@@ -319,13 +319,13 @@ cairn_status cairn_say_gone(cairn_process *p, uint32_t peer, const char *what)
     const channel_table *table = &runtime_of(p)->channels;
 
     if (has_ended(p, peer)) {
-        return cairn_say(p, CAIRN_E_PEER, "%s: process %u is lost", what, peer);
+        return cairn_say(p, CAIRN_E_PEER, "%s: rank %u is lost", what, peer);
     }
     peer = UINT32_MAX;
     for (const channel *c = table->used; c < table->used + table->count; c++) {
         peer = c->gone && c->peer < peer ? c->peer : peer;
     }
-    return cairn_say(p, CAIRN_E_PEER, "%s: process %u is lost%s", what, peer,
+    return cairn_say(p, CAIRN_E_PEER, "%s: rank %u is lost%s", what, peer,
                      p->gone == p->count - 1 && p->gone > 1 ? ", and all others" : "");
 }
 

@@ -71,7 +71,7 @@ void cairn_channel_end(cairn_process *p, uint32_t who);
 /* Nothing will come from this one (CAIRN_ANY: from anybody) in this stream: a collective needs
  * everybody. */
 bool cairn_is_gone(const cairn_process *p, uint32_t from, uint32_t stream);
-/* Leave the call with CAIRN_E_PEER: "what: process 2 is lost". */
+/* Leave the call with CAIRN_E_PEER: "what: rank 2 is lost". */
 cairn_status cairn_say_gone(cairn_process *p, uint32_t peer, const char *what);
 
 /* The next whole message of the job's stream, taken in turn from all channels; NULL: none. */

@@ -66,7 +66,7 @@ static inline cairn_status receive(cairn_process *p, uint32_t from, uint32_t tag
 
     if (status == CAIRN_OK && (m.tag != tag || m.bytes != bytes)) {
         cairn_enter(p);
-        return cairn_say(p, CAIRN_E_INVALID, "%s: process %u is in another collective call, or has passed another size",
+        return cairn_say(p, CAIRN_E_INVALID, "%s: rank %u is in another collective call, or has passed another size",
                          what, from);
     }
     return status;
@@ -80,7 +80,7 @@ static inline cairn_status send(cairn_process *p, uint32_t to, uint32_t tag, con
 static inline cairn_status wrong_root(cairn_process *p, uint32_t root, const char *what)
 {
     cairn_enter(p);
-    return cairn_say(p, CAIRN_E_RANGE, "%s: process %u of %u does not exist", what, root, p->count);
+    return cairn_say(p, CAIRN_E_RANGE, "%s: rank %u of %u does not exist", what, root, p->count);
 }
 
 static inline cairn_status no_memory(cairn_process *p, size_t bytes, const char *what)

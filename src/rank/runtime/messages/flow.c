@@ -18,7 +18,7 @@ void cairn_flow_tell(cairn_process *p, uint32_t to, enum flow_frame what, uint64
     const cairn_status status = cairn_send_frame(p, to, &frame);
 
     if (status != CAIRN_OK) {
-        cairn_set_fatal(p, status, "flow control: sending to process %u", to);
+        cairn_set_fatal(p, status, "flow control: sending to rank %u", to);
     }
 }
 
@@ -70,7 +70,7 @@ static void send_payload(cairn_process *p, cairn_request *r)
 
     r->done = r->transfer == NULL;
     if (status != CAIRN_OK) {
-        cairn_set_fatal(p, status, "send of %zu bytes to process %u", r->capacity, r->peer);
+        cairn_set_fatal(p, status, "send of %zu bytes to rank %u", r->capacity, r->peer);
     }
 }
 

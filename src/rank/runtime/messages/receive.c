@@ -93,7 +93,7 @@ static cairn_status await_payload(cairn_process *p, node *n, bool gives_way)
         status = n->transfer != NULL ? cairn_pause(p, &w) : CAIRN_OK;
     }
     if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
-        cairn_set_fatal(p, status, "message of %llu bytes from process %u: the rest did not come within %.3g s",
+        cairn_set_fatal(p, status, "message of %llu bytes from rank %u: the rest did not come within %.3g s",
                         (unsigned long long)n->bytes, n->from, p->deadline);
         return status;
     }
@@ -154,7 +154,7 @@ static cairn_status say_truncated(cairn_process *p, const node *n, size_t capaci
         cairn_exit_call(p);
         return CAIRN_E_TRUNCATED;
     }
-    return cairn_say(p, CAIRN_E_TRUNCATED, "%s: a message of %llu bytes from process %u does not fit a buffer of %zu",
+    return cairn_say(p, CAIRN_E_TRUNCATED, "%s: a message of %llu bytes from rank %u does not fit a buffer of %zu",
                      what, (unsigned long long)n->bytes, n->from, capacity);
 }
 

@@ -67,7 +67,7 @@ static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint3
         if (status == CAIRN_E_PEER) {
             return cairn_say_gone(p, to, "cairn_isend");
         }
-        return cairn_say(p, status, "send of %zu bytes to process %u", bytes, to);
+        return cairn_say(p, status, "send of %zu bytes to rank %u", bytes, to);
     }
     r->done = r->transfer == NULL;
     if (p->recover) {
@@ -162,7 +162,7 @@ static cairn_status complete_receive(cairn_process *p, cairn_request *r, cairn_m
         status = CAIRN_E_TRUNCATED;
         p->error.status = status;
         (void)snprintf(p->error.text, sizeof p->error.text,
-                       "cairn_irecv: a message of %llu bytes from process %u does not fit a buffer of %zu",
+                       "cairn_irecv: a message of %llu bytes from rank %u does not fit a buffer of %zu",
                        (unsigned long long)n->bytes, n->from, r->capacity);
         /* Back to the front of its box, for a receive with more room. */
         channel *c = channel_of(p, n->from);
@@ -282,7 +282,7 @@ static cairn_status wait_failed(cairn_process *p, cairn_request *r, cairn_status
     if (receive) {
         return cairn_complain(p, status, peer, "cairn_wait");
     }
-    return cairn_say(p, status, "send of %zu bytes to process %u: not taken within %.3g s", bytes, peer, p->deadline);
+    return cairn_say(p, status, "send of %zu bytes to rank %u: not taken within %.3g s", bytes, peer, p->deadline);
 }
 
 /* One pause of a wait for this request. An error does not count while MPI has the caller's buffer and

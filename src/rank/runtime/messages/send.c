@@ -97,7 +97,7 @@ static cairn_status wait_transfer(cairn_process *p, cairn_transfer *transfer, ui
         if (status == CAIRN_E_TIMEOUT) {
             /* The buffer may still be read by MPI: nothing can be trusted after that. */
             p->fatal = CAIRN_E_TIMEOUT;
-            return cairn_say(p, status, "send of %zu bytes to process %u: not taken within %.3g s", bytes, to,
+            return cairn_say(p, status, "send of %zu bytes to rank %u: not taken within %.3g s", bytes, to,
                              p->deadline);
         }
         if (cairn_is_gone(p, to, 0)) {
@@ -131,7 +131,7 @@ cairn_status cairn_send_stream(cairn_process *p, uint32_t stream, uint32_t to, u
         return cairn_say_gone(p, to, stream == 0 ? "cairn_send" : "a collective");
     }
     if (status != CAIRN_OK) {
-        return cairn_say(p, status, "send of %zu bytes to process %u", bytes, to);
+        return cairn_say(p, status, "send of %zu bytes to rank %u", bytes, to);
     }
     if (transfer != NULL) {
         return wait_transfer(p, transfer, to, bytes);

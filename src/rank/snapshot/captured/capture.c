@@ -6,7 +6,7 @@
 #include "foundation/os/memory/available.h"
 #include "foundation/os/memory/populate.h"
 #include "foundation/os/time.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct cairn_capture {
 static void unload(struct captured *own)
 {
     if (own->loaded.data != NULL) {
-        cairn_stock_put(&own->stock, own->loaded);
+        cairn_next_arena_put(&own->next, own->loaded);
         own->loaded = (sized_arena){0};
     }
 }
@@ -67,7 +67,7 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
     unload(own);
     own->prepare_until = 0.0;
     if (c != NULL) {
-        const sized_arena arena = cairn_stock_take(&own->stock);
+        const sized_arena arena = cairn_next_arena_take(&own->next);
         const size_t estimate = own->hooks->estimate == NULL ? 0 : own->hooks->estimate(own->context);
 
         c->arena = arena.data;
@@ -159,7 +159,7 @@ void cairn_captured_recorded(cairn_process *p)
     if (own->awaits_others) {
         own->awaits_others = false;
         own->hooks->all_recorded(own->context);
-        cairn_history_paused(cairn_monotonic() - p->checkpoint->recorded_at);
+        cairn_launch_history_paused(cairn_monotonic() - p->checkpoint->recorded_at);
     }
 }
 
@@ -184,7 +184,7 @@ cairn_status cairn_captured_load_part(cairn_process *p, cairn_part *part, const 
     struct captured *own = p->checkpoint->captured;
 
     unload(own);
-    own->loaded = cairn_stock_take(&own->stock);
+    own->loaded = cairn_next_arena_take(&own->next);
     const size_t present = own->loaded.bytes;
 
     if (!cairn_arena_extend(&own->loaded, (size_t)state->bytes)) {
@@ -209,7 +209,7 @@ void cairn_captured_free(cairn_process *p)
     struct captured *own = p->checkpoint->captured;
 
     unload(own);
-    cairn_stock_free(&own->stock);
+    cairn_next_arena_free(&own->next);
     free(own);
     p->checkpoint->captured = NULL;
 }

@@ -56,7 +56,7 @@ static void call_pruned(cairn_process *p, cairn_task *base)
 
 static void maintain(cairn_process *p, cairn_task *base)
 {
-    cairn_stock_maintain(&p->checkpoint->captured->stock, (size_t)((const number_task *)base)->number);
+    cairn_next_arena_maintain(&p->checkpoint->captured->next, (size_t)((const number_task *)base)->number);
 }
 
 static void maintained(cairn_process *p, cairn_task *base)
@@ -190,12 +190,12 @@ void cairn_captured_drive(cairn_process *p, double now, double due)
     if (own->maintaining || now < own->maintain_at) {
         return;
     }
-    /* An arena that is in use comes back to the stock, so a second one is not prepared. */
+    /* An arena that is in use becomes the next one, so a second one is not prepared. */
     const bool in_use = all->cut != NULL || all->abandoned != NULL || own->loaded.data != NULL;
     const size_t estimate = own->hooks->estimate == NULL ? 0 : own->hooks->estimate(own->context);
     const size_t bytes = cairn_array_bytes(p) + cairn_captured_expect(own, estimate);
 
-    atomic_store(&own->stock.preparing, now < own->prepare_until && !in_use);
+    atomic_store(&own->next.preparing, now < own->prepare_until && !in_use);
     own->maintaining = post(p, (cairn_task){.work = maintain, .done = maintained}, bytes);
     own->maintain_at = now + MAINTAIN_SECONDS;
 }

@@ -2,14 +2,14 @@
  * unless a comment says otherwise. The functions of the snapshot module call these only if
  * checkpoint.captured is set.
  *
- *   stock.c    the arena between two snapshots
+ *   arena.c    the arena between two snapshots
  *   notices.c  what ranks tell each other beside the snapshot protocol
  *   capture.c  calls the owner's hooks when the rank records or loads */
 #ifndef CAIRN_PROCESS_SNAPSHOT_CAPTURED_PARTS_H
 #define CAIRN_PROCESS_SNAPSHOT_CAPTURED_PARTS_H
 
 #include "rank/snapshot/captured.h"
-#include "rank/snapshot/captured/stock.h"
+#include "rank/snapshot/captured/arena.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
 typedef enum refusal_kind { REFUSAL_NONE, REFUSAL_TEMPORARY, REFUSAL_LASTING } refusal_kind;
@@ -26,7 +26,7 @@ typedef struct refusal {
 struct captured {
     const cairn_capturer *hooks;
     void *context;
-    arena_stock stock;
+    next_arena next;
     sized_arena loaded;              /* has the bytes that `load` got from a file */
     char restarted[RESTARTED_BYTES]; /* the line for cairn_captured_unload to print */
 

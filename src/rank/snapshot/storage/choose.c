@@ -150,7 +150,7 @@ static void say_restarted(const cairn_process *p, const opened *o)
     }
     if (o->summary.count != p->count) {
         (void)snprintf(counts, sizeof counts, " of %u %s on %u", o->summary.count,
-                       cairn_plural_of(o->summary.count, "process", "processes"), p->count);
+                       cairn_plural_of(o->summary.count, "rank", "ranks"), p->count);
     }
     (void)snprintf(line, sizeof line, "cairn: restarted from snapshot %llu (%staken %s)%s%s\n",
                    (unsigned long long)o->summary.number, step, o->summary.committed, counts,
@@ -193,8 +193,7 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     }
     if (status == CAIRN_OK && worst != (uint64_t)CAIRN_OK) {
         return cairn_fail(&p->error, *final ? (cairn_status)worst : CAIRN_E_CORRUPT,
-                          "snapshot %llu cannot be loaded: another process has reported why",
-                          (unsigned long long)number);
+                          "snapshot %llu cannot be loaded: another rank has reported why", (unsigned long long)number);
     }
     return status;
 }

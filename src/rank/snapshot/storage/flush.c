@@ -13,7 +13,7 @@
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/os/time.h"
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@
 
 static void say(const cairn_process *p, uint64_t number, const char *why)
 {
-    fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 " not copied to %s: %s\n", p->self, number, p->dir,
+    fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not copied to %s: %s\n", p->self, number, p->dir,
             why);
 }
 
@@ -69,7 +69,7 @@ static void cancel(cairn_process *p, uint64_t number)
 
 static void give_up(cairn_process *p, uint64_t number, bool is_full)
 {
-    cairn_history_missed(number, CAIRN_LEVEL_SHARED, is_full);
+    cairn_launch_history_missed(number, CAIRN_LEVEL_SHARED, is_full);
     cancel(p, number);
     cairn_send_control(p, CAIRN_SPREAD_PROCESSES, CONTROL_FLUSH, (number * 2) + CANCELLED);
 }
@@ -116,7 +116,7 @@ void cairn_flush_ended(cairn_process *p, uint64_t number, bool committed)
     }
     if (committed) {
         drop(p);
-        cairn_history_saved(CAIRN_LEVEL_SHARED);
+        cairn_launch_history_saved(CAIRN_LEVEL_SHARED);
         cairn_commit_prune(p);
     } else {
         give_up(p, number, false);

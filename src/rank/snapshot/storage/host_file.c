@@ -210,7 +210,7 @@ static void send(cairn_process *p, uint32_t to, const host_writing *h, message_k
     const cairn_status status = cairn_pack_ok(&message) ? cairn_send_frame(p, to, &frame) : CAIRN_E_NOMEM;
 
     if (status != CAIRN_OK) {
-        cairn_set_fatal(p, status, "sending a message about %s to process %" PRIu32, h->writing.path, to);
+        cairn_set_fatal(p, status, "sending a message about %s to rank %" PRIu32, h->writing.path, to);
     }
     free(message.data);
 }
@@ -458,7 +458,7 @@ void cairn_host_file_frame(cairn_process *p, const cairn_frame *frame)
     host_group *g = group_of(p);
 
     if (g == NULL || g->members == NULL) {
-        cairn_set_fatal(p, CAIRN_E_NOMEM, "the list of this host's processes");
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "the list of this host's ranks");
         return;
     }
     const uint32_t *sender = bsearch(&frame->from, g->members, g->count, sizeof *g->members, by_rank);

@@ -166,14 +166,14 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, snapshot_summ
     }
     if (summary->count != p->count) {
         return cairn_fail(&p->error, CAIRN_E_MISMATCH,
-                          "it is node-local, and needs the same %" PRIu32 " processes that wrote it", summary->count);
+                          "it is node-local, and needs the same %" PRIu32 " ranks that wrote it", summary->count);
     }
     memcpy(summary->run, p->run, sizeof summary->run);
     (void)cairn_storage_directory(p, CAIRN_LEVEL_LOCAL, summary->number, snapshot);
     own->location.host = find_host_file(snapshot, p->self, p->self + 1);
     if (own->location.host == CAIRN_NO_HOST && p->checkpoint->storage->has_host_files &&
         access(cairn_store_located_path(path, snapshot, p->self, CAIRN_NO_HOST), F_OK) != 0) {
-        return cairn_fail(&p->error, CAIRN_E_NOT_FOUND, "%s: no intact file has the part of process %" PRIu32, snapshot,
+        return cairn_fail(&p->error, CAIRN_E_NOT_FOUND, "%s: no intact file has the part of rank %" PRIu32, snapshot,
                           p->self);
     }
     const cairn_status status = open_committed(p, snapshot, committed, own, path);
@@ -185,5 +185,5 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, snapshot_summ
 
     return head->process == p->self && head->count == p->count && head->number == summary->number
                ? CAIRN_OK
-               : cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is the part of another process", path);
+               : cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is the part of another rank", path);
 }

@@ -42,7 +42,7 @@ static cairn_status open_part(cairn_process *p, const opened *o, const needed_pa
 
     if (head->process != needed->process || head->number != s->number || head->count != s->count ||
         strcmp(head->run, s->run) != 0) {
-        return cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is process %" PRIu32 " of snapshot %" PRIu64, path,
+        return cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is rank %" PRIu32 " of snapshot %" PRIu64, path,
                           head->process, head->number);
     }
     return CAIRN_OK;
@@ -124,7 +124,7 @@ cairn_status cairn_snapshot_open_own(cairn_process *p, uint64_t number, opened *
 
     if (status == CAIRN_OK && commit->count != p->count) {
         status =
-            cairn_fail(&p->error, CAIRN_E_MISMATCH, "snapshot %" PRIu64 " is of %" PRIu32 " processes, not of %" PRIu32,
+            cairn_fail(&p->error, CAIRN_E_MISMATCH, "snapshot %" PRIu64 " is of %" PRIu32 " ranks, not of %" PRIu32,
                        number, commit->count, p->count);
     }
     if (status == CAIRN_OK) {

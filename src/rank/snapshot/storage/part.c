@@ -97,8 +97,8 @@ static void begin_writing(cairn_process *p, cut *c)
     }
     if (c->dead || !(own->storage->has_host_files && !in_memory ? cairn_host_file_begin(p, c) : begin_alone(p, c))) {
         if (!c->refused) {
-            fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 ": out of memory while recording\n",
-                    p->self, c->head.number);
+            fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": out of memory while recording\n", p->self,
+                    c->head.number);
         }
         cairn_result_put(p, RESULT_PART, c->head.number, false);
     } else if (!in_memory) {

@@ -22,7 +22,7 @@ static cairn_status load_bytes(cairn_process *p, cairn_region *r, cairn_part *pa
         cairn_registers_clean();
         status = r->load(r->context, data, (size_t)s->bytes, old_process, old_count);
         if (status != CAIRN_OK) {
-            (void)cairn_fail(&p->error, status, "state %s: the job cannot load what process %u saved: %s", s->name,
+            (void)cairn_fail(&p->error, status, "state %s: the job cannot load what rank %u saved: %s", s->name,
                              old_process, cairn_status_text(status));
         }
     }
@@ -91,8 +91,7 @@ static cairn_status load_slab(cairn_process *p, cairn_region *r, opened *o)
 static cairn_status refuse_messages(cairn_process *p, const opened *o)
 {
     return cairn_fail(&p->error, CAIRN_E_MISMATCH,
-                      "snapshot %" PRIu64 " has messages in flight: it restarts on %" PRIu32
-                      " processes, not on %" PRIu32,
+                      "snapshot %" PRIu64 " has messages in flight: it restarts on %" PRIu32 " ranks, not on %" PRIu32,
                       o->summary.number, o->summary.count, p->count);
 }
 
@@ -133,8 +132,7 @@ static bool is_per_process(const cairn_process *p, const cairn_region *r)
 static cairn_status refuse_per_process(cairn_process *p, const char *name, const opened *o)
 {
     return cairn_fail(&p->error, CAIRN_E_MISMATCH,
-                      "state %s is per process, so this snapshot restarts only on %" PRIu32
-                      " processes, not on %" PRIu32,
+                      "state %s is per rank, so this snapshot restarts only on %" PRIu32 " ranks, not on %" PRIu32,
                       name, o->summary.count, p->count);
 }
 
@@ -294,7 +292,7 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
         status = restore_opened(p, &o, out);
     }
     if (status != CAIRN_OK && value != NULL) {
-        fprintf(stderr, "cairn: process %u: its local part of snapshot %llu: %s\n", p->self, (unsigned long long)number,
+        fprintf(stderr, "cairn: rank %u: its local part of snapshot %llu: %s\n", p->self, (unsigned long long)number,
                 p->error.text);
     }
     cairn_snapshot_close(&o);

@@ -54,7 +54,7 @@ static cairn_status agree(cairn_process *p, uint64_t number, cairn_status status
         return agreed != CAIRN_OK ? agreed : status;
     }
     return cairn_fail(&p->error, (cairn_status)worst,
-                      "snapshot %" PRIu64 " cannot be loaded: another process has reported why", number);
+                      "snapshot %" PRIu64 " cannot be loaded: another rank has reported why", number);
 }
 
 /* Collective. An owner that has kept an empty or old slab would give up the rest unnoticed. */
@@ -84,7 +84,7 @@ static cairn_status check_tracked_slabs(cairn_process *p, const opened *o)
     }
     return cairn_fail(&p->error, CAIRN_E_MISMATCH,
                       "the tracked slabs, such as %s, cover only %" PRIu64 " of %" PRIu64 " stored bytes: on another "
-                      "number of processes `locate` must choose each slab's offset and shape",
+                      "number of ranks `locate` must choose each slab's offset and shape",
                       name, chosen, stored);
 }
 

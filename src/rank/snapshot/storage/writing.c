@@ -108,7 +108,7 @@ static void warn_of_rewrite(cairn_process *p, const part_writing *w)
     if (warning->status != CAIRN_OK && (!own->has_warned || warning == &w->damage) &&
         (warning->status != CAIRN_E_NOT_FOUND || p->checkpoint->flush.interval < 0.0)) {
         own->has_warned = true;
-        fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s\n",
+        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s\n",
                 p->self, w->part.number, warning->text);
     }
 }
@@ -144,7 +144,7 @@ void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, c
     if (!cairn_writing_is_wanted(p, w)) {
         cairn_cut_recycle(p, w->cut);
     } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
-        fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 " not written: %s\n", p->self, w->part.number,
+        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s\n", p->self, w->part.number,
                 status != CAIRN_OK ? error->text : "out of memory");
         cairn_result_put(p, status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, w->part.number, false);
     }

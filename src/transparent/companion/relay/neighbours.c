@@ -10,11 +10,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-typedef struct address {
+typedef struct rank_address {
     uint64_t host;
     uint64_t place; /* the host and its namespace of pids; 0: the rank uses no lanes */
-    port_card card;
-} address;
+    port_address address;
+} rank_address;
 
 void relay_forget_neighbours(cairn_relay *relay)
 {
@@ -38,7 +38,7 @@ void relay_stamp(cairn_relay *relay, uint64_t attempt)
 }
 
 /* Sets *all to the addresses of all ranks, which the caller frees. */
-static cairn_status exchange(cairn_relay *relay, const address *own, address **all)
+static cairn_status exchange(cairn_relay *relay, const rank_address *own, rank_address **all)
 {
     uint64_t *sizes = calloc(relay->count, sizeof *sizes);
     void *table = relay->rank == 0 ? NULL : calloc(relay->count, sizeof *own);
@@ -58,16 +58,16 @@ static cairn_status exchange(cairn_relay *relay, const address *own, address **a
     return status;
 }
 
-static bool add_neighbour(cairn_relay *relay, uint32_t rank, const port_card *card)
+static bool add_neighbour(cairn_relay *relay, uint32_t rank, const port_address *address)
 {
     if (!CAIRN_RESERVE(relay->neighbours, relay->neighbour_capacity, relay->neighbour_count + 1)) {
         return false;
     }
-    port_header *front = port_map_neighbour(cairn_port_open_file, card, &relay->own.layout, relay->rank, NULL);
+    port_header *front = port_map_neighbour(cairn_port_open_file, address, &relay->own.layout, relay->rank, NULL);
 
     if (front != NULL) {
         relay->neighbours[relay->neighbour_count++] = (relay_neighbour){.rank = rank, .front = front};
-        relay->own.cards[rank] = *card;
+        relay->own.addresses[rank] = *address;
     }
     return true;
 }
@@ -80,7 +80,7 @@ static void list_lanes(cairn_relay *relay)
     for (uint32_t i = 0; i < relay->count; i++) {
         const stamped_lane lane = port_lane(&relay->own, i);
 
-        if (relay->own.cards[i].pid != 0 || stamped_tail(&lane) != stamped_head(&lane)) {
+        if (relay->own.addresses[i].pid != 0 || stamped_tail(&lane) != stamped_head(&lane)) {
             relay->own.polled[header->polled_count++] = i;
         }
     }
@@ -90,10 +90,10 @@ cairn_status relay_meet(cairn_relay *relay)
 {
     port_header *header = relay->own.header;
     const bool has_lanes = !header->is_traced && !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
-    const address own = {.host = cairn_place_host(),
-                         .place = has_lanes ? cairn_place() : 0,
-                         .card = {.key = header->key, .pid = getpid(), .fd = relay->externals[RELAY_PORT].fd}};
-    address *all = NULL;
+    const rank_address own = {.host = cairn_place_host(),
+                              .place = has_lanes ? cairn_place() : 0,
+                              .address = {.key = header->key, .pid = getpid(), .fd = relay->externals[RELAY_PORT].fd}};
+    rank_address *all = NULL;
     cairn_status status = exchange(relay, &own, &all);
 
     relay->local_rank = 0;
@@ -101,7 +101,7 @@ cairn_status relay_meet(cairn_relay *relay)
     for (uint32_t i = 0; all != NULL && i < relay->count && status == CAIRN_OK; i++) {
         relay->local_rank += all[i].host == own.host && i < relay->rank;
         relay->local_count += all[i].host == own.host;
-        if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].card)) {
+        if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].address)) {
             status = RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the ranks of this host");
         }
     }

@@ -84,7 +84,8 @@ struct cairn_relay {
 #define RELAY_FAIL(relay, ...) (cairn_enter((relay)->process), cairn_say((relay)->process, __VA_ARGS__))
 
 /* --- neighbours.c --- */
-/* Finds the ranks of this host, and fills in the port's cards and its list of lanes. Collective. */
+/* Finds the ranks of this host, and fills in the port's addresses and its list of lanes.
+ * Collective. */
 cairn_status relay_meet(cairn_relay *relay);
 void relay_forget_neighbours(cairn_relay *relay);
 void relay_stamp(cairn_relay *relay, uint64_t attempt);

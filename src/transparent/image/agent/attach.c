@@ -96,7 +96,7 @@ bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
     return address > 0;
 }
 
-static cairn_control *map_control(int32_t keeper)
+static cairn_tree_control *map_control(int32_t keeper)
 {
     char path[32];
     const long fd = CAIRN_SYSTEM_CALL(SYS_open, cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
@@ -104,9 +104,10 @@ static cairn_control *map_control(int32_t keeper)
     if (fd < 0) {
         return NULL;
     }
-    const long address = CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_control), PROT_READ | PROT_WRITE, MAP_SHARED, fd);
+    const long address =
+        CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_tree_control), PROT_READ | PROT_WRITE, MAP_SHARED, fd);
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
-    cairn_control *control = address < 0 ? NULL : (cairn_control *)address;
+    cairn_tree_control *control = address < 0 ? NULL : (cairn_tree_control *)address;
     if (control != NULL && control->version != CAIRN_CONTROL_VERSION) {
         (void)CAIRN_SYSTEM_CALL(SYS_munmap, control, sizeof *control);
         return NULL;
@@ -147,7 +148,7 @@ uint64_t cairn_agent_number(const char *text, unsigned base)
     return value;
 }
 
-cairn_control *cairn_agent_attach(void)
+cairn_tree_control *cairn_agent_attach(void)
 {
     if (cairn_self.pid == 0) {
         int32_t keeper = -1;
@@ -187,14 +188,14 @@ uint32_t cairn_agent_restores(void)
 
 pid_t cairn_agent_owner(void)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     return control != NULL ? control->owner : 0;
 }
 
 void cairn_agent_note_failure(void)
 {
-    cairn_control *control = cairn_agent_attach();
+    cairn_tree_control *control = cairn_agent_attach();
 
     if (control != NULL) {
         control->has_library_failed = true;
@@ -203,7 +204,7 @@ void cairn_agent_note_failure(void)
 
 void cairn_agent_note_refusal(const char *text)
 {
-    cairn_control *control = cairn_agent_attach();
+    cairn_tree_control *control = cairn_agent_attach();
 
     if (control != NULL && !atomic_exchange(&control->refusal.is_begun, true)) {
         (void)strncpy(control->refusal.text, text, sizeof control->refusal.text - 1);
@@ -218,14 +219,14 @@ pid_t cairn_agent_pid(void)
 
 void *cairn_agent_clock_state(void)
 {
-    cairn_control *control = cairn_agent_attach();
+    cairn_tree_control *control = cairn_agent_attach();
 
     return control != NULL ? control->clocks : NULL;
 }
 
 void cairn_agent_require(long result, const char *step)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
 
     if (result < 0) {
         (void)strncpy(control->restore_step, step, sizeof control->restore_step - 1);
@@ -234,9 +235,9 @@ void cairn_agent_require(long result, const char *step)
     }
 }
 
-cairn_control_id *cairn_agent_entry(int32_t previous)
+cairn_tree_control_id *cairn_agent_entry(int32_t previous)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
     uint32_t i = 0;
 
     while (i < control->id_count && control->ids[i].previous != previous) {

@@ -79,7 +79,7 @@ static clockid_t processor_clock(long id, int bits)
 /* glibc names a thread by the id that it had when it was created. */
 clockid_t cairn_clock_real_id(clockid_t clock)
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
     const int32_t id = ~(clock >> 3);
 
     if (clock >= 0 || (clock & 3) == 3 || control == NULL || id == 0) {
@@ -107,7 +107,7 @@ static int64_t processor_offset(clockid_t clock)
     if (id == 0 || id == CAIRN_SYSTEM_CALL(of_thread ? SYS_gettid : SYS_getpid)) {
         return is_owner(used) ? used->offset : 0;
     }
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
 
     for (uint32_t i = 0; i < control->used_count; i++) {
         if (control->used[i].clock == processor_clock(id, of_thread ? OF_THREAD : 0)) {
@@ -329,7 +329,7 @@ static void subtract_stand_ins(struct rusage *earlier)
 /* Other threads and processes can read the clock too. */
 static void publish_usage(const usage *used, int bits)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
     const uint32_t at = control->used_count++;
 
     control->used[at].clock = processor_clock(used->owner, bits);

@@ -78,7 +78,7 @@ static void save(cairn_thread_state *thread)
 
 static void wait_stopped(cairn_thread_state *thread)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
     _Atomic uint64_t *slot = &control->slots[thread->slot];
     uint64_t expected = cairn_slot_wanted(thread->round, thread->shown.id);
     bool is_saved = false;
@@ -109,7 +109,7 @@ static void wait_stopped(cairn_thread_state *thread)
 /* Returns whether the thread has been restored. */
 static bool stop(uint32_t slot, const ucontext_t *context)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
     cairn_thread_state thread = {
         .shown.id = (int32_t)CAIRN_SYSTEM_CALL(SYS_gettid), .round = control->round, .slot = slot};
     uint64_t wanted = cairn_slot_wanted(thread.round, thread.shown.id);
@@ -180,7 +180,7 @@ void cairn_cut_claim(void)
  * the parent is the keeper. */
 static _Noreturn void continue_thread(const cairn_thread_state *thread)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
     const uint32_t round = control->round;
 
     cairn_ids_thread_restored();

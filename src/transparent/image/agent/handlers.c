@@ -3,15 +3,15 @@
  * gives a handler the stack that it would have without the agent (stacks.c). Its action
  * always has SA_RESTART (os/rank/restart.h).
  *
- * It is also the shield, which drops the signals that a batch system sends to every process of a
- * job (cairn_tree_options.shielded). Otherwise they would kill the program before its last
- * snapshot, or set a flag in it that the snapshot keeps. */
+ * It is also the signal filter, which drops the signals that a batch system sends to every process
+ * of a job (cairn_tree_options.has_signal_filter). Otherwise they would kill the program before its
+ * last snapshot, or set a flag in it that the snapshot keeps. */
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 
 #define SIGNALS      64
-#define SHIELD_FLAGS ((uint64_t)(SA_SIGINFO | SA_ONSTACK) | SA_RESETHAND) /* in which its actions differ */
+#define FILTER_FLAGS ((uint64_t)(SA_SIGINFO | SA_ONSTACK) | SA_RESETHAND) /* in which its actions differ */
 
 /* The kernel's ucontext has a shorter mask than glibc's, and the siginfo follows it. */
 #define INFO_OF(context) ((siginfo_t *)(void *)((char *)&(context)->uc_sigmask + sizeof(uint64_t)))
@@ -27,16 +27,16 @@ static bool is_of_batch_system(int signal)
     return signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2;
 }
 
-static bool is_shielded(int signal)
+static bool is_filtered(int signal)
 {
-    return cairn_self.control->is_shielded && is_of_batch_system(signal);
+    return cairn_self.control->has_signal_filter && is_of_batch_system(signal);
 }
 
-bool cairn_shield_drops(const siginfo_t *info)
+bool cairn_signal_filter_drops(const siginfo_t *info)
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
 
-    return is_shielded(info->si_signo) && info->si_code == SI_USER && info->si_pid != control->owner &&
+    return is_filtered(info->si_signo) && info->si_code == SI_USER && info->si_pid != control->owner &&
            !cairn_ring_has(&control->senders, info->si_pid, info->si_signo);
 }
 
@@ -122,7 +122,7 @@ static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-re
 
 ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
 {
-    if (is_shielded(signal) && cairn_shield_drops(INFO_OF(context))) {
+    if (is_filtered(signal) && cairn_signal_filter_drops(INFO_OF(context))) {
         const int error_number = errno;
 
         cairn_clocks_leave(context, false);
@@ -146,7 +146,7 @@ void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
         die_of(signal);
         return;
     }
-    if (is_shielded(signal)) {
+    if (is_filtered(signal)) {
         mask &= ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action->handler = (action->flags & SA_RESETHAND) != 0 ? (uint64_t)SIG_DFL : handler;
     }
@@ -175,17 +175,17 @@ static bool is_of_go(int signal, const cairn_kernel_action *action)
 static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
 {
     if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_handler_entry ||
-        (action.handler == (uint64_t)SIG_DFL && !is_shielded(signal))) {
+        (action.handler == (uint64_t)SIG_DFL && !is_filtered(signal))) {
         return action;
     }
     if (is_of_go(signal, &action)) {
         cairn_stack_note_adoption();
     }
     cairn_program_actions[signal] = action;
-    if (is_shielded(signal)) {
-        action.flags = (action.flags & ~SHIELD_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER;
+    if (is_filtered(signal)) {
+        action.flags = (action.flags & ~FILTER_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER;
         /* An image must not hold a signal that is yet to be judged: its next launch may have no
-         * shield. */
+         * signal filter. */
         action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action.restorer = (uint64_t)cairn_agent_sigreturn;
     }
@@ -222,8 +222,9 @@ void cairn_handlers_start(void)
     }
 }
 
-/* The shield may have come or gone. Other handlers that were set by raw system calls stay as they
- * are: one may call its predecessor through the entry, which would then lead back to itself. */
+/* The signal filter may have come or gone. Other handlers that were set by raw system calls stay as
+ * they are: one may call its predecessor through the entry, which would then lead back to
+ * itself. */
 void cairn_handlers_restore(void)
 {
     for (int signal = 1; signal <= SIGNALS; signal++) {
@@ -267,7 +268,7 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
     const int result = CAIRN_NEXT(sigaction)(signal, action, old);
 
     if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_handler_entry) {
-        const uint64_t own_flags = SHIELD_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;
+        const uint64_t own_flags = FILTER_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;
 
         old->sa_handler = (sighandler_t)before.handler;
         old->sa_flags = (int)(((unsigned)old->sa_flags & ~own_flags) | (before.flags & own_flags));

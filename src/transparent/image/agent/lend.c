@@ -8,7 +8,7 @@
 #include <sys/un.h>
 
 /* From inside a namespace, the owner has no id. */
-static bool connect_to_owner(const cairn_control *control, long socket)
+static bool connect_to_owner(const cairn_tree_control *control, long socket)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct ucred peer = {0};
@@ -35,7 +35,7 @@ static void send_descriptor(long socket, int fd)
 }
 
 /* After a failure the owner finds no message. */
-void cairn_lend(const cairn_control *control)
+void cairn_lend(const cairn_tree_control *control)
 {
     const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 

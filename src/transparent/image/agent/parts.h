@@ -3,7 +3,7 @@
  *     attach.c     finds the control block          cut.c       stops and restores threads
  *     state.c      what only the kernel knows       settings.c  nice values, prctl and such
  *     timers.c     POSIX timers                     lend.c      descriptors for the owner
- *     handlers.c   the program's handlers; shield   peers.c     the id of a socket's peer
+ *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
  *
  * Time, and calls that a cut interrupts:
  *
@@ -69,8 +69,8 @@ typedef struct cairn_hidden_function {
 void *cairn_agent_look_up(cairn_hidden_function *function);
 
 typedef struct cairn_agent_process {
-    cairn_control *control; /* NULL outside a tree */
-    pid_t pid;              /* differs from the kernel's in a child of vfork, which shares this memory */
+    cairn_tree_control *control; /* NULL outside a tree */
+    pid_t pid;                   /* differs from the kernel's in a child of vfork, which shares this memory */
     _Atomic uint32_t restores;
     const char *_Atomic refusal; /* what the program has used that cannot be saved */
 } cairn_agent_process;
@@ -95,7 +95,7 @@ extern cairn_agent_process cairn_self;
 extern _Thread_local cairn_agent_thread cairn_this_thread;
 
 /* Returns the control block, or NULL. Other libraries' constructors may call before the agent's. */
-cairn_control *cairn_agent_attach(void);
+cairn_tree_control *cairn_agent_attach(void);
 
 /* The result of CAIRN_SYSTEM_CALL as the C library returns it. */
 static inline long cairn_agent_result(long result)
@@ -143,7 +143,7 @@ bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes);
 /* Tells the owner that a restore has failed, if `result` is a negative errno, and exits then. */
 void cairn_agent_require(long result, const char *step);
 /* The entry of the thread that had this id when the image was taken. */
-cairn_control_id *cairn_agent_entry(int32_t previous);
+cairn_tree_control_id *cairn_agent_entry(int32_t previous);
 
 /* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
 void cairn_cut_claim(void);
@@ -217,7 +217,7 @@ const char *cairn_timers_save(void);
 void cairn_timers_restore(void);
 
 /* lend.c: serves the request in the control block. */
-void cairn_lend(const cairn_control *control);
+void cairn_lend(const cairn_tree_control *control);
 
 /* handlers.c: the first takes over the handlers that the kernel has. */
 void cairn_handlers_start(void);
@@ -225,7 +225,7 @@ void cairn_handlers_restore(void);
 /* Takes over glibc's handler of CAIRN_CANCEL_SIGNAL too. */
 void cairn_handlers_take_cancel(void);
 void cairn_handlers_after_fork(void);
-bool cairn_shield_drops(const siginfo_t *info);
+bool cairn_signal_filter_drops(const siginfo_t *info);
 
 /* stacks.c: a new stack is NULL if there is no memory. The thread that uses it frees it at its
  * exit. Until then its last `bytes` may carry something to that thread. */

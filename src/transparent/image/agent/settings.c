@@ -303,7 +303,7 @@ static const setting *const lists[] = {process_settings, thread_settings};
 /* The first agents of a launch do this, before they or the program change anything. */
 static void note_inherited(int kind)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
 
     if (!control->has_inherited[kind]) {
         for (const setting *which = lists[kind]; which->get != NULL; which++) {

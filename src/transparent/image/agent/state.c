@@ -110,7 +110,7 @@ static void save_pending(int signal, int32_t thread, bool with_process)
     const size_t end = pending_count;
     pending_count = first;
     for (size_t i = first; i < end; i++) {
-        if (!cairn_shield_drops(&list[i].info) && !cairn_timers_take(&list[i].info)) {
+        if (!cairn_signal_filter_drops(&list[i].info) && !cairn_timers_take(&list[i].info)) {
             (void)queue(&list[i].info, list[i].thread != 0);
             list[pending_count++] = list[i];
         }

@@ -14,7 +14,7 @@
 #define LEND_SECONDS 10.0
 
 /* Binds to an address of the kernel's choice, and writes that into the control block. */
-static int listen_for_agent(cairn_control *control)
+static int listen_for_agent(cairn_tree_control *control)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     socklen_t bytes = sizeof address;
@@ -49,7 +49,7 @@ static int receive_from(int connection, pid_t pid)
 int cairn_tree_borrow(void *context, size_t process, int number)
 {
     cairn_tree *tree = context;
-    cairn_control *control = tree->control;
+    cairn_tree_control *control = tree->control;
     const pid_t pid = tree->processes[process].pid;
     const double deadline = cairn_monotonic() + LEND_SECONDS;
     int listener = listen_for_agent(control);

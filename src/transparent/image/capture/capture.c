@@ -71,7 +71,8 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     }
     (void)cairn_capture_affinity(capture, tree->keeper);
     cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);
-    status = status == CAIRN_OK ? cairn_files_begin(&capture->files, tree->files_directory, capture->error) : status;
+    status =
+        status == CAIRN_OK ? cairn_mapped_files_begin(&capture->files, tree->files_directory, capture->error) : status;
     status = status == CAIRN_OK ? describe_descriptors(capture, externals) : status;
     status = status == CAIRN_OK ? cairn_ipc_describe(capture) : status;
     for (size_t i = 0; status == CAIRN_OK && i < tree->process_count; i++) {
@@ -84,7 +85,7 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     whole.vdso = vdso.digest;
     memcpy(whole.clocks, tree->control->clocks, sizeof whole.clocks);
     cairn_pack_bytes(&capture->sections[CAIRN_SECTION_TREE], &whole, sizeof whole);
-    cairn_files_pack(capture->files, &capture->sections[CAIRN_SECTION_FILES]);
+    cairn_mapped_files_pack(capture->files, &capture->sections[CAIRN_SECTION_FILES]);
     for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
         status = cairn_pack_ok(&capture->sections[i]) ? status : no_memory(capture->error);
     }

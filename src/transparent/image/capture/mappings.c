@@ -155,15 +155,16 @@ static cairn_status add_written(const process_capture *from, const cairn_maps_en
                                 cairn_image_mapping *mapping)
 {
     cairn_image_capture *capture = from->capture;
-    uint32_t index = CAIRN_FILES_NONE;
-    const cairn_status status = cairn_files_add(capture->files, path, entry->inode.number, &index, capture->error);
+    uint32_t index = CAIRN_MAPPED_FILES_NONE;
+    const cairn_status status =
+        cairn_mapped_files_add(capture->files, path, entry->inode.number, &index, capture->error);
 
-    if (status != CAIRN_OK || index == CAIRN_FILES_NONE) {
+    if (status != CAIRN_OK || index == CAIRN_MAPPED_FILES_NONE) {
         return status != CAIRN_OK
                    ? status
                    : refuse(from, entry, "a file for writing that cannot be read (give its owner that permission)");
     }
-    cairn_files_set_written(capture->files, index);
+    cairn_mapped_files_set_written(capture->files, index);
     mapping->kind = CAIRN_MAPPING_SHARED_FILE;
     mapping->source = index;
     return CAIRN_OK;
@@ -228,21 +229,21 @@ static cairn_status add_file(process_capture *from, const cairn_maps_entry *entr
     char other[CAIRN_PATH_BYTES];
     const bool has_other = entry->is_shared && cairn_link_is_removed(entry->path) &&
                            cairn_link_find(entry->path, entry->inode.number, other);
-    uint32_t index = CAIRN_FILES_NONE;
-    const cairn_status status =
-        cairn_files_add(capture->files, has_other ? other : entry->path, entry->inode.number, &index, capture->error);
+    uint32_t index = CAIRN_MAPPED_FILES_NONE;
+    const cairn_status status = cairn_mapped_files_add(capture->files, has_other ? other : entry->path,
+                                                       entry->inode.number, &index, capture->error);
 
     if (status != CAIRN_OK) {
         return status;
     }
     /* The mapping shows what is written through a descriptor. */
-    if (index == CAIRN_FILES_NONE &&
+    if (index == CAIRN_MAPPED_FILES_NONE &&
         cairn_descriptors_find_unnamed(capture->descriptors, entry->inode.device, entry->inode.number, &index)) {
         mapping->kind = entry->is_shared ? CAIRN_MAPPING_UNNAMED : CAIRN_MAPPING_PRIVATE_UNNAMED;
         mapping->source = index;
         return entry->is_shared ? CAIRN_OK : add_own_pages(from, entry, mapping);
     }
-    if (index == CAIRN_FILES_NONE) {
+    if (index == CAIRN_MAPPED_FILES_NONE) {
         const uint64_t end = readable_end(from, entry);
 
         mapping->offset = 0;

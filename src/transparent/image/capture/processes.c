@@ -198,7 +198,8 @@ cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index)
     const pid_t group = getpgid(member->pid);
     cairn_image_process process = {.parent = member->parent,
                                    .group = CAIRN_IMAGE_NONE,
-                                   .sent = cairn_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid)),
+                                   .sent =
+                                       cairn_tree_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid)),
                                    .flags = getsid(member->pid) == member->pid ? CAIRN_PROCESS_LEADS_SESSION : 0};
     cairn_status status = CAIRN_OK;
 

@@ -233,7 +233,7 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         if (status == CAIRN_OK && S_ISDIR(object->named.mode)) {
             return cairn_fd_find_position(model, description, error);
         }
-        return status == CAIRN_E_MISMATCH && cairn_files_is_restored(object->path) ? CAIRN_OK : status;
+        return status == CAIRN_E_MISMATCH && cairn_mapped_files_is_restored(object->path) ? CAIRN_OK : status;
     }
     const int why = errno;
     if (why == EMFILE || why == ENFILE || why == ENOMEM || why == EIO) {

@@ -52,13 +52,13 @@ static struct {
     void *context;
 } owner;
 
-void cairn_files_trust(bool (*is_restored)(void *context, const char *path), void *context)
+void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context)
 {
     owner.is_restored = is_restored;
     owner.context = context;
 }
 
-bool cairn_files_is_restored(const char *path)
+bool cairn_mapped_files_is_restored(const char *path)
 {
     return owner.is_restored != NULL && owner.is_restored(owner.context, path);
 }
@@ -68,7 +68,7 @@ static cairn_status no_memory(cairn_error *error)
     return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of mapped files");
 }
 
-cairn_status cairn_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error)
+cairn_status cairn_mapped_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error)
 {
     cairn_tree_files *files = calloc(1, sizeof *files);
 
@@ -138,8 +138,8 @@ static bool has_descriptors_to_spare(int newest)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)newest < limit.rlim_cur / 2;
 }
 
-cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
-                             cairn_error *error)
+cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
+                                    cairn_error *error)
 {
     struct stat about;
     cairn_digest digest;
@@ -150,13 +150,13 @@ cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t
             return CAIRN_OK;
         }
     }
-    *index = CAIRN_FILES_NONE;
+    *index = CAIRN_MAPPED_FILES_NONE;
     if (path[0] != '/' || cairn_is_name_cache(path) || stat(path, &about) != 0 || !S_ISREG(about.st_mode)) {
         return CAIRN_OK;
     }
     cairn_file_identity identity = cairn_file_identity_of(&about);
     /* The device in /proc/PID/maps is not that of stat(2) on overlayfs and btrfs. */
-    if ((!cairn_identity_recall(&identity, &digest) && (fd = open_regular(path, &identity)) < 0) ||
+    if ((!cairn_file_identity_recall(&identity, &digest) && (fd = open_regular(path, &identity)) < 0) ||
         identity.inode != inode) {
         cairn_close(&fd);
         return CAIRN_OK;
@@ -175,13 +175,13 @@ cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t
     return CAIRN_OK;
 }
 
-void cairn_files_set_written(cairn_tree_files *files, uint32_t index)
+void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index)
 {
     files->items[index].is_written = true;
     cairn_close(&files->items[index].fd);
 }
 
-void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack)
+void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack)
 {
     const size_t begin = pack->bytes;
 
@@ -221,8 +221,8 @@ static cairn_status keep_open(const char *directory, const mapped_file *file, bo
         *digest = NOT_COPIED;
         return CAIRN_OK;
     }
-    cairn_status status = cairn_identity_digest(file->fd, file->path, digest, error);
-    if (status == CAIRN_OK && !cairn_identity_is_unwritten(&file->identity, file->fd)) {
+    cairn_status status = cairn_file_identity_digest(file->fd, file->path, digest, error);
+    if (status == CAIRN_OK && !cairn_file_identity_is_unwritten(&file->identity, file->fd)) {
         status = CAIRN_E_MISMATCH;
     }
     if (status == CAIRN_OK && !cairn_copy_exists(directory, *digest, file->identity.size)) {
@@ -246,7 +246,7 @@ static cairn_status keep_one(const char *directory, mapped_file *file, bool wait
         *digest = NOT_COPIED;
         return CAIRN_OK;
     }
-    if (cairn_identity_recall(&file->identity, digest) && !file->recent &&
+    if (cairn_file_identity_recall(&file->identity, digest) && !file->recent &&
         cairn_copy_exists(directory, *digest, file->identity.size)) {
         return CAIRN_OK;
     }
@@ -295,7 +295,7 @@ cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
     }
     for (uint32_t i = 0; i < files->count && status == CAIRN_OK; i++) {
         if (!cairn_digest_equal(digests[i], NOT_COPIED)) {
-            cairn_identity_remember(&files->items[i].identity, digests[i]);
+            cairn_file_identity_remember(&files->items[i].identity, digests[i]);
         }
     }
     free(digests);
@@ -356,8 +356,8 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     cairn_digest found = {0};
 
     if (cairn_digest_equal(digest, NOT_COPIED)) {
-        return file->fd >= 0 &&
-                       (cairn_identity_is_unwritten(&file->identity, file->fd) || cairn_files_is_restored(file->path))
+        return file->fd >= 0 && (cairn_file_identity_is_unwritten(&file->identity, file->fd) ||
+                                 cairn_mapped_files_is_restored(file->path))
                    ? CAIRN_OK
                    : cairn_fail(
                          error, CAIRN_E_MISMATCH,
@@ -365,10 +365,11 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
                          file->path, file->fd < 0 ? "is missing" : "has changed since the snapshot");
     }
     if (file->fd >= 0 && fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
-        cairn_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK && cairn_digest_equal(found, digest)) {
+        cairn_file_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK &&
+        cairn_digest_equal(found, digest)) {
         return make_executable(file, error);
     }
-    if (file->fd >= 0 && !is_elf(file->fd) && cairn_files_is_restored(file->path)) {
+    if (file->fd >= 0 && !is_elf(file->fd) && cairn_mapped_files_is_restored(file->path)) {
         return CAIRN_OK;
     }
     cairn_close(&file->fd);
@@ -376,7 +377,7 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     if (file->fd < 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "open");
     }
-    const cairn_status status = file->fd < 0 ? CAIRN_OK : cairn_identity_digest(file->fd, path, &found, error);
+    const cairn_status status = file->fd < 0 ? CAIRN_OK : cairn_file_identity_digest(file->fd, path, &found, error);
     if (status == CAIRN_OK && (file->fd < 0 || !cairn_digest_equal(found, digest))) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s has changed or is missing, and its copy %s is %s", file->path,
                           path, file->fd < 0 ? "missing" : "damaged");
@@ -413,7 +414,7 @@ static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, boo
             continue;
         }
         file->fd = open_regular(file->path, &now);
-        if (file->fd >= 0 && cairn_identity_equal(&now, &file->identity)) {
+        if (file->fd >= 0 && cairn_file_identity_equal(&now, &file->identity)) {
             continue;
         }
         if (!has_list) {
@@ -427,11 +428,11 @@ static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, boo
     return status;
 }
 
-cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
-                              bool with_data, cairn_error *error)
+cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char *directory, const void *section,
+                                     size_t bytes, bool with_data, cairn_error *error)
 {
     cairn_tree_files *files = NULL;
-    cairn_status status = cairn_files_begin(&files, directory, error);
+    cairn_status status = cairn_mapped_files_begin(&files, directory, error);
 
     if (files == NULL) {
         return status;
@@ -448,7 +449,7 @@ cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, co
             fds[i] = files->items[i].fd;
             files->items[i].fd = -1;
         }
-        *out = (cairn_files_opened){fds, files->count, earlier_limit};
+        *out = (cairn_mapped_files_opened){fds, files->count, earlier_limit};
         fds = NULL;
     }
     cairn_open_limit_lower(status == CAIRN_OK ? 0 : earlier_limit);
@@ -458,12 +459,12 @@ cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, co
     return status;
 }
 
-void cairn_files_close(cairn_files_opened *opened)
+void cairn_mapped_files_close(cairn_mapped_files_opened *opened)
 {
     for (uint32_t i = 0; i < opened->count; i++) {
         cairn_close(&opened->fds[i]);
     }
     cairn_open_limit_lower(opened->earlier_limit);
     free(opened->fds);
-    *opened = (cairn_files_opened){0};
+    *opened = (cairn_mapped_files_opened){0};
 }

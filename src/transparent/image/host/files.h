@@ -7,43 +7,43 @@
 #include "transparent/image/tree.h"
 
 /* Begins the list of one capture. */
-cairn_status cairn_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error);
+cairn_status cairn_mapped_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error);
 
 #define CAIRN_GPU_CURE "if the program can do without, hide it with CUDA_VISIBLE_DEVICES= or the like"
 
-#define CAIRN_FILES_NONE UINT32_MAX
+#define CAIRN_MAPPED_FILES_NONE UINT32_MAX
 
 /* Adds the file of a mapping, with the path and inode that /proc/PID/maps shows. The same file gets
- * the same index. CAIRN_FILES_NONE: it was deleted or replaced, or is not a readable regular file,
- * so the image must have all pages of the mapping. Nothing is read or copied here. */
-cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
-                             cairn_error *error);
+ * the same index. CAIRN_MAPPED_FILES_NONE: it was deleted or replaced, or is not a readable regular
+ * file, so the image must have all pages of the mapping. Nothing is read or copied here. */
+cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
+                                    cairn_error *error);
 /* The file is mapped shared and writable. Its contents are the owner's to roll back, and a restore
  * opens whatever has its path. */
-void cairn_files_set_written(cairn_tree_files *files, uint32_t index);
+void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index);
 /* Appends the section. No file is added afterwards. */
-void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack);
+void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack);
 
 /* The owner may vouch for files that it has brought back, or that other trees were writing when
  * this one was captured. A restore asks before it refuses or replaces an open or mapped file that
  * differs from the image's description. This holds for all trees of the process. */
-void cairn_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
-bool cairn_files_is_restored(const char *path);
+void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
+bool cairn_mapped_files_is_restored(const char *path);
 
 /* By index, a read-only descriptor with the contents that the file had, which can be mapped for
  * execution: the original if it is unchanged, and otherwise its verified copy. That of a written
  * file is open for writing too. */
-typedef struct cairn_files_opened {
+typedef struct cairn_mapped_files_opened {
     int *fds;
     uint32_t count;
-    uint64_t earlier_limit; /* for cairn_files_close */
-} cairn_files_opened;
+    uint64_t earlier_limit; /* for cairn_mapped_files_close */
+} cairn_mapped_files_opened;
 
 /* CAIRN_E_CORRUPT: the section is damaged, or a needed copy is damaged or missing.
  * CAIRN_E_MISMATCH: a data file that was not copied has changed. Without `with_data` such files
  * are not judged, and may have no descriptor: the journal may yet bring them back. */
-cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
-                              bool with_data, cairn_error *error);
-void cairn_files_close(cairn_files_opened *opened);
+cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char *directory, const void *section,
+                                     size_t bytes, bool with_data, cairn_error *error);
+void cairn_mapped_files_close(cairn_mapped_files_opened *opened);
 
 #endif

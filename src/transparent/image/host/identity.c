@@ -38,12 +38,12 @@ cairn_file_identity cairn_file_identity_of(const struct stat *about)
                                  .changed_ns = ns_of(about->st_ctim)};
 }
 
-bool cairn_identity_equal(const cairn_file_identity *a, const cairn_file_identity *b)
+bool cairn_file_identity_equal(const cairn_file_identity *a, const cairn_file_identity *b)
 {
     return memcmp(a, b, sizeof *a) == 0;
 }
 
-bool cairn_identity_is_unwritten(const cairn_file_identity *identity, int fd)
+bool cairn_file_identity_is_unwritten(const cairn_file_identity *identity, int fd)
 {
     struct stat about;
 
@@ -63,11 +63,11 @@ static size_t find(const cairn_file_identity *identity)
     return i;
 }
 
-bool cairn_identity_recall(const cairn_file_identity *identity, cairn_digest *digest)
+bool cairn_file_identity_recall(const cairn_file_identity *identity, cairn_digest *digest)
 {
     (void)pthread_mutex_lock(&mutex);
     const size_t i = find(identity);
-    const bool found = i < known_count && cairn_identity_equal(&known[i].identity, identity);
+    const bool found = i < known_count && cairn_file_identity_equal(&known[i].identity, identity);
 
     if (found) {
         *digest = known[i].digest;
@@ -76,7 +76,7 @@ bool cairn_identity_recall(const cairn_file_identity *identity, cairn_digest *di
     return found;
 }
 
-void cairn_identity_remember(const cairn_file_identity *identity, cairn_digest digest)
+void cairn_file_identity_remember(const cairn_file_identity *identity, cairn_digest digest)
 {
     (void)pthread_mutex_lock(&mutex);
     const size_t i = find(identity);
@@ -87,7 +87,7 @@ void cairn_identity_remember(const cairn_file_identity *identity, cairn_digest d
     (void)pthread_mutex_unlock(&mutex);
 }
 
-cairn_status cairn_identity_digest(int fd, const char *path, cairn_digest *digest, cairn_error *error)
+cairn_status cairn_file_identity_digest(int fd, const char *path, cairn_digest *digest, cairn_error *error)
 {
     struct stat about;
 
@@ -95,12 +95,12 @@ cairn_status cairn_identity_digest(int fd, const char *path, cairn_digest *diges
         return cairn_fail_errno(error, errno, path, "read its attributes");
     }
     const cairn_file_identity identity = cairn_file_identity_of(&about);
-    if (cairn_identity_recall(&identity, digest)) {
+    if (cairn_file_identity_recall(&identity, digest)) {
         return CAIRN_OK;
     }
     const cairn_status status = cairn_digest_fd(fd, 0, digest, NULL, path, error);
     if (status == CAIRN_OK) {
-        cairn_identity_remember(&identity, *digest);
+        cairn_file_identity_remember(&identity, *digest);
     }
     return status;
 }

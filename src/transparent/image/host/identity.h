@@ -13,14 +13,14 @@ typedef struct cairn_file_identity {
 } cairn_file_identity;
 
 cairn_file_identity cairn_file_identity_of(const struct stat *about);
-bool cairn_identity_equal(const cairn_file_identity *a, const cairn_file_identity *b);
+bool cairn_file_identity_equal(const cairn_file_identity *a, const cairn_file_identity *b);
 /* Whether the open file has this size and modification time. Removing or renaming it keeps them. */
-bool cairn_identity_is_unwritten(const cairn_file_identity *identity, int fd);
+bool cairn_file_identity_is_unwritten(const cairn_file_identity *identity, int fd);
 
 /* These are thread-safe. */
-bool cairn_identity_recall(const cairn_file_identity *identity, cairn_digest *digest);
-void cairn_identity_remember(const cairn_file_identity *identity, cairn_digest digest);
+bool cairn_file_identity_recall(const cairn_file_identity *identity, cairn_digest *digest);
+void cairn_file_identity_remember(const cairn_file_identity *identity, cairn_digest digest);
 /* The digest of an open file, which is read only if its identity is new. */
-cairn_status cairn_identity_digest(int fd, const char *path, cairn_digest *digest, cairn_error *error);
+cairn_status cairn_file_identity_digest(int fd, const char *path, cairn_digest *digest, cairn_error *error);
 
 #endif

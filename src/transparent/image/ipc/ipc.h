@@ -20,7 +20,7 @@ struct cairn_image_restore;
  * keys would be taken. So the file `record` lists a tree's objects, and this removes what an
  * earlier tree has listed there under the same `key`, which must differ between runs and between
  * hosts. It warns on standard error of each foreign object that the earlier tree has used. */
-void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key);
+void cairn_ipc_begin(cairn_tree_control *control, const char *record, uint64_t key);
 
 /* Fills the section SYSTEM_V, before any mapping is added. */
 cairn_status cairn_ipc_describe(struct cairn_image_capture *capture);
@@ -39,6 +39,6 @@ cairn_status cairn_ipc_finish(struct cairn_image_restore *restore, cairn_error *
 
 /* Removes the objects of a tree whose processes are gone, unless its program has exited. The keeper
  * calls it, and then the owner. */
-void cairn_ipc_remove(cairn_control *control);
+void cairn_ipc_remove(cairn_tree_control *control);
 
 #endif

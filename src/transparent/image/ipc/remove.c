@@ -71,7 +71,7 @@ static uint64_t key_of_namespace(void)
     return (number << 32) ^ (cairn_proc_read_stat(1, 1, &first) == CAIRN_OK ? first.started : 0);
 }
 
-void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key)
+void cairn_ipc_begin(cairn_tree_control *control, const char *record, uint64_t key)
 {
     char *text = NULL;
 
@@ -119,7 +119,7 @@ void cairn_ipc_record(cairn_ipc_table *table)
     free(text.data);
 }
 
-void cairn_ipc_remove(cairn_control *control)
+void cairn_ipc_remove(cairn_tree_control *control)
 {
     cairn_ipc_table *table = &control->ipc;
     const int wait_status = control->wait_status;

@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-int cairn_broker_open(cairn_control_namespace *shared)
+int cairn_broker_open(cairn_tree_control_namespace *shared)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     socklen_t bytes = sizeof address;

@@ -19,7 +19,7 @@ typedef struct cairn_broker_message {
 } cairn_broker_message;
 
 /* Returns a socket and publishes its address, or returns -1 with the cause in `shared`. */
-int cairn_broker_open(cairn_control_namespace *shared);
+int cairn_broker_open(cairn_tree_control_namespace *shared);
 /* Answers one request, if there is one. It never waits. */
 void cairn_broker_serve(int broker);
 

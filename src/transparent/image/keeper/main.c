@@ -31,7 +31,7 @@
 #define SUSPENDED_MS 50
 
 typedef struct keeper {
-    cairn_control *control;
+    cairn_tree_control *control;
     int signals;
     int broker;  /* or -1 */
     pid_t first; /* as cairn_namespace_enter has returned it */
@@ -75,7 +75,7 @@ static char **split_command(char *text, size_t bytes, char ***environment)
 }
 
 /* The program leads a process group, as under mpirun. Returns an errno, or 0. */
-static int start_program(cairn_control *control)
+static int start_program(cairn_tree_control *control)
 {
     char **const own_environment = environ;
     char *text = NULL;
@@ -98,7 +98,7 @@ static int start_program(cairn_control *control)
 }
 
 /* The program stays a zombie, so that its process group's id is given to no other process. */
-static void reap(cairn_control *control)
+static void reap(cairn_tree_control *control)
 {
     siginfo_t child = {0};
 
@@ -112,7 +112,7 @@ static void reap(cairn_control *control)
             return;
         }
         if (child.si_code != CLD_EXITED) {
-            (void)cairn_control_note_death(control, child.si_pid, child.si_status);
+            (void)cairn_tree_control_note_death(control, child.si_pid, child.si_status);
         }
         control->sent[child.si_pid] = 0;
         (void)waitpid(child.si_pid, NULL, 0);
@@ -121,7 +121,7 @@ static void reap(cairn_control *control)
 
 /* mpirun suspends a job by SIGSTOP to each rank's process group, which the program is not in.
  * Returns whether the program is suspended now. */
-static bool follow_owner(const cairn_control *control, bool is_suspended)
+static bool follow_owner(const cairn_tree_control *control, bool is_suspended)
 {
     const pid_t program = control->namespace.is_active ? control->namespace.outer_program : control->program;
     cairn_proc_stat owner;
@@ -144,7 +144,7 @@ static bool has_ended(pid_t child)
 /* Returns when the owner has closed the socket, or the namespace has ended. */
 static void serve(const keeper *self)
 {
-    cairn_control *control = self->control;
+    cairn_tree_control *control = self->control;
     struct pollfd events[] = {{.fd = CAIRN_KEEPER_SOCKET, .events = POLLIN},
                               {.fd = self->signals, .events = POLLIN},
                               {.fd = self->broker, .events = POLLIN}};
@@ -203,7 +203,7 @@ static void kill_tree(pid_t program, int signals)
 
 static void enter_namespace(keeper *self)
 {
-    cairn_control_namespace *shared = &self->control->namespace;
+    cairn_tree_control_namespace *shared = &self->control->namespace;
 
     self->broker = cairn_broker_open(shared);
     self->first = self->broker >= 0 ? cairn_namespace_enter(shared) : -1;
@@ -215,7 +215,7 @@ static void enter_namespace(keeper *self)
 /* Returns whether there is a tree to serve. */
 static bool start(keeper *self)
 {
-    cairn_control *control = self->control;
+    cairn_tree_control *control = self->control;
     sigset_t set;
 
     (void)sigemptyset(&set);
@@ -242,7 +242,8 @@ static bool start(keeper *self)
 
 int main(void)
 {
-    cairn_control *control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
+    cairn_tree_control *control =
+        mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
     keeper self = {.control = control, .broker = -1, .first = -1};
     sigset_t set;
 

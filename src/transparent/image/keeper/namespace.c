@@ -22,7 +22,7 @@
 #define NS_PER_S     1000000000
 #define TIME_OFFSETS "/proc/self/timens_offsets"
 
-static bool succeeds(cairn_control_namespace *request, bool is_done, const char *step)
+static bool succeeds(cairn_tree_control_namespace *request, bool is_done, const char *step)
 {
     if (!is_done) {
         request->error = errno;
@@ -81,7 +81,7 @@ static bool set_next_id(int32_t id)
 /* The new namespace begins with the offsets of the owner's. A shift is in whole ticks, so that the
  * owner can compute the start times that the tree sees. Without this namespace the agent still
  * corrects the C library's clocks. */
-static void shift_clocks(cairn_control_namespace *request)
+static void shift_clocks(cairn_tree_control_namespace *request)
 {
     static const char *const names[CAIRN_TREE_CLOCKS] = {"monotonic", "boottime"};
     char offsets[256];
@@ -107,7 +107,7 @@ static void shift_clocks(cairn_control_namespace *request)
     }
 }
 
-static bool prepare(cairn_control_namespace *request, uid_t user, gid_t group)
+static bool prepare(cairn_tree_control_namespace *request, uid_t user, gid_t group)
 {
     const bool is_ready =
         succeeds(request, prctl(PR_SET_PDEATHSIG, SIGKILL) == 0, "set a parent-death signal") &&
@@ -128,7 +128,7 @@ static bool prepare(cairn_control_namespace *request, uid_t user, gid_t group)
 
 /* Returns only in the program's parent. Its byte tells the outer keeper of the success. That it can
  * be sent shows that the outer keeper was alive when the parent-death signal was set. */
-static void be_first_process(cairn_control_namespace *request, uid_t user, gid_t group, int ready)
+static void be_first_process(cairn_tree_control_namespace *request, uid_t user, gid_t group, int ready)
 {
     const bool is_prepared = prepare(request, user, group);
     const pid_t parent = is_prepared ? cairn_fork(0) : -1;
@@ -152,7 +152,7 @@ static void be_first_process(cairn_control_namespace *request, uid_t user, gid_t
 }
 
 /* In a user namespace root would lose its access to other users' files. So it gets none. */
-pid_t cairn_namespace_enter(cairn_control_namespace *request)
+pid_t cairn_namespace_enter(cairn_tree_control_namespace *request)
 {
     const uid_t user = geteuid();
     const gid_t group = getegid();
@@ -186,7 +186,7 @@ pid_t cairn_namespace_enter(cairn_control_namespace *request)
 }
 
 /* An agent opens the control block through /proc, which is denied if this process has more. */
-void cairn_namespace_drop_capabilities(const cairn_control_namespace *request)
+void cairn_namespace_drop_capabilities(const cairn_tree_control_namespace *request)
 {
     if (request->has_user_namespace) {
         (void)set_capabilities(0);

@@ -14,8 +14,8 @@
 /* Returns twice, like fork: 0 in the program's parent, whose next child gets the loader's id, and
  * outside the id of the namespace's first process. Returns -1 once if this host allows no
  * namespace, and `request` then says why. */
-pid_t cairn_namespace_enter(cairn_control_namespace *request);
+pid_t cairn_namespace_enter(cairn_tree_control_namespace *request);
 /* The program's parent calls this when the loader runs. */
-void cairn_namespace_drop_capabilities(const cairn_control_namespace *request);
+void cairn_namespace_drop_capabilities(const cairn_tree_control_namespace *request);
 
 #endif

@@ -58,7 +58,7 @@ static int32_t highest_id(const cairn_image_restore *restore)
 
 void cairn_restore_request_namespace(cairn_image_restore *restore)
 {
-    cairn_control_namespace *request = &restore->tree->control->namespace;
+    cairn_tree_control_namespace *request = &restore->tree->control->namespace;
     char text[16] = "";
 
     if (restore->origin.processes == NULL || restore->options->translates_ids || highest_id(restore) == 0) {
@@ -121,7 +121,7 @@ void cairn_restore_executable(cairn_image_restore *restore, size_t index)
 
 static void warn_of_translation(const cairn_image_restore *restore)
 {
-    const cairn_control_namespace *request = &restore->tree->control->namespace;
+    const cairn_tree_control_namespace *request = &restore->tree->control->namespace;
     char cause[128] = "an earlier resume has translated them";
 
     if (request->parent_id != 0) {
@@ -136,7 +136,7 @@ static void warn_of_translation(const cairn_image_restore *restore)
 
 void cairn_restore_identities(cairn_image_restore *restore)
 {
-    cairn_control *control = restore->tree->control;
+    cairn_tree_control *control = restore->tree->control;
     const int64_t now = cairn_tree_clock(CAIRN_TREE_BOOTTIME) + control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME];
 
     if (restore->origin.processes == NULL) {

@@ -62,7 +62,7 @@ typedef struct cairn_image_restore {
     cairn_origin origin;
     size_t running_count; /* the processes but for zombies */
     cairn_descriptors *descriptors;
-    cairn_files_opened files;
+    cairn_mapped_files_opened files;
     cairn_kernel_vdso vdso;
     bool has_same_vdso;
     bool has_guards; /* the kernel has MADV_GUARD_INSTALL */

@@ -67,8 +67,8 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
         status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
     }
     if (status == CAIRN_OK) {
-        status = cairn_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
-                                  image->bytes[CAIRN_SECTION_FILES], with_data, error);
+        status = cairn_mapped_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
+                                         image->bytes[CAIRN_SECTION_FILES], with_data, error);
     }
     return status;
 }
@@ -76,7 +76,7 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
 static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
-    cairn_control *control = restore->tree->control;
+    cairn_tree_control *control = restore->tree->control;
     size_t thread = 0;
 
     restore->processes = calloc(image->process_count, sizeof *restore->processes);
@@ -95,9 +95,9 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
         const cairn_image_thread *saved = &image->threads[i];
 
         control->ids[i] =
-            (cairn_control_id){.stable = saved->stable, .previous = saved->previous, .library = saved->library};
+            (cairn_tree_control_id){.stable = saved->stable, .previous = saved->previous, .library = saved->library};
     }
-    control->ids[image->thread_count] = (cairn_control_id){.stable = image->tree->keeper};
+    control->ids[image->thread_count] = (cairn_tree_control_id){.stable = image->tree->keeper};
     control->id_count = (uint32_t)image->thread_count + 1;
     control->program = -1;
     memcpy(control->clocks, image->tree->clocks, sizeof control->clocks);
@@ -168,7 +168,7 @@ static void load_processes(cairn_image_restore *restore)
 static cairn_status await_agents(const cairn_image_restore *restore, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
-    const cairn_control *control = restore->tree->control;
+    const cairn_tree_control *control = restore->tree->control;
     const double deadline = cairn_monotonic() + AGENT_SECONDS;
     size_t expected = 0; /* one for each thread, and one for each process */
 
@@ -225,7 +225,7 @@ static void release(cairn_image_restore *restore)
     free(restore->origin.processes);
     free(restore->processes);
     free(restore->objects);
-    cairn_files_close(&restore->files);
+    cairn_mapped_files_close(&restore->files);
     cairn_descriptors_free(restore->descriptors);
     cairn_image_release(&restore->image);
 }

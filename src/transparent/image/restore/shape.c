@@ -154,7 +154,7 @@ static bool fork_loader(cairn_image_restore *restore, const cairn_restored_proce
 /* ---------------------------------------------------------------- sessions and groups */
 
 /* The entry of an id in the control block's table, or NULL. */
-static cairn_control_id *find_id(cairn_control *control, int32_t stable)
+static cairn_tree_control_id *find_id(cairn_tree_control *control, int32_t stable)
 {
     for (uint32_t i = 0; i < control->id_count; i++) {
         if (control->ids[i].stable == stable) {
@@ -168,12 +168,12 @@ static cairn_control_id *find_id(cairn_control *control, int32_t stable)
 static bool fork_leader(cairn_image_restore *restore, const cairn_restored_process *parent, int32_t stable,
                         cairn_restored_process *leader)
 {
-    cairn_control *control = restore->tree->control;
+    cairn_tree_control *control = restore->tree->control;
 
     if (control->id_count == CAIRN_CONTROL_THREADS || !fork_loader(restore, parent, 0, stable, leader)) {
         return false;
     }
-    control->ids[control->id_count++] = (cairn_control_id){.stable = stable, .real = leader->inner_id};
+    control->ids[control->id_count++] = (cairn_tree_control_id){.stable = stable, .real = leader->inner_id};
     return true;
 }
 
@@ -254,7 +254,7 @@ static void create_process(cairn_image_restore *restore, size_t index, const cai
 {
     const cairn_image_process *saved = &restore->image.processes[index];
     cairn_restored_process *process = &restore->processes[index];
-    cairn_control *control = restore->tree->control;
+    cairn_tree_control *control = restore->tree->control;
     cairn_batch *batch = &restore->batch;
 
     if (!fork_loader(restore, parent, flags, stable_id(restore, index), process)) {
@@ -307,7 +307,7 @@ static void join_group(cairn_image_restore *restore, size_t index)
                           : restore->origin.processes != NULL ? restore->origin.processes[index].group
                                                               : 0;
     const cairn_restored_process *process = &restore->processes[index];
-    const cairn_control_id *known = find_id(restore->tree->control, group);
+    const cairn_tree_control_id *known = find_id(restore->tree->control, group);
     cairn_restored_process stand_in = {.socket = -1};
     cairn_batch *batch = &restore->batch;
 

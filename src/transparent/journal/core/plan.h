@@ -156,7 +156,7 @@ bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder);
 void jn_plan_free(jn_plan *plan);
 
 /* Between the files of the undo. */
-bool jn_build_history(jn_plan *plan);
+bool jn_build_from_sources(jn_plan *plan);
 /* Returns whether stamps have changed, so that the history must be built again. */
 bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);

@@ -440,7 +440,7 @@ bool jn_plan_check(jn_plan *plan)
             plan->lost_until = jn_deadline(source);
         }
     }
-    ok = ok && jn_build_history(plan) && locate(plan) && find_survivors(plan);
+    ok = ok && jn_build_from_sources(plan) && locate(plan) && find_survivors(plan);
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
         const jn_reach reach = reach_of(plan, node);

@@ -235,14 +235,14 @@ bool jn_channel_complete(const jn_channel *channel, const jn_call *call)
     return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id}) == 0;
 }
 
-int jn_channel_shield(jn_channel *channel, pid_t thread)
+int jn_channel_restart_calls(jn_channel *channel, pid_t thread)
 {
     if (channel->listener < 0) { /* no signal ends a stop for the tracer */
         return 0;
     }
     int failure = start_tracer(channel);
 
-    failure = failure != 0 ? failure : ask_tracer(channel, JN_SHIELD, thread);
+    failure = failure != 0 ? failure : ask_tracer(channel, JN_RESTART_CALLS, thread);
     if (failure == EPIPE) {
         end_tracer(channel);
     }

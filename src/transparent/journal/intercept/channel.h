@@ -14,7 +14,7 @@ typedef struct jn_channel {
     int tracer; /* a socket */
     pid_t tracer_pid;
     pid_t opener;    /* the journal's process */
-    bool has_warned; /* that a process cannot be shielded */
+    bool has_warned; /* that a process's calls cannot be restarted */
     pid_t first;     /* the process that has attached */
 } jn_channel;
 
@@ -40,6 +40,6 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call);
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call);
 /* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
  * an errno. */
-int jn_channel_shield(jn_channel *channel, pid_t thread);
+int jn_channel_restart_calls(jn_channel *channel, pid_t thread);
 
 #endif

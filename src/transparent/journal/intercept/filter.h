@@ -45,9 +45,9 @@ typedef struct jn_call {
 /* `flags` of a message to the tracer. It returns the last two when they are done, with an errno in
  * `number`. */
 enum {
-    JN_RESUME = 1, /* let the thread make its call */
-    JN_TRACE,      /* report the calls of this process and its descendants */
-    JN_SHIELD      /* keep signals from failing the calls of this process that wait for the listener */
+    JN_RESUME = 1,   /* let the thread make its call */
+    JN_TRACE,        /* report the calls of this process and its descendants */
+    JN_RESTART_CALLS /* keep signals from failing the calls of this process that wait for the listener */
 };
 
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno

@@ -2,9 +2,9 @@
  * passes the calls that the filter stops to the journal, and resumes them when the journal answers.
  * It is a process of its own, since a tracer's waitpid would disturb that of the companion.
  *
- * Beside a listener it shields processes with signal handlers that lack SA_RESTART, where Cairn
- * cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the listener with
- * EINTR. The tracer sees the signal first, and makes the call restart.
+ * Beside a listener it restarts the calls of processes with signal handlers that lack SA_RESTART,
+ * where Cairn cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the
+ * listener with EINTR. The tracer sees the signal first, and makes the call restart.
  *
  * Its standard input is a socket to the journal, and it ends when that is closed. */
 #include "foundation/base/parse.h"
@@ -106,7 +106,7 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
     }
 }
 
-static void shield_call(pid_t thread)
+static void restart_call(pid_t thread)
 {
     struct user_regs_struct r;
 
@@ -130,7 +130,7 @@ static void handle_stop(pid_t thread, int status)
         (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
     } else {
         if (event == 0 && is_beside_listener) {
-            shield_call(thread);
+            restart_call(thread);
         }
         (void)ptrace(PTRACE_CONT, thread, NULL, (void *)(event == 0 ? signal : 0));
     }
@@ -147,7 +147,7 @@ static bool is_traced_here(pid_t thread)
 }
 
 /* A child of fork inherits the handlers. Returns 0 or an errno. */
-static int shield(pid_t process)
+static int restart_calls_of(pid_t process)
 {
     const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEEXEC;
 
@@ -176,7 +176,7 @@ static void obey(jn_call *message)
     if (message->flags == JN_TRACE) {
         message->number = ptrace(PTRACE_SEIZE, message->thread, NULL, (void *)everything) == 0 ? 0 : errno;
     } else {
-        message->number = shield(message->thread);
+        message->number = restart_calls_of(message->thread);
     }
     tell(message);
 }

@@ -1,5 +1,5 @@
-/* How much the cores of this room keep, and send at once. The simulator's tables are small: with
- * TB_SMALL they reach these limits, too (sim.tables_MODE_small). */
+/* How much the cores of this directory keep, and send at once. The simulator's tables are small:
+ * with TB_SMALL they reach these limits, too (sim.tables_MODE_small). */
 #ifndef CAIRN_REPLICATE_LIMITS_H
 #define CAIRN_REPLICATE_LIMITS_H
 

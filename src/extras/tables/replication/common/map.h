@@ -1,5 +1,5 @@
-/* Entries by key, for the cores of this room. What an entry holds is the core's: it begins with a
- * tb_entry. */
+/* Entries by key, for the cores of this directory. What an entry holds is the core's: it begins
+ * with a tb_entry. */
 #ifndef CAIRN_REPLICATE_MAP_H
 #define CAIRN_REPLICATE_MAP_H
 

@@ -209,8 +209,8 @@ static int run_command(const scale_options *o, const command *c)
     running = 0;
     if (code != CAIRN_EXIT_OK) {
         print_tail(output);
-        fprintf(stderr, "cairn: scale: the run on %u process%s ended with status %d; its output is in %s\n",
-                c->processes, c->processes == 1 ? "" : "es", code, path);
+        fprintf(stderr, "cairn: scale: the run on %u rank%s ended with status %d; its output is in %s\n", c->processes,
+                c->processes == 1 ? "" : "s", code, path);
     }
     (void)close(output);
     return code;

@@ -131,13 +131,13 @@ static int measure_sequential(scale_sweep *sweep, uint32_t at)
     int code = scale_run(sweep, at, SCALE_SEQUENTIAL);
 
     if (code != CAIRN_EXIT_OK && code != CAIRN_EXIT_STOPPED && !scale_interrupted()) {
-        fprintf(stderr, "cairn: scale: the problem of %u processes does not run on one; continuing without that time\n",
+        fprintf(stderr, "cairn: scale: the problem of %u ranks does not run on one; continuing without that time\n",
                 p->times.processes);
         p->sequential.count = 0;
         return CAIRN_EXIT_OK;
     }
     if (code == CAIRN_EXIT_OK && !o->quiet) {
-        fprintf(stderr, "cairn: scale: the same problem on 1 process: %.3f s\n",
+        fprintf(stderr, "cairn: scale: the same problem on 1 rank: %.3f s\n",
                 p->sequential_seconds[p->sequential.count - 1]);
     }
     return code;
@@ -153,8 +153,8 @@ static int measure_point(scale_sweep *sweep, uint32_t at, uint32_t round)
     int code = scale_run(sweep, at, SCALE_TIMED);
 
     if (code == CAIRN_EXIT_OK && !o->quiet) {
-        fprintf(stderr, "cairn: scale: %u process%s, run %u of %u: %.3f s\n", p->times.processes,
-                p->times.processes == 1 ? "" : "es", round + 1, o->repeat, p->seconds[round]);
+        fprintf(stderr, "cairn: scale: %u rank%s, run %u of %u: %.3f s\n", p->times.processes,
+                p->times.processes == 1 ? "" : "s", round + 1, o->repeat, p->seconds[round]);
     }
     return code == CAIRN_EXIT_OK && sequential && !has_failed ? measure_sequential(sweep, at) : code;
 }
@@ -206,7 +206,7 @@ static int report(const scale_sweep *sweep)
     /* The weak-scaling efficiency is a result even without a serial share. */
     if (!sweep->has_fit && !(o->weak && sweep->fitted_count > 1)) {
         fprintf(stderr,
-                "cairn: scale: no law can be fitted: two numbers of processes are needed that have a core for "
+                "cairn: scale: no law can be fitted: two numbers of ranks are needed that have a core for "
                 "each (%u here)\n",
                 sweep->points[0].cores);
         return code == CAIRN_EXIT_OK ? CAIRN_EXIT_FAILURE : code;

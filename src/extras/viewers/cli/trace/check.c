@@ -208,7 +208,7 @@ int cairn_trace_cli_check(const char *dir, const cairn_trace_set *set, const cai
     tell_open(set, h, found.open);
     tell_unreceived(h, found.unreceived);
     printf("%s: %" PRIu64 " event%s of %" PRIu32 " %s\n", dir, h->events, cairn_plural(h->events), h->count,
-           cairn_plural_of(h->count, "process", "processes"));
+           cairn_plural_of(h->count, "rank", "ranks"));
     if (dropped > 0) {
         printf("older ones: %" PRIu64 " were overwritten\n", dropped);
     }

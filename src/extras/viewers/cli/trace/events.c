@@ -246,7 +246,7 @@ int cairn_trace_cli_list(const char *dir, const cairn_trace_set *set, const cair
         l.has_vectors = l.has_vectors || h->lines[line].vectors != NULL;
     }
     if (!is_traced) {
-        fprintf(stderr, "cairn: trace: list: %s: there is no trace of process %" PRIu64 "\n", dir, o->process);
+        fprintf(stderr, "cairn: trace: list: %s: there is no trace of rank %" PRIu64 "\n", dir, o->process);
         return CAIRN_EXIT_FAILURE;
     }
     if (!o->json) {

@@ -39,7 +39,7 @@ static long exchange(long socket, cairn_broker_message *body, int fd)
 
 long cairn_broker_ask(cairn_broker_message *body, int fd)
 {
-    const cairn_control_namespace *shared = &cairn_self.control->namespace;
+    const cairn_tree_control_namespace *shared = &cairn_self.control->namespace;
     const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct sockaddr_un address = {.sun_family = AF_UNIX};
 
@@ -58,7 +58,7 @@ long cairn_broker_ask(cairn_broker_message *body, int fd)
 
 int cairn_agent_open_memfd(pid_t pid, int fd)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
     char path[48];
 
     if (control != NULL && control->namespace.is_active) {
@@ -73,7 +73,7 @@ int cairn_agent_open_memfd(pid_t pid, int fd)
 
 int cairn_agent_open_external(uint64_t id)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     for (uint32_t i = 0; control != NULL && i < control->external_count; i++) {
         if (control->externals[i].id == id) {

@@ -15,7 +15,7 @@ static _Thread_local uint32_t group_signals_before;
 
 void cairn_before_child(void)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     cairn_agent_defer();
     group_signals_before = control != NULL ? control->sent_to_groups.count : 0;
@@ -121,14 +121,14 @@ static _Thread_local wait_result newest;
 
 void cairn_children_settle(void)
 {
-    cairn_control *control = cairn_agent_attach();
+    cairn_tree_control *control = cairn_agent_attach();
     const siginfo_t *info = &newest.info;
 
     if (info->si_pid == 0 || newest.stable != 0) {
         return;
     }
     if (control != NULL && (info->si_code == CLD_KILLED || info->si_code == CLD_DUMPED) &&
-        cairn_control_note_death(control, info->si_pid, info->si_status)) {
+        cairn_tree_control_note_death(control, info->si_pid, info->si_status)) {
         (void)CAIRN_SYSTEM_CALL(SYS_kill, control->keeper, SIGCHLD);
     }
     newest.stable = cairn_ids_stable(info->si_pid);

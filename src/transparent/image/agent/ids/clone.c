@@ -8,7 +8,7 @@
 /* All processes of the tree create their threads at once, and the next id is the namespace's. */
 void cairn_ids_before_clone(int32_t previous)
 {
-    cairn_control_namespace *shared = &cairn_self.control->namespace;
+    cairn_tree_control_namespace *shared = &cairn_self.control->namespace;
 
     if (shared->is_active) {
         while (atomic_exchange(&shared->clone_lock, 1) != 0) {
@@ -20,7 +20,7 @@ void cairn_ids_before_clone(int32_t previous)
 
 void cairn_ids_after_clone(void)
 {
-    cairn_control_namespace *shared = &cairn_self.control->namespace;
+    cairn_tree_control_namespace *shared = &cairn_self.control->namespace;
 
     if (shared->is_active) {
         (void)cairn_set_next_id(shared->first_new_id);

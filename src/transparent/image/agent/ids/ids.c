@@ -25,7 +25,7 @@ enum { FIRST = 1, SECOND = 2, RESULT = 4 };
 
 int32_t cairn_ids_real(int32_t stable)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     if (control == NULL || control->id_count == 0 || stable == 0 || stable == -1 || stable == INT32_MIN) {
         return stable;
@@ -35,14 +35,14 @@ int32_t cairn_ids_real(int32_t stable)
 
 int32_t cairn_ids_stable(int32_t real)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     return control != NULL && real > 0 ? cairn_id_stable(control, real) : real;
 }
 
 int32_t cairn_ids_session(int32_t real)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     return control != NULL && real == control->real_session && control->session != 0 ? control->session
                                                                                      : cairn_ids_stable(real);
@@ -101,7 +101,7 @@ static unsigned ids_in(long number, const long arguments[6])
  * handlers of crashes raise a signal. */
 static void note_signal(int32_t target, int signal)
 {
-    cairn_control *control = cairn_self.control;
+    cairn_tree_control *control = cairn_self.control;
 
     if (control != NULL && signal > 0 && signal < NSIG) {
         const int32_t sender = (int32_t)CAIRN_SYSTEM_CALL(SYS_getpid);

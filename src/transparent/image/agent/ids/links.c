@@ -49,7 +49,7 @@ static uint64_t count_kept(const char *directory, uint64_t inode)
 /* A new link changes the ctime. So the many linked files of a conda environment cost nothing. */
 uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed)
 {
-    const cairn_control *control = links > 1 ? cairn_agent_attach() : NULL;
+    const cairn_tree_control *control = links > 1 ? cairn_agent_attach() : NULL;
 
     if (control == NULL || control->kept_links.directory[0] == '\0' || device != control->kept_links.device ||
         changed < control->kept_links.since) {

@@ -11,7 +11,7 @@
 
 static bool is_confined(void)
 {
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     return control != NULL && control->namespace.has_user_namespace;
 }

@@ -54,7 +54,7 @@ static int32_t take_id(const char **text)
 
 static const char *translate(const char *path, bool follows, char buffer[static CAIRN_PROC_PATH_BYTES])
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
 
     if (control == NULL || (control->id_count == 0 && !is_link_lost) || !cairn_is_readable(path, 1) ||
         strncmp(path, PROC, strlen(PROC)) != 0 || strlen(path) > CAIRN_PROC_PATH_BYTES - 32) {

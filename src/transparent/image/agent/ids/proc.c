@@ -54,7 +54,7 @@ static char *correct_stat(const char *from, char *to)
         } else if (field == FIELD_SESSION) {
             to = put_number(to, (uint64_t)cairn_ids_session((int32_t)value));
         } else if (field == FIELD_STARTED) {
-            to = put_number(to, cairn_control_birth(cairn_self.control, id, value));
+            to = put_number(to, cairn_tree_control_birth(cairn_self.control, id, value));
         } else {
             continue;
         }
@@ -121,7 +121,7 @@ static void replace(int fd, char *(*correct)(const char *, char *))
  * kernel's: programs keep it open to sample their own usage. */
 void cairn_proc_correct(int fd, const char *path)
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
 
     if (control == NULL || (control->id_count == 0 && control->births.count == 0) ||
         strncmp(path, "/proc/", strlen("/proc/")) != 0) {
@@ -160,7 +160,7 @@ static bool lists_ids(DIR *directory)
 static struct dirent64 *correct_entry(DIR *directory, struct dirent64 *entry)
 {
     static _Thread_local struct dirent64 copy;
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
 
     if (entry == NULL || control == NULL || control->id_count == 0 || strlen(entry->d_name) > 7 ||
         entry->d_name[strspn(entry->d_name, DIGITS)] != '\0') {

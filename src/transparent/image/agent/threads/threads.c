@@ -37,7 +37,7 @@ static _Atomic bool has_threads;
  * one. */
 static bool shares_id(void)
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
     const int32_t real = (int32_t)CAIRN_SYSTEM_CALL(SYS_gettid);
     const int32_t library = cairn_this_thread.real_id != 0 ? cairn_this_thread.library_id : real;
 
@@ -94,7 +94,7 @@ static void await_exit(pthread_t thread, const pthread_attr_t *attributes, long 
 static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*function)(void *), void *argument)
 {
     const __typeof__(&pthread_create) next = CAIRN_NEXT(pthread_create);
-    const cairn_control *control = cairn_agent_attach();
+    const cairn_tree_control *control = cairn_agent_attach();
 
     if (control == NULL) {
         return next(thread, attributes, function, argument);
@@ -360,14 +360,14 @@ void cairn_threads_follow(void *argument)
 
 static void tell_restored_threads(credentials_change *change)
 {
-    const cairn_control *control = cairn_self.control;
+    const cairn_tree_control *control = cairn_self.control;
     const long pid = CAIRN_SYSTEM_CALL(SYS_getpid);
     const long self = CAIRN_SYSTEM_CALL(SYS_gettid);
     siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = CAIRN_CODE_CREDENTIALS};
 
     info.si_value.sival_ptr = change;
     for (uint32_t i = 0; control != NULL && i < control->id_count; i++) {
-        const cairn_control_id *id = &control->ids[i];
+        const cairn_tree_control_id *id = &control->ids[i];
 
         change->is_done = false;
         if (id->library == 0 || id->library == id->real || id->real == self ||

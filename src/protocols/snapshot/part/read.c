@@ -4,7 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "protocols/snapshot/part/attributes.h"
-#include "protocols/snapshot/part/image_part.h"
+#include "protocols/snapshot/part/opened.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ static cairn_status get_head(cairn_part *part, unsigned known_format, cairn_erro
     }
     /* The tables of messages sent and received have a row for each process, so the file bounds the count. */
     if (head->process >= head->count || head->count > reader->bytes / (CAIRN_STREAMS * sizeof(uint64_t))) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: process %" PRIu32 " of %" PRIu32 " processes", reader->path,
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: rank %" PRIu32 " of %" PRIu32 " ranks", reader->path,
                           head->process, head->count);
     }
     if (cairn_has_attribute(root, "vector")) {
@@ -293,7 +293,7 @@ static cairn_status get_channel(cairn_part *part, hid_t in, const char *sender_n
     cairn_status status;
 
     if (!parse_sender(sender_name, part->head.count, &sender)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: channels/in: an entry that names no process", part->path);
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: channels/in: an entry that names no rank", part->path);
     }
     (void)snprintf(name, sizeof name, "channels/in/%04" PRIu32, sender);
     group = cairn_group_open(&part->reader, in, sender_name, error);

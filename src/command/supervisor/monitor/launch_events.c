@@ -1,4 +1,4 @@
-#include "command/supervisor/monitor/history.h"
+#include "command/supervisor/monitor/launch_events.h"
 
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
@@ -7,7 +7,8 @@
 
 #define HOSTS_NAMED 4
 
-void cairn_history_name_hosts(cairn_run_event *event, const cairn_nodelist *hosts, char text[CAIRN_HOST_NAMES_BYTES])
+void cairn_launch_events_name_hosts(cairn_run_event *event, const cairn_nodelist *hosts,
+                                    char text[CAIRN_HOST_NAMES_BYTES])
 {
     text[0] = '\0';
     for (uint32_t i = 0; i < hosts->count && i < HOSTS_NAMED; i++) {
@@ -49,13 +50,14 @@ static cairn_nodelist hosts_in_use(const cairn_launch_plan *plan)
     return hosts;
 }
 
-static void add_computing(cairn_history_watch *watch, const cairn_launch_plan *plan, double time, uint64_t snapshot)
+static void add_computing(cairn_launch_events_watch *watch, const cairn_launch_plan *plan, double time,
+                          uint64_t snapshot)
 {
     cairn_run_event event = {.kind = RUN_EVENT_COMPUTING, .time = time, .launch = plan->number, .snapshot = snapshot};
     cairn_nodelist hosts = hosts_in_use(plan);
     char names[CAIRN_HOST_NAMES_BYTES];
 
-    cairn_history_name_hosts(&event, &hosts, names);
+    cairn_launch_events_name_hosts(&event, &hosts, names);
     cairn_event_log_add(watch->log, &event);
     cairn_nodelist_free(&hosts);
     watch->is_computing = true;
@@ -63,21 +65,21 @@ static void add_computing(cairn_history_watch *watch, const cairn_launch_plan *p
 }
 
 /* The ranks have printed this themselves. `process` is one of the `count` that were lost. */
-static void add_loss(const cairn_history_watch *watch, cairn_run_event event, uint32_t process, uint32_t count)
+static void add_loss(const cairn_launch_events_watch *watch, cairn_run_event event, uint32_t process, uint32_t count)
 {
     char cause[64];
 
     if (count > 1) {
-        (void)snprintf(cause, sizeof cause, "process %u and %u more were lost", process, count - 1);
+        (void)snprintf(cause, sizeof cause, "rank %u and %u more were lost", process, count - 1);
     } else {
-        (void)snprintf(cause, sizeof cause, "process %u was lost", process);
+        (void)snprintf(cause, sizeof cause, "rank %u was lost", process);
     }
     event.kind = RUN_EVENT_FAILURE;
     event.text = cause;
     cairn_event_log_add(watch->log, &event);
 }
 
-static void take_start(cairn_history_watch *watch, const cairn_launch_plan *plan, const beat_start *start)
+static void take_start(cairn_launch_events_watch *watch, const cairn_launch_plan *plan, const beat_start *start)
 {
     if (start->at <= 0 || (watch->is_computing && start->view <= watch->view)) {
         return;
@@ -94,7 +96,7 @@ static void take_start(cairn_history_watch *watch, const cairn_launch_plan *plan
     add_computing(watch, plan, start->at + watch->offset, start->snapshot);
 }
 
-static void take_commits(cairn_history_watch *watch, const beat_commits *commits)
+static void take_commits(cairn_launch_events_watch *watch, const beat_commits *commits)
 {
     const beat_commits *const before = &watch->seen.commits;
 
@@ -114,7 +116,7 @@ static void take_commits(cairn_history_watch *watch, const beat_commits *commits
 
 /* The root may have been killed before it could publish a commit. That came right after its last
  * publication, which is long ago if its host has frozen. */
-static void add_unpublished(cairn_history_watch *watch, uint64_t snapshot, bool has_root)
+static void add_unpublished(cairn_launch_events_watch *watch, uint64_t snapshot, bool has_root)
 {
     const double time = has_root && watch->seen.now > 0 ? watch->seen.now + watch->offset : 0;
 
@@ -125,11 +127,11 @@ static void add_unpublished(cairn_history_watch *watch, uint64_t snapshot, bool 
     }
 }
 
-static void take_history(cairn_history_watch *watch, const cairn_launch_plan *plan, const beat_history *history)
+static void take_history(cairn_launch_events_watch *watch, const cairn_launch_plan *plan, const launch_history *history)
 {
     if (islessgreater(history->first.at, watch->seen.first.at)) { /* another process publishes now */
         add_unpublished(watch, history->first.snapshot, true);
-        watch->seen = (beat_history){.now = 0};
+        watch->seen = (launch_history){.now = 0};
     }
     if (!islessgreater(history->now, watch->seen.now)) {
         return;
@@ -149,7 +151,7 @@ static void take_history(cairn_history_watch *watch, const cairn_launch_plan *pl
     watch->seen = *history;
 }
 
-void cairn_history_update(cairn_history_watch *watch, const cairn_evidence *evidence, bool has_ended)
+void cairn_launch_events_update(cairn_launch_events_watch *watch, const cairn_evidence *evidence, bool has_ended)
 {
     const cairn_ranks *const ranks = &evidence->ranks;
     const bool is_published = ranks->published.report.all.ranks > 0;

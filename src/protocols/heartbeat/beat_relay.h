@@ -13,8 +13,8 @@
  *   R2  Within the timeout and a tick for each level, every rank that ticks is counted exactly once
  *       in what is published, with a current heartbeat. A lost message adds BEAT_RETRY_TICKS.
  *   R3  A silent rank is sent a logarithmic number of reports, and then one in BEAT_RETRY_TICKS. */
-#ifndef CAIRN_HEARTBEAT_RELAY_H
-#define CAIRN_HEARTBEAT_RELAY_H
+#ifndef CAIRN_HEARTBEAT_BEAT_RELAY_H
+#define CAIRN_HEARTBEAT_BEAT_RELAY_H
 
 #include "protocols/heartbeat/summary.h"
 #include "protocols/spanning/spanning.h"

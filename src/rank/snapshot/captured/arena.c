@@ -1,4 +1,4 @@
-#include "rank/snapshot/captured/stock.h"
+#include "rank/snapshot/captured/arena.h"
 
 #include "foundation/os/memory/available.h"
 
@@ -101,49 +101,49 @@ void cairn_arena_trim(sized_arena *arena, size_t used)
     shrink(arena, used + (used / 16));
 }
 
-void cairn_stock_init(arena_stock *stock)
+void cairn_next_arena_init(next_arena *next)
 {
-    *stock = (arena_stock){.plenty = cairn_memory_available("") / 2};
-    (void)pthread_mutex_init(&stock->mutex, NULL);
+    *next = (next_arena){.plenty = cairn_memory_available("") / 2};
+    (void)pthread_mutex_init(&next->mutex, NULL);
 }
 
-void cairn_stock_free(arena_stock *stock)
+void cairn_next_arena_free(next_arena *next)
 {
-    shrink(&stock->arena, 0);
-    (void)pthread_mutex_destroy(&stock->mutex);
+    shrink(&next->arena, 0);
+    (void)pthread_mutex_destroy(&next->mutex);
 }
 
-sized_arena cairn_stock_take(arena_stock *stock)
+sized_arena cairn_next_arena_take(next_arena *next)
 {
-    atomic_store(&stock->preparing, false);
-    (void)pthread_mutex_lock(&stock->mutex);
-    const sized_arena taken = stock->arena;
-    stock->arena = (sized_arena){0};
-    (void)pthread_mutex_unlock(&stock->mutex);
+    atomic_store(&next->preparing, false);
+    (void)pthread_mutex_lock(&next->mutex);
+    const sized_arena taken = next->arena;
+    next->arena = (sized_arena){0};
+    (void)pthread_mutex_unlock(&next->mutex);
     return taken;
 }
 
-void cairn_stock_put(arena_stock *stock, sized_arena arena)
+void cairn_next_arena_put(next_arena *next, sized_arena arena)
 {
     sized_arena smaller = arena;
 
-    atomic_store(&stock->preparing, false);
-    (void)pthread_mutex_lock(&stock->mutex);
-    if (arena.bytes > stock->arena.bytes) {
-        smaller = stock->arena;
-        stock->arena = arena;
+    atomic_store(&next->preparing, false);
+    (void)pthread_mutex_lock(&next->mutex);
+    if (arena.bytes > next->arena.bytes) {
+        smaller = next->arena;
+        next->arena = arena;
     }
-    (void)pthread_mutex_unlock(&stock->mutex);
+    (void)pthread_mutex_unlock(&next->mutex);
     shrink(&smaller, 0);
 }
 
-void cairn_stock_maintain(arena_stock *stock, size_t bytes)
+void cairn_next_arena_maintain(next_arena *next, size_t bytes)
 {
-    (void)pthread_mutex_lock(&stock->mutex);
-    if (atomic_load(&stock->preparing)) {
-        (void)grow_while(&stock->arena, bytes, &stock->preparing); /* the capture reports a failure */
-    } else if (stock->arena.data != NULL && cairn_memory_available("") < stock->plenty) {
-        shrink(&stock->arena, 0);
+    (void)pthread_mutex_lock(&next->mutex);
+    if (atomic_load(&next->preparing)) {
+        (void)grow_while(&next->arena, bytes, &next->preparing); /* the capture reports a failure */
+    } else if (next->arena.data != NULL && cairn_memory_available("") < next->plenty) {
+        shrink(&next->arena, 0);
     }
-    (void)pthread_mutex_unlock(&stock->mutex);
+    (void)pthread_mutex_unlock(&next->mutex);
 }

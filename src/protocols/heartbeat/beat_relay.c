@@ -1,4 +1,4 @@
-#include "protocols/heartbeat/relay.h"
+#include "protocols/heartbeat/beat_relay.h"
 
 #include <stddef.h>
 

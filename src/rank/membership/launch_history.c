@@ -1,4 +1,4 @@
-#include "rank/membership/history.h"
+#include "rank/membership/launch_history.h"
 
 #include "foundation/os/time.h"
 
@@ -6,21 +6,21 @@
 
 /* Like the heartbeat, it belongs to the one process that a program carries. */
 static struct {
-    beat_history history;
+    launch_history history;
     double failed_at;
     double longest_pause;
     double blocked_total; /* at the last commit */
 } state;
 
-beat_history cairn_history_now(void)
+launch_history cairn_launch_history_now(void)
 {
-    beat_history history = state.history;
+    launch_history history = state.history;
 
     history.now = cairn_monotonic();
     return history;
 }
 
-void cairn_history_began(beat_start start)
+void cairn_launch_history_began(beat_start start)
 {
     start.at = cairn_monotonic();
     start.failed_at = state.failed_at > 0 ? state.failed_at : start.at;
@@ -32,24 +32,24 @@ void cairn_history_began(beat_start start)
     }
 }
 
-void cairn_history_failed(double at)
+void cairn_launch_history_failed(double at)
 {
     state.failed_at = state.failed_at > 0 ? state.failed_at : at;
 }
 
-void cairn_history_survived(uint32_t process)
+void cairn_launch_history_survived(uint32_t process)
 {
     state.history.survived++;
     state.history.last_survived = process;
 }
 
-void cairn_history_paused(double seconds)
+void cairn_launch_history_paused(double seconds)
 {
     state.longest_pause = fmax(state.longest_pause, seconds);
 }
 
 /* This rank's own pause includes the wait for a common step, and attempts that were abandoned. */
-void cairn_history_committed(beat_commits one, double blocked_total)
+void cairn_launch_history_committed(beat_commits one, double blocked_total)
 {
     const beat_commits before = state.history.commits;
 
@@ -60,10 +60,10 @@ void cairn_history_committed(beat_commits one, double blocked_total)
     state.history.commits = one;
     state.blocked_total = blocked_total;
     state.longest_pause = 0;
-    cairn_history_saved((uint32_t)one.level);
+    cairn_launch_history_saved((uint32_t)one.level);
 }
 
-void cairn_history_missed(uint64_t number, uint32_t level, bool is_full)
+void cairn_launch_history_missed(uint64_t number, uint32_t level, bool is_full)
 {
     const beat_misses before = state.history.misses;
 
@@ -73,14 +73,14 @@ void cairn_history_missed(uint64_t number, uint32_t level, bool is_full)
                                          .is_full = is_full};
 }
 
-void cairn_history_saved(uint32_t level)
+void cairn_launch_history_saved(uint32_t level)
 {
     if (level <= state.history.misses.level) {
         state.history.misses = (beat_misses){0};
     }
 }
 
-void cairn_history_scheduled(double period)
+void cairn_launch_history_scheduled(double period)
 {
     if (period >= 0) {
         state.history.period = fmax(period, 1e-3);

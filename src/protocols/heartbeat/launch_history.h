@@ -4,8 +4,8 @@
  *
  * Times are those of the publisher's monotonic clock; 0: it has not happened. The structs have no
  * padding. */
-#ifndef CAIRN_HEARTBEAT_HISTORY_H
-#define CAIRN_HEARTBEAT_HISTORY_H
+#ifndef CAIRN_HEARTBEAT_LAUNCH_HISTORY_H
+#define CAIRN_HEARTBEAT_LAUNCH_HISTORY_H
 
 #include <stdint.h>
 
@@ -34,13 +34,13 @@ typedef struct beat_misses {
     uint32_t is_full; /* the newest has found no space */
 } beat_misses;
 
-typedef struct beat_history {
+typedef struct launch_history {
     double now;
     beat_start first, latest; /* that this process has seen */
     beat_commits commits;
     beat_misses misses;
     double period;                    /* seconds from one snapshot in DIR to the next; 0: none are scheduled */
     uint32_t survived, last_survived; /* how many processes the job continues without, and the last */
-} beat_history;
+} launch_history;
 
 #endif

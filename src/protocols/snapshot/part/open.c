@@ -1,5 +1,5 @@
 /* Opening a part of any format, and what an open part tells. */
-#include "protocols/snapshot/part/image_part.h"
+#include "protocols/snapshot/part/opened.h"
 
 #include <stdlib.h>
 #include <string.h>

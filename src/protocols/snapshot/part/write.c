@@ -1,4 +1,4 @@
-/* Writing a process's part: image.h has the format. */
+/* Writing a process's part: part.h has the format. */
 #include "foundation/rundir/paths.h"
 #include "foundation/sealed/chunked.h"
 #include "protocols/snapshot/part/attributes.h"
@@ -214,9 +214,8 @@ static cairn_status part_by_sender(const cairn_sealed_writer *writer, const cair
 {
     for (size_t i = 0; i < count; i++) {
         if (messages[i].from >= senders || messages[i].stream >= CAIRN_STREAMS) {
-            return cairn_fail(error, CAIRN_E_INVALID,
-                              "%s: a message in flight from process %" PRIu32 ", stream %" PRIu32, writer->temporary,
-                              messages[i].from, messages[i].stream);
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: a message in flight from rank %" PRIu32 ", stream %" PRIu32,
+                              writer->temporary, messages[i].from, messages[i].stream);
         }
         begin[messages[i].from + 1]++;
     }

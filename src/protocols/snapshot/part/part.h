@@ -24,8 +24,8 @@
  * not to go on from. So its seal says "cairn deadlock 1", and whoever reads parts refuses it. It has the same
  * contents, number 0, and two more attributes of /: waits, what for, and left_out, the names of the states that
  * could not be read there. */
-#ifndef CAIRN_SNAPSHOT_IMAGE_H
-#define CAIRN_SNAPSHOT_IMAGE_H
+#ifndef CAIRN_SNAPSHOT_PART_H
+#define CAIRN_SNAPSHOT_PART_H
 
 #include "foundation/base/limits.h"
 #include "foundation/sealed/seal.h"

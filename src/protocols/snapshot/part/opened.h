@@ -1,6 +1,6 @@
 /* What an open part is, for the files that read it. */
-#ifndef CAIRN_SNAPSHOT_IMAGE_PART_H
-#define CAIRN_SNAPSHOT_IMAGE_PART_H
+#ifndef CAIRN_SNAPSHOT_PART_OPENED_H
+#define CAIRN_SNAPSHOT_PART_OPENED_H
 
 #include "foundation/sealed/chunked.h"
 #include "protocols/snapshot/part/stored.h"
@@ -25,7 +25,7 @@ struct cairn_part {
     cairn_stored_part stored; /* the same; it then owns the states and the messages */
 };
 
-/* image_read.c: fills a part of format 1 or 2 from its open reader. */
+/* read.c: fills a part of format 1 or 2 from its open reader. */
 cairn_status cairn_part_get_from_hdf5(cairn_part *part, cairn_sealed_kind kind, cairn_part_depth depth,
                                       cairn_error *error);
 

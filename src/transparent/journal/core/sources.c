@@ -303,7 +303,7 @@ static bool build(jn_plan *plan)
     return ok;
 }
 
-bool jn_build_history(jn_plan *plan)
+bool jn_build_from_sources(jn_plan *plan)
 {
     bool is_reordered = false;
 

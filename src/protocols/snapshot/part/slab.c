@@ -1,6 +1,6 @@
 /* Reading elements of an open part: a whole state, or where a slab and a wanted box of the global array overlap. */
 #include "foundation/base/xxh3.h"
-#include "protocols/snapshot/part/image_part.h"
+#include "protocols/snapshot/part/opened.h"
 
 #include <stdlib.h>
 #include <string.h>
