@@ -10,6 +10,7 @@
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
+ *   flags      and has a row in the table of docs/internals/journal.md
  *
  * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
  * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
@@ -157,7 +158,7 @@ static size_t list_undos(jn_source *undos)
     return count;
 }
 
-static void load(jn_plan *plan, const snapshot *goal)
+void plan_load(jn_plan *plan, uint64_t attempt)
 {
     static jn_source undos[SOURCES_MAX];
     static jn_source abouts[SOURCES_MAX];
@@ -167,13 +168,13 @@ static void load(jn_plan *plan, const snapshot *goal)
     *plan = (jn_plan){.files = &model_files,
                       .sample = the.limits.sample,
                       .generation = ++generation,
-                      .attempt = goal->attempt,
+                      .attempt = attempt,
                       .sources = abouts,
                       .context = (void *)chosen,
                       .read_payload = read_payload,
                       .reach = reach};
     for (source *s = the.sources; s < the.sources + the.source_count; s++) {
-        const jn_use use = s->is_pruned ? JN_USE_NOTHING : jn_use_of(&s->about, goal->attempt, undos, undo_count);
+        const jn_use use = s->is_pruned ? JN_USE_NOTHING : jn_use_of(&s->about, attempt, undos, undo_count);
         const uint32_t index = (uint32_t)plan->source_count;
 
         if (s->host == 0) {
@@ -212,7 +213,7 @@ static bool undo(uint32_t index)
     tell("undo to %" PRIu64 " with %" PRId64 " steps", goal->attempt, the.steps_left);
     the.host = 0;
     clock = 0;
-    load(&plan, goal);
+    plan_load(&plan, goal->attempt);
     job_begin(generation, goal->attempt);
     bool is_done = jn_plan_check(&plan);
     if (is_done) {
@@ -295,11 +296,11 @@ static bool damage_link(const snapshot *goal)
     bool is_damaged = false;
     jn_plan plan;
 
-    load(&plan, goal);
+    plan_load(&plan, goal->attempt);
     for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
         const jn_node *kept = &plan.nodes[i];
 
-        is_damaged = kept->is_kept && kept->survives && kept->place == 0 && !kept->is_modified &&
+        is_damaged = kept->is_kept && kept->survives && kept->slot == 0 && !kept->is_modified &&
                      kept->state.mode != 0 && kept->state.size < FILE_BYTES;
         if (is_damaged) {
             tell("the user changes %s", kept->path);
@@ -323,7 +324,7 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     }
     if (is_changed) {
         changed = the.fs;
-        load(&plan, goal);
+        plan_load(&plan, goal->attempt);
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
         if (jn_plan_check(&plan) || plan.fault.error != 0 || memcmp(&changed, &the.fs, sizeof changed) != 0) {
             fail("foreign", "the user's change is not refused");
@@ -472,8 +473,15 @@ static void print(const void *sum)
 
 int main(int argc, char **argv)
 {
-    static const seeds_kind kind = {
-        .name = "sim_journal", .help = "", .totals_bytes = sizeof(totals), .run = run, .add = add, .print = print};
+    static const seeds_kind kind = {.name = "sim_journal",
+                                    .help = "  --page FILE  only compare docs/internals/journal.md with the code\n",
+                                    .totals_bytes = sizeof(totals),
+                                    .run = run,
+                                    .add = add,
+                                    .print = print};
 
+    if (argc == 3 && strcmp(argv[1], "--page") == 0) {
+        return page_is_true(argv[2]) ? 0 : 1;
+    }
     return seeds_main(&kind, argc, argv);
 }

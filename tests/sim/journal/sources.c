@@ -18,6 +18,8 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
 
     if (!jn_entry_is_valid(entry, payload) || entry->payload_bytes > FILE_BYTES) {
         fail("format", "an entry of kind %u would be read as damaged", entry->kind);
+    } else if (!page_allows(entry, s->about.is_undo)) {
+        fail("flags", "page.c has no form for an entry of kind %u with the flags %x", entry->kind, entry->flags);
     } else if (may_step() && place != 0) {
         s->records[place - 1].entry = *entry;
     } else if (the.steps_left != 0 && CAIRN_RESERVE(s->records, s->capacity, s->count + 1)) {

@@ -92,6 +92,15 @@ void tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
 bool one_in(uint64_t n);
 uint64_t below(uint64_t bound);
 
+/* Makes a plan of the entries that an undo to `attempt` uses. */
+void plan_load(jn_plan *plan, uint64_t attempt);
+
+/* page.c: docs/internals/journal.md */
+/* Whether the page's table has a row for an entry of a rank, or of an undo. */
+bool page_allows(const jn_entry *entry, bool is_undo);
+/* Whether the page has that table, and what the core makes of its example. Prints what it lacks. */
+bool page_is_true(const char *path);
+
 /* files.c */
 void fs_begin(void);
 name *fs_name(uint32_t parent, const char *text);

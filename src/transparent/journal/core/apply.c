@@ -5,16 +5,6 @@
 
 #include <errno.h>
 
-/* Takes the path over. */
-static bool ended(jn_plan *plan, int failure, const char *why, char *path)
-{
-    if (failure != 0) {
-        return jn_fail(plan, failure, why, path);
-    }
-    free(path);
-    return true;
-}
-
 static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint64_t place)
 {
     entry.stamp = plan->log->stamp(plan->log->context);
@@ -24,12 +14,12 @@ static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint6
 
 static bool commit(jn_plan *plan, bool sync)
 {
-    return ended(plan, plan->log->commit(plan->log->context, sync), "write the journal", NULL);
+    return jn_end_step(plan, plan->log->commit(plan->log->context, sync), "write the journal", NULL);
 }
 
 static bool is_wrong(const jn_slot *slot)
 {
-    return slot->is_changed && !slot->is_temporary && slot->occupant != slot->target;
+    return slot->is_changed && !slot->is_aside && slot->occupant != slot->target;
 }
 
 static void put_slot(const jn_plan *plan, uint32_t at, uint32_t kind, uint32_t flags, jn_id node)
@@ -49,7 +39,7 @@ static uint32_t add_slot_beside(jn_plan *plan, uint32_t at, bool is_foreign)
     const uint64_t numbers[] = {plan->generation, at};
 
     if (name == NULL) {
-        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        return jn_no_memory(plan);
     }
     memcpy(name, plan->slots[at].name, kept);
     memcpy(name + kept, middle, strlen(middle) + 1);
@@ -71,7 +61,7 @@ static uint32_t add_slot_beside(jn_plan *plan, uint32_t at, bool is_foreign)
         return 0;
     }
     plan->slots[added].own_name = name;
-    plan->slots[added].is_changed = plan->slots[added].is_temporary = true;
+    plan->slots[added].is_changed = plan->slots[added].is_aside = true;
     put_slot(plan, added, JN_NAME, 0, (jn_id){0});
     return added;
 }
@@ -82,8 +72,8 @@ static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
     char *path = jn_node_path(plan, index);
 
     node->state.mode = (node->state.mode & S_IFMT) | mode;
-    return ended(plan, path == NULL ? ENOMEM : plan->files->set_mode(plan->files->context, path, mode),
-                 "restore the mode", path);
+    return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->set_mode(plan->files->context, path, mode),
+                       "restore the mode", path);
 }
 
 /* The job may have made read-only what it has written. Returns the permissions that the undo
@@ -93,7 +83,7 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
     bool is_changed = S_ISREG(node->state.mode) && node->survives && node->has_size;
 
     if (S_ISDIR(node->state.mode)) {
-        is_changed = node->place != 0 && is_wrong(&plan->slots[node->place]);
+        is_changed = node->slot != 0 && is_wrong(&plan->slots[node->slot]);
         for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
             is_changed |= is_wrong(&plan->slots[at]);
         }
@@ -105,8 +95,8 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
  * it. */
 static void spread_foreign(jn_plan *plan, uint32_t index)
 {
-    while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].place != 0) {
-        index = plan->slots[plan->nodes[index].place].parent;
+    while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].slot != 0) {
+        index = plan->slots[plan->nodes[index].slot].parent;
         plan->nodes[index].is_foreign |= !plan->nodes[index].survives;
     }
 }
@@ -117,18 +107,14 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    if (node->place == 0 || node->is_foreign || (!node->may_be_new && node->lost_until == 0)) {
+    if (node->slot == 0 || node->is_foreign || (!node->may_be_new && node->lost_until == 0)) {
         return;
     }
-    put_slot(plan, node->place, JN_SEEN, 0, node->id);
+    put_slot(plan, node->slot, JN_SEEN, 0, node->id);
     if (S_ISREG(node->state.mode)) {
-        const jn_entry entry = {.kind = JN_CHANGE,
-                                .flags = JN_SETTLED | (node->survives ? 0 : JN_BORN),
-                                .node = node->id,
-                                .size = node->state.size,
-                                .mtime = node->state.mtime};
+        const uint32_t flags = JN_SETTLED | (node->survives ? 0 : JN_BORN);
 
-        (void)put(plan, entry, NULL, 0);
+        (void)put(plan, jn_entry_of(JN_CHANGE, flags, node->id, &node->state), NULL, 0);
     }
 }
 
@@ -187,9 +173,9 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
         plan->slots[from].occupant = 0;
     }
     plan->slots[to].occupant = index;
-    plan->nodes[index].place = to;
+    plan->nodes[index].slot = to;
     free(source);
-    return ended(plan, failure, "restore the name", goal) && may;
+    return jn_end_step(plan, failure, "restore the name", goal) && may;
 }
 
 static bool empty(jn_plan *plan, uint32_t at)
@@ -200,7 +186,7 @@ static bool empty(jn_plan *plan, uint32_t at)
     char *path = jn_slot_path(plan, at);
 
     plan->slots[at].occupant = 0;
-    return ended(plan, path == NULL ? ENOMEM : plan->files->remove(plan->files->context, path), "remove", path);
+    return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->remove(plan->files->context, path), "remove", path);
 }
 
 /* The node is created empty, and its new id is durable before anything is put into it. */
@@ -209,20 +195,16 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     const jn_files *files = plan->files;
     jn_node *node = &plan->nodes[index];
     const uint32_t type = jn_type(node->id);
-    const char *target = NULL;
 
-    for (uint32_t i = node->first_item; i != 0 && type == S_IFLNK; i = plan->items[i].next) {
-        target = plan->items[i].entry.kind == JN_BYTES && plan->items[i].text != NULL ? plan->items[i].text : target;
-    }
     put_slot(plan, at, JN_NAME, JN_CREATES, (jn_id){0});
     if (!commit(plan, true)) {
         return false;
     }
     char *path = jn_slot_path(plan, at);
-    int failure = path == NULL ? ENOMEM : files->make(files->context, path, type | 0700, target);
+    int failure = path == NULL ? ENOMEM : files->make(files->context, path, type | 0700, node->link_text);
 
     failure = failure != 0 ? failure : files->look(files->context, path, true, &node->state);
-    if (!ended(plan, failure == 0 && (node->state.mode & S_IFMT) != type ? ENOENT : failure, "create", path)) {
+    if (!jn_end_step(plan, failure == 0 && (node->state.mode & S_IFMT) != type ? ENOENT : failure, "create", path)) {
         return false;
     }
     const jn_id id = jn_id_of(node->id, &node->state);
@@ -235,7 +217,7 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     }
     put_slot(plan, at, JN_SEEN, JN_CREATES, id);
     plan->slots[at].occupant = index;
-    node->place = at;
+    node->slot = at;
     return jn_swap_ids(plan, node->id, id) && commit(plan, true);
 }
 
@@ -249,20 +231,20 @@ static bool fill(jn_plan *plan, uint32_t at)
         return true;
     }
     if (slot->occupant == index) {
-        node->place = at;
+        node->slot = at;
         return true;
     }
     if (node->state.mode == 0) {
         return recreate(plan, index, at);
     }
-    return move(plan, index, node->place != 0 && plan->slots[node->place].is_temporary ? node->place : 0, at);
+    return move(plan, index, node->slot != 0 && plan->slots[node->slot].is_aside ? node->slot : 0, at);
 }
 
 static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
 {
     uint32_t depth = 0;
 
-    for (; slot != 0; slot = plan->nodes[plan->slots[slot].parent].place) {
+    for (; slot != 0; slot = plan->nodes[plan->slots[slot].parent].slot) {
         depth++;
     }
     return depth;
@@ -276,12 +258,12 @@ static bool clean(jn_plan *plan, uint32_t first)
     bool ok = true;
 
     if (left == NULL) {
-        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        return jn_no_memory(plan);
     }
     for (uint32_t at = first; at <= plan->slot_count; at++) {
         const jn_node *node = &plan->nodes[plan->slots[at].occupant];
 
-        if (plan->slots[at].occupant != 0 && (node->survives ? node->place != at : !node->is_foreign)) {
+        if (plan->slots[at].occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign)) {
             left[count++] = ((uint64_t)depth_of(plan, at) << 32) | at;
         }
     }
@@ -309,7 +291,7 @@ static bool restore_names(jn_plan *plan)
     uint32_t *asides = calloc((size_t)slots + 1, sizeof *asides);
 
     if (asides == NULL) {
-        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        return jn_no_memory(plan);
     }
     bool ok = announce(plan, slots, asides);
 
@@ -318,7 +300,7 @@ static bool restore_names(jn_plan *plan)
 
         if (is_wrong(&plan->slots[at]) && occupant != 0) {
             ok = asides[at] != 0 ? move(plan, occupant, at, asides[at]) : empty(plan, at);
-            plan->nodes[occupant].place = plan->nodes[occupant].place == at ? 0 : plan->nodes[occupant].place;
+            plan->nodes[occupant].slot = plan->nodes[occupant].slot == at ? 0 : plan->nodes[occupant].slot;
         } else if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
             ok = empty(plan, at);
         }
@@ -356,7 +338,7 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
 {
     const jn_files *files = plan->files;
     jn_node *node = &plan->nodes[index];
-    jn_entry step = {
+    const jn_entry step = {
         .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = node->size, .size = node->state.size};
     const uint64_t place = put(plan, step, NULL, 0);
     char *path = jn_node_path(plan, index);
@@ -373,18 +355,16 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
         failure = failure == 0 || failure == EPERM ? files->look(files->context, path, true, &state) : failure;
     }
     if (ok && failure == 0) {
-        step = (jn_entry){.kind = JN_CHANGE, .flags = JN_SETTLED, .node = node->id, .size = state.size};
-        step.mtime = state.mtime;
-        (void)put(plan, step, NULL, place);
+        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &state), NULL, place);
     }
-    return ended(plan, ok ? failure : 0, "restore the contents", path) && ok;
+    return jn_end_step(plan, ok ? failure : 0, "restore the contents", path) && ok;
 }
 
 static bool sync_node(jn_plan *plan, uint32_t index)
 {
     char *path = jn_node_path(plan, index);
 
-    return ended(plan, path == NULL ? ENOMEM : plan->files->sync(plan->files->context, path), "sync", path);
+    return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->sync(plan->files->context, path), "sync", path);
 }
 
 bool jn_plan_apply(jn_plan *plan, const jn_log *log)
@@ -421,10 +401,10 @@ bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder)
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         const jn_node *node = &plan->nodes[plan->order[i]];
 
-        if (node->is_guarded && node->place != 0) {
+        if (node->is_guarded && node->slot != 0) {
             char *path = jn_node_path(plan, plan->order[i]);
 
-            ok = ended(plan, path == NULL ? ENOMEM : jn_note_guard(recorder, path, JN_STILL), "examine", path);
+            ok = jn_end_step(plan, path == NULL ? ENOMEM : jn_note_guard(recorder, path, JN_STILL), "examine", path);
         }
     }
     return ok;

@@ -70,11 +70,10 @@ static const jn_entry *change_below(const review *r, size_t i)
     for (size_t k = i + 1; k-- > 0;) {
         const jn_entry *entry = entry_at(r, k);
 
-        if (entry->kind == JN_CHANGE && entry->replaced.from < range.to && range.from < entry->replaced.to) {
+        if (entry->replaced.from < range.to && range.from < entry->replaced.to) {
             return entry_at(r, i); /* it is not known which */
         }
-        if (entry->kind == JN_CHANGE && k < i && entry->offset < range.to &&
-            range.from < entry->offset + entry->length) {
+        if (k < i && entry->offset < range.to && range.from < entry->offset + entry->length) {
             return entry;
         }
     }
@@ -136,7 +135,7 @@ bool jn_review_newest(review *r, size_t first)
                                                   : ++doubts > DOUBTS_MAX || compare_doubtful(r, i);
         }
         if (!jn_ranges_add(&newer, jn_range_of(entry)) || !jn_ranges_add(&newer, entry->replaced)) {
-            ok = jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            ok = jn_no_memory(r->plan);
         }
     }
     free(newer.items);
@@ -154,7 +153,7 @@ bool jn_review_disjoint(review *r)
         const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
 
         ok = ((!jn_ranges_overlap(&once, range) || jn_ranges_add(&twice, range)) && jn_ranges_add(&once, range)) ||
-             jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+             jn_no_memory(r->plan);
     }
     for (size_t i = r->count; ok && i-- > 0;) {
         const jn_entry *entry = entry_at(r, i);
@@ -168,7 +167,7 @@ bool jn_review_disjoint(review *r)
     return ok;
 }
 
-bool jn_review_rest(review *r, const char **why, bool *is_all)
+bool jn_review_rest(review *r, const char **why, bool *is_all_compared)
 {
     const jn_node *node = r->node;
     const jn_entry *first = r->count > 0 ? entry_at(r, 0) : NULL;
@@ -191,7 +190,7 @@ bool jn_review_rest(review *r, const char **why, bool *is_all)
     if (is_read && r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer)) != first->digest) {
         *why = EDITED;
     }
-    *is_all = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
-              first->size + r->verified == node->state.size;
+    *is_all_compared = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
+                       first->size + r->verified == node->state.size;
     return true;
 }

@@ -1,23 +1,5 @@
 /* The entries of the journal, and what the pure core needs of a file system.
- *
- * An entry describes the state before a call, and not the call. It is written before the kernel
- * runs the call, so it does not matter whether the call then fails, or is never made. The undo does
- * not replay entries backwards either. It computes the state at the snapshot, compares it with the
- * present one, and removes the difference. An interrupted undo is therefore simply run again.
- *
- * A node is a file, directory or link, whatever its names are. A slot is a name in a directory
- * node. At the snapshot
- *   a slot held    what the oldest JN_NAME entry found in it;
- *   a file's size  was the least that JN_FILE entries found, up to its first truncation;
- *   a byte was     what the first rank to change it had saved in JN_BYTES.
- * Only calls that conflict need an order for this. Their stamps give it: a Lamport clock that never
- * lags behind the time of day. Ranks may extend one file, or write disjoint parts of it, at the
- * same time and with any skew between their clocks.
- *
- * A rank starts afresh at every cut, so the entries after a cut need none before it.
- *
- * JN_CHANGE entries also say what the job has left in a file. The undo refuses any other
- * content. */
+ * docs/internals/journal.md has the terms, an example, and the flags of each kind of entry. */
 #ifndef CAIRN_JOURNAL_CORE_ENTRY_H
 #define CAIRN_JOURNAL_CORE_ENTRY_H
 
@@ -58,47 +40,36 @@ typedef enum jn_kind {
 } jn_kind;
 
 enum {
-    /* JN_ROOT */
-    JN_PRIVATE = 1 << 0, /* other hosts have other files under this path */
-    JN_REMOTE = 1 << 1,  /* a network file system, which may set modification times late */
-    /* JN_NAME, and the JN_SEEN that shows the result */
-    JN_CREATES = 1 << 2,
-    JN_FREES = 1 << 3,   /* JN_NAME: the node loses its last name */
-    JN_REMOVES = 1 << 4, /* JN_NAME: the journal has all that is needed to create the node anew */
-    /* JN_FILE */
-    JN_GUARD = 1 << 5,    /* no change follows; the file is open for writing in a snapshot */
-    JN_STILL = 1 << 6,    /* a guard that was taken while no program ran */
-    JN_NAMELESS = 1 << 7, /* the program has removed the name by which it opened the file */
-    JN_DIGEST = 1 << 8,   /* also JN_CHANGE: `digest` is valid */
-    /* JN_BYTES */
-    JN_ZEROS = 1 << 9, /* there is no payload */
-    /* JN_CHANGE: the call */
+    JN_PRIVATE = 1 << 0,   /* other hosts have other files under this path */
+    JN_REMOTE = 1 << 1,    /* a network file system, which may set modification times late */
+    JN_CREATES = 1 << 2,   /* the entry belongs to a call that creates a node */
+    JN_FREES = 1 << 3,     /* the node loses its last name; JN_ALIAS: it had lost it */
+    JN_REMOVES = 1 << 4,   /* it loses a name; with JN_NAME the journal has all to create it anew */
+    JN_GUARD = 1 << 5,     /* no change follows; the entry only serves to notice foreign ones */
+    JN_STILL = 1 << 6,     /* a guard that was taken while no program ran */
+    JN_NAMELESS = 1 << 7,  /* the program has removed the name by which it opened the file */
+    JN_DIGEST = 1 << 8,    /* `digest` is valid */
+    JN_ZEROS = 1 << 9,     /* there is no payload */
     JN_WRITE = 1 << 10,    /* the file grows to the end of the range */
     JN_APPEND = 1 << 11,   /* `offset` is right only if nobody else appends */
     JN_POSITION = 1 << 12, /* `offset` is a file position, which threads may share */
     JN_RESIZE = 1 << 13,   /* the size becomes `offset` */
     JN_ANY_SIZE = 1 << 14, /* nothing is known of the new size */
-    JN_UNTIMED = 1 << 15,  /* nor of the new modification time */
+    JN_UNTIMED = 1 << 15,  /* nothing is known of the new modification time */
     JN_MAPPED = 1 << 16,   /* the range may change at any time until the next cut */
     JN_BORN = 1 << 17,     /* the job has created the file */
     JN_SHRINKS = 1 << 18,  /* bytes that are older than the cut may be cut off */
-    /* JN_CHANGE: added later, in place */
-    JN_DONE = 1 << 19,    /* the call has succeeded entirely */
-    JN_SETTLED = 1 << 20, /* `size` and `mtime` were read after the call */
-    /* JN_CHANGE: of this and earlier changes */
+    JN_DONE = 1 << 19,     /* added in place: the call has succeeded entirely */
+    JN_SETTLED = 1 << 20,  /* added in place: `size` and `mtime` were read after the call */
+    /* These three pass on to the rank's later changes of the file, as JN_MAPPED does. */
     JN_OVERLAPPED = 1 << 21, /* another thread's call was unfinished */
     JN_RESIZED_BY_OTHER = 1 << 22,
     JN_TOUCHED_BY_OTHER = 1 << 23,
-    JN_MIXED = 1 << 24, /* the entries that this one has replaced were more than writes at offsets */
-    /* JN_FILE */
-    JN_LINKED = 1 << 25, /* a guard of what JN_KEPT keeps; it counts if the job changes nothing in it */
-    /* JN_ALIAS */
+    JN_MIXED = 1 << 24,   /* it has replaced entries that were more than writes at offsets */
+    JN_LINKED = 1 << 25,  /* a guard of what JN_KEPT keeps; void if the job changes the file */
     JN_ADOPTED = 1 << 26, /* a forced undo has found the new node in the old one's place */
-    /* JN_BYTES with JN_ZEROS */
-    JN_HOLE = 1 << 27, /* the range takes no space, and may have any length */
-    /* JN_TEMPORARY */
-    JN_OMITTED = 1 << 28, /* its contents do not follow */
-    /* JN_FILE */
+    JN_HOLE = 1 << 27,    /* the zeros take no space, and may have any length */
+    JN_OMITTED = 1 << 28, /* the contents of a temporary file do not follow */
     JN_UNMAPPED = 1 << 29 /* a guard that was taken when the rank's mappings were gone */
 };
 
@@ -201,7 +172,12 @@ static inline jn_range jn_range_of(const jn_entry *entry)
     return (jn_range){entry->offset, entry->offset + entry->length};
 }
 
-/* Whether a file can have this size after the change, if there was no other. */
+static inline jn_entry jn_entry_of(jn_kind kind, uint32_t flags, jn_id node, const jn_state *state)
+{
+    return (jn_entry){.kind = kind, .flags = flags, .node = node, .size = state->size, .mtime = state->mtime};
+}
+
+/* Whether a file can have this size after a JN_CHANGE or JN_FILE, if there was no other change. */
 bool jn_size_follows(const jn_entry *change, uint64_t size);
 
 /* The parts of a file that the digest of JN_FILE covers: all of a small one, and else both ends. */

@@ -37,7 +37,7 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
 /* A file that cannot be read gets no digest; it can still be appended to. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags)
 {
-    jn_entry entry = {.kind = JN_FILE, .flags = flags, .node = id, .size = state->size, .mtime = state->mtime};
+    jn_entry entry = jn_entry_of(JN_FILE, flags, id, state);
     char *buffer = buffer_of(recorder);
 
     if (buffer != NULL &&

@@ -121,10 +121,7 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
             jn_finish(recorder, file, JN_UNKNOWN);
         }
     } else if (is_regular && !known->is_touched) { /* in case it is an old empty file that was moved here */
-        const jn_entry entry = {
-            .kind = JN_FILE, .node = found->node, .size = found->state.size, .mtime = found->state.mtime};
-
-        jn_put(recorder, entry, NULL, 0);
+        jn_put(recorder, jn_entry_of(JN_FILE, 0, found->node, &found->state), NULL, 0);
     } else if (S_ISLNK(found->state.mode)) {
         failure = copy_target(recorder, found);
     }
@@ -158,7 +155,6 @@ int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creatio
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */
-
 static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
 {
     const bool is_regular = S_ISREG(found->state.mode);
@@ -169,13 +165,8 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
     }
     known->is_born |= is_regular && found->state.size == 0;
     if (is_regular && !known->is_touched) {
-        const jn_entry entry = {.kind = JN_CHANGE,
-                                .flags = flags | JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0),
-                                .node = found->node,
-                                .size = found->state.size,
-                                .mtime = found->state.mtime};
-
-        jn_put(recorder, entry, NULL, 0);
+        flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
+        jn_put(recorder, jn_entry_of(JN_CHANGE, flags, found->node, &found->state), NULL, 0);
     }
     return 0;
 }
@@ -250,11 +241,7 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         failure = examine(recorder, from, &source);
         failure = failure != 0 ? failure : jn_see(recorder, source.parent, jn_base(from), source.node);
     } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
-        const jn_entry entry = {.kind = JN_CHANGE,
-                                .flags = JN_SETTLED | JN_BORN,
-                                .node = jn_id_of(goal.parent, state),
-                                .size = state->size,
-                                .mtime = state->mtime};
+        const jn_entry entry = jn_entry_of(JN_CHANGE, JN_SETTLED | JN_BORN, jn_id_of(goal.parent, state), state);
 
         jn_put(recorder, entry, NULL, 0);
         failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;

@@ -2,8 +2,6 @@
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
-#include <errno.h>
-
 /* The first rank to change the file found it as it was. Until it is shortened, others find more. */
 static void find_size(const jn_plan *plan, jn_node *node)
 {
@@ -12,10 +10,10 @@ static void find_size(const jn_plan *plan, jn_node *node)
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        if (entry->kind == JN_CHANGE && (entry->flags & JN_SHRINKS) != 0) {
+        if ((entry->flags & JN_SHRINKS) != 0) {
             break;
         }
-        was_timed |= entry->kind == JN_CHANGE && (entry->flags & JN_UNTIMED) != 0;
+        was_timed |= (entry->flags & JN_UNTIMED) != 0;
         if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0 &&
             (!node->has_size || entry->size < node->size ||
              (entry->size == node->size && entry->mtime < node->mtime && !was_timed))) {
@@ -42,7 +40,7 @@ static bool take(jn_plan *plan, jn_node *node, jn_ranges *taken, uint32_t item, 
             *last = (jn_piece){gap, item};
         }
         if (last == NULL || !jn_ranges_add(taken, gap)) {
-            return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+            return jn_no_memory(plan);
         }
     }
     return true;

@@ -37,7 +37,7 @@ typedef struct jn_item {
     uint32_t next;  /* the next item of its node; indexes of items, slots and nodes begin at 1 */
     uint32_t saved; /* the newest JN_BYTES of this node and source before it */
     uint32_t slot;
-    uint32_t node;     /* for a JN_NAME that creates: the node that has resulted */
+    uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
     bool is_ambiguous; /* it may be about either of two nodes with one id */
     uint64_t era;      /* a generation has three: its undo, the guards after that, and the program */
@@ -55,7 +55,7 @@ typedef struct jn_slot {
     bool is_contended;         /* several calls were creating a node in it at once */
     bool is_empty;             /* it was examined, and nothing has this name */
     bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
-    bool is_temporary;         /* this undo has made it */
+    bool is_aside;             /* this undo has made it, to move a node out of the way */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
 
@@ -78,15 +78,18 @@ typedef struct jn_node {
     uint32_t hint;      /* a slot that has held it */
     bool is_target;     /* a changed slot held it at the snapshot */
     bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_kept, is_removed, is_freed, is_nameless, is_guarded, is_contended, is_ambiguous;
-    bool is_modified; /* its contents or mode, by the job */
-    bool is_split;    /* it is a copy, and the modified original still has another name */
+    bool is_kept, is_freed, is_born, is_nameless, is_guarded, is_contended, is_ambiguous;
+    bool is_described; /* by a JN_FILE, other than the guard of a link */
+    bool is_saved;     /* it has lost a name, and the journal has all to create it anew */
+    bool is_modified;  /* its contents or mode, by the job */
+    bool is_split;     /* it is a copy, and the modified original still has another name */
     bool has_changed_slot, has_mode;
     uint32_t mode;
+    const char *link_text; /* of a symbolic link */
 
     /* Where it is now. */
     jn_state state; /* `mode` is 0 if it was not found */
-    uint32_t place; /* a slot; if 0, `path` */
+    uint32_t slot;  /* if 0, `path` */
     char *path;
     uint32_t names;  /* changed slots and links of the journal that hold it */
     bool is_adopted; /* `force` has taken another inode under its name for it */
@@ -170,6 +173,9 @@ char *jn_node_path(const jn_plan *plan, uint32_t node);
 char *jn_slot_path(const jn_plan *plan, uint32_t slot);
 /* Sets the fault, which takes the path over, and returns false. */
 bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
+/* The same if `error` is not 0. Otherwise it frees the path, and returns true. */
+bool jn_end_step(jn_plan *plan, int error, const char *why, char *path);
+bool jn_no_memory(jn_plan *plan);
 /* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
  * lacks now are among them. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
@@ -178,5 +184,10 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 /* Sets *why if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
+
+static inline int64_t jn_later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
 
 #endif

@@ -19,7 +19,7 @@ typedef struct review {
     int64_t lost_until; /* data may be lost, of changes before this time */
     int64_t open_until; /* and entries too */
     const char *why;
-    bool is_too_long, is_touched;
+    bool is_too_long, has_other_time;
     uint64_t verified; /* bytes */
 } review;
 
@@ -44,7 +44,7 @@ bool jn_review_newest(review *r, size_t first);
 /* Compares the writes that no other change overlaps. */
 bool jn_review_disjoint(review *r);
 /* Compares the file as the undo will leave it with the digest from before the first change. Sets
- * *is_all if every byte of the file has been compared now. */
-bool jn_review_rest(review *r, const char **why, bool *is_all);
+ * *is_all_compared if no byte of the file is left unchecked now. */
+bool jn_review_rest(review *r, const char **why, bool *is_all_compared);
 
 #endif

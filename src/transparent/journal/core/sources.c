@@ -35,7 +35,16 @@ bool jn_fail(jn_plan *plan, int error, const char *why, char *path)
     return false;
 }
 
-static bool no_memory(jn_plan *plan)
+bool jn_end_step(jn_plan *plan, int error, const char *why, char *path)
+{
+    if (error != 0) {
+        return jn_fail(plan, error, why, path);
+    }
+    free(path);
+    return true;
+}
+
+bool jn_no_memory(jn_plan *plan)
 {
     return jn_fail(plan, ENOMEM, "plan the undo", NULL);
 }
@@ -48,17 +57,17 @@ int64_t jn_deadline(const jn_source *source)
 bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place)
 {
     jn_source *from = &plan->sources[source];
-    const bool is_still = entry->kind == JN_FILE && (entry->flags & JN_STILL) != 0;
+    const bool is_still = (entry->flags & JN_STILL) != 0;
     char *text = NULL;
 
     from->mtime = (int64_t)jn_min(jn_max(from->mtime > 0 ? (uint64_t)from->mtime : 0, entry->stamp), JN_END);
     if (plan->item_count == UINT32_MAX - 1 || !CAIRN_RESERVE(plan->items, plan->item_capacity, plan->item_count + 2)) {
-        return no_memory(plan);
+        return jn_no_memory(plan);
     }
     if (entry->payload_bytes > 0 && (entry->kind != JN_BYTES || jn_type(entry->node) == S_IFLNK)) {
         text = calloc(1, (size_t)entry->payload_bytes + 1);
         if (text == NULL) {
-            return no_memory(plan);
+            return jn_no_memory(plan);
         }
         memcpy(text, payload, entry->payload_bytes);
     }
@@ -79,7 +88,7 @@ uint32_t jn_node_of(jn_plan *plan, jn_id id)
     }
     if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2) ||
         !jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
-        return no_memory(plan);
+        return jn_no_memory(plan);
     }
     plan->nodes[++plan->node_count] =
         (jn_node){.id = id, .root_item = jn_table_get(&plan->by_volume, id.volume >> 4, 0)};
@@ -99,7 +108,7 @@ uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds)
     }
     if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2) ||
         !jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
-        return no_memory(plan);
+        return jn_no_memory(plan);
     }
     plan->slots[++plan->slot_count] = (jn_slot){.name = name, .parent = parent, .next = plan->nodes[parent].first_slot};
     plan->nodes[parent].first_slot = plan->slot_count;
@@ -121,7 +130,7 @@ bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b)
     }
     return (jn_table_set(&plan->by_id, a.volume, a.inode, second) &&
             jn_table_set(&plan->by_id, b.volume, b.inode, first)) ||
-           no_memory(plan);
+           jn_no_memory(plan);
 }
 
 uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
@@ -136,7 +145,7 @@ char *jn_node_path(const jn_plan *plan, uint32_t node)
     /* The slots of nodes that were not found may form a cycle. */
     for (uint32_t depth = 0; path != NULL; depth++) {
         const jn_node *at = &plan->nodes[node];
-        const uint32_t slot = at->place != 0 || at->path != NULL ? at->place : at->hint;
+        const uint32_t slot = at->slot != 0 || at->path != NULL ? at->slot : at->hint;
         const bool is_top = slot == 0 || depth > plan->node_count;
         const char *part = !is_top ? plan->slots[slot].name : at->path != NULL ? at->path : "?";
         char *longer = depth == 0 ? jn_copy(part) : jn_join(part, path);
@@ -211,7 +220,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
         slot->lost_until = jn_deadline(source);
     }
     node->hint = node->hint != 0 ? node->hint : item->slot;
-    node->is_removed |= (entry->flags & JN_REMOVES) != 0;
+    node->is_saved |= (entry->flags & JN_REMOVES) != 0;
     node->is_freed |= (entry->flags & JN_FREES) != 0;
     return true;
 }
@@ -240,15 +249,18 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     item->saved = jn_table_get(saved, index, item->source);
     node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && (entry->flags & JN_REMOVES) == 0 &&
                          !plan->sources[item->source].is_undo;
+    node->is_born |= (entry->flags & JN_BORN) != 0;
     if (entry->kind == JN_MODE && !node->has_mode) {
         node->has_mode = true;
         node->mode = entry->mode & 07777;
     } else if (entry->kind == JN_FILE) {
+        node->is_described |= (entry->flags & JN_LINKED) == 0;
         node->is_nameless |= (entry->flags & JN_NAMELESS) != 0;
         node->is_guarded |=
             (entry->flags & (JN_GUARD | JN_LINKED)) == JN_GUARD && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
-        return jn_table_set(saved, index, item->source, at) || no_memory(plan);
+        node->link_text = item->text != NULL ? item->text : node->link_text;
+        return jn_table_set(saved, index, item->source, at) || jn_no_memory(plan);
     }
     return true;
 }
@@ -276,7 +288,7 @@ static bool build(jn_plan *plan)
     jn_table saved = {0};
     bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
                CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
-              no_memory(plan);
+              jn_no_memory(plan);
 
     if (plan->item_count > 0) {
         qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
@@ -284,8 +296,8 @@ static bool build(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        ok =
-            entry->kind != JN_ROOT || jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || no_memory(plan);
+        ok = entry->kind != JN_ROOT || jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) ||
+             jn_no_memory(plan);
     }
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;

@@ -30,7 +30,7 @@ static char *known_path(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    return node->place == 0 && node->is_target ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
+    return node->slot == 0 && node->is_target ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
 }
 
 static void blame(jn_plan *plan, uint32_t node, const char *why)
@@ -84,7 +84,7 @@ static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
     jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
 
     if (alias == NULL) {
-        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        return jn_no_memory(plan);
     }
     *alias = (jn_entry){.kind = JN_ALIAS, .flags = JN_ADOPTED, .node = node->id, .parent = id};
     node->is_adopted = true;
@@ -96,7 +96,7 @@ static bool enqueue(jn_plan *plan, uint32_t node)
     uint32_t *last = CAIRN_APPEND(plan->order, plan->order_count, plan->order_capacity);
 
     if (last == NULL) {
-        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        return jn_no_memory(plan);
     }
     *last = node;
     return true;
@@ -105,13 +105,8 @@ static bool enqueue(jn_plan *plan, uint32_t node)
 /* Takes the path over. */
 static bool look(jn_plan *plan, char *path, jn_state *state)
 {
-    const int failure = path == NULL ? ENOMEM : plan->files->look(plan->files->context, path, true, state);
-
-    if (failure != 0) {
-        return jn_fail(plan, failure, "examine", path);
-    }
-    free(path);
-    return true;
+    return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->look(plan->files->context, path, true, state),
+                       "examine", path);
 }
 
 /* Takes the path over. */
@@ -154,15 +149,15 @@ static bool locate_in(jn_plan *plan, uint32_t at)
 
     if (!is_new && S_ISDIR(state.mode)) { /* it is mounted twice, or is being moved */
         slot->occupant = 0;
-        return !(slot->is_changed || plan->slots[node->place].is_changed) ||
+        return !(slot->is_changed || plan->slots[node->slot].is_changed) ||
                jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
     }
     node->names += slot->is_changed;
     node->may_be_new |= slot->creating > 0;
-    node->lost_until = slot->lost_until > node->lost_until ? slot->lost_until : node->lost_until;
+    node->lost_until = jn_later(node->lost_until, slot->lost_until);
     if (is_new) {
         node->state = state;
-        node->place = at;
+        node->slot = at;
     }
     if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
         blame(plan, slot->occupant, "was created by something other than the job");
@@ -189,7 +184,7 @@ static bool locate_kept(jn_plan *plan, const jn_item *item)
         node->state = node->state.mode == 0 ? state : node->state;
         if (node->path == NULL) {
             node->path = jn_join(directory, name);
-            return node->path != NULL || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+            return node->path != NULL || jn_no_memory(plan);
         }
     }
     return true;
@@ -241,14 +236,9 @@ static bool locate(jn_plan *plan)
     return ok;
 }
 
-static bool can_recreate(const jn_plan *plan, const jn_node *node)
+static bool can_recreate(const jn_node *node)
 {
-    bool has_target = jn_type(node->id) != S_IFLNK;
-
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        has_target |= plan->items[at].entry.kind == JN_BYTES && plan->items[at].text != NULL;
-    }
-    return node->is_removed && node->has_mode && has_target;
+    return node->is_saved && node->has_mode && (jn_type(node->id) != S_IFLNK || node->link_text != NULL);
 }
 
 /* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with
@@ -274,7 +264,7 @@ static bool find_survivors(jn_plan *plan)
                 blame(plan, index, "was moved by something other than the job");
                 plan->slots[at].target = 0;
                 plan->slots[at].is_changed = true;
-            } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
+            } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(node))) {
                 node->survives = true;
                 ok = enqueue(plan, index);
             }
@@ -287,27 +277,15 @@ static bool find_survivors(jn_plan *plan)
  * host's own disk are often removed when a job ends, and new files in them may go with them. */
 static bool is_needed(const jn_plan *plan, const jn_node *node)
 {
-    if (node->is_target ||
-        (node->is_fixed && node->has_changed_slot && (jn_volume_flags(plan, node) & JN_PRIVATE) == 0)) {
-        return true;
-    }
-    for (uint32_t at = node->first_item; at != 0 && node->is_fixed; at = plan->items[at].next) {
-        if (plan->items[at].entry.kind == JN_FILE && (plan->items[at].entry.flags & JN_LINKED) == 0) {
-            return true;
-        }
-    }
-    return false;
+    const bool is_shared = (jn_volume_flags(plan, node) & JN_PRIVATE) == 0;
+
+    return node->is_target || (node->is_fixed && (node->is_described || (node->has_changed_slot && is_shared)));
 }
 
 /* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
-static bool may_discard(const jn_plan *plan, const jn_node *node)
+static bool may_discard(const jn_node *node)
 {
-    bool is_born = node->has_size ? node->size == 0 : node->state.size == 0;
-
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        is_born |= plan->items[at].entry.kind == JN_CHANGE && (plan->items[at].entry.flags & JN_BORN) != 0;
-    }
-    return is_born || node->state.links > node->names;
+    return node->is_born || (node->has_size ? node->size : node->state.size) == 0 || node->state.links > node->names;
 }
 
 /* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
@@ -333,7 +311,7 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
 static bool leave_to_copy(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
-    const bool is_gone = node->state.mode == 0 || (node->place == 0 && !node->survives);
+    const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !node->survives);
 
     node->is_replaced = is_gone && has_copy(plan, known_path(plan, index));
     if (node->is_replaced) {
@@ -350,7 +328,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
     const char *why = NULL;
     bool is_whole = true;
 
-    node->lost_until = plan->lost_until > node->lost_until ? plan->lost_until : node->lost_until;
+    node->lost_until = jn_later(node->lost_until, plan->lost_until);
     if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
         return false;
     }
@@ -359,18 +337,18 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (loss != NULL && leave_to_copy(plan, index)) {
         return true;
     }
-    if (loss == NULL && is_found && is_regular && (node->survives || node->place != 0) &&
+    if (loss == NULL && is_found && is_regular && (node->survives || node->slot != 0) &&
         !jn_verify(plan, index, &why)) {
         return false;
     }
-    if (why == NULL && is_found && !node->survives && node->place != 0 && node->state.mtime > node->lost_until &&
-        ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(plan, node)))) {
+    if (why == NULL && is_found && !node->survives && node->slot != 0 && node->state.mtime > node->lost_until &&
+        ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(node)))) {
         why = "was created or replaced by something other than the job";
     }
     if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
         node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
         loss = "was replaced by a file with other contents or another time";
-    } else if (why != NULL && node->survives && node->is_kept && node->place == 0) {
+    } else if (why != NULL && node->survives && node->is_kept && node->slot == 0) {
         loss = LINK_CHANGED;
     } else if (why == NULL && node->is_adopted && is_regular) {
         why = "was replaced by a copy";
@@ -420,18 +398,14 @@ static bool check_directory(jn_plan *plan, uint32_t index)
     const int failure =
         path == NULL ? ENOMEM : plan->files->list(plan->files->context, path, check_name, &(listing){plan, index});
 
-    if (failure != 0) {
-        return jn_fail(plan, failure, "list", path);
-    }
-    free(path);
-    return true;
+    return jn_end_step(plan, failure, "list", path);
 }
 
 bool jn_plan_check(jn_plan *plan)
 {
     plan->buffer = malloc(plan->sample);
     plan->payload = malloc(JN_PAYLOAD_BYTES);
-    bool ok = (plan->buffer != NULL && plan->payload != NULL) || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    bool ok = (plan->buffer != NULL && plan->payload != NULL) || jn_no_memory(plan);
 
     for (size_t i = 0; i < plan->source_count; i++) {
         const jn_source *source = &plan->sources[i];

@@ -4,25 +4,24 @@
 #include "foundation/base/array.h"
 #include "transparent/journal/core/review.h"
 
-#include <errno.h>
-
 #define NS_PER_BYTE 1000 /* the slowest write */
 
 #define RESIZED  "has another size than the job left, so something else has changed it"
 #define MODIFIED "was modified by something other than the job"
 
-static int64_t later(int64_t a, int64_t b)
+/* Whether the source of an entry is a writer of the file. */
+static bool announces_change(const jn_entry *entry)
 {
-    return a > b ? a : b;
+    return entry->kind == JN_CHANGE || has(entry, JN_FREES) || (entry->kind == JN_FILE && !has(entry, JN_GUARD));
 }
 
 static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
 {
     const uint64_t duration = has(entry, JN_WRITE) ? jn_min(entry->length, INT32_MAX) * NS_PER_BYTE : 0;
 
-    r->deadline = later(r->deadline, jn_deadline(source) + (int64_t)duration);
-    r->lost_until = later(r->lost_until, source->is_distant ? r->deadline : 0);
-    r->open_until = later(r->open_until, source->is_distant && !source->is_ended ? r->deadline : 0);
+    r->deadline = jn_later(r->deadline, jn_deadline(source) + (int64_t)duration);
+    r->lost_until = jn_later(r->lost_until, source->is_distant ? r->deadline : 0);
+    r->open_until = jn_later(r->open_until, source->is_distant && !source->is_ended ? r->deadline : 0);
     if (source->is_undo) {
         r->undo = entry;
         return;
@@ -42,8 +41,7 @@ static bool collect(review *r)
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
-            (entry->kind == JN_FILE && !has(entry, JN_GUARD))) {
+        if (announces_change(entry)) {
             add_writer(r, entry, &plan->sources[plan->items[at].source]);
         }
     }
@@ -54,10 +52,9 @@ static bool collect(review *r)
                 ? !r->has_rank && r->undo == NULL && r->node->survives
                 : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
-        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
-            (entry->kind == JN_FILE && (is_own || !has(entry, JN_GUARD) || has(entry, JN_STILL)))) {
+        if (announces_change(entry) || (has(entry, JN_GUARD) && is_own) || has(entry, JN_STILL)) {
             if (!CAIRN_RESERVE(r->items, r->capacity, r->count + 1)) {
-                return jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+                return jn_no_memory(r->plan);
             }
             r->items[r->count++] = at;
         }
@@ -67,7 +64,7 @@ static bool collect(review *r)
 
 static void compare_size(review *r, const jn_entry *last, uint64_t size)
 {
-    if (last->kind == JN_FILE ? size != last->size : !jn_size_follows(last, size)) {
+    if (!jn_size_follows(last, size)) {
         r->why = RESIZED;
     }
 }
@@ -82,9 +79,9 @@ static void compare_final_time(review *r, const jn_entry *last)
     const int64_t mtime = r->node->state.mtime;
 
     if (has_exact_time(r, last)) {
-        r->is_touched |= mtime != last->mtime;
+        r->has_other_time |= mtime != last->mtime;
     } else if ((r->flags & JN_MAPPED) == 0 && mtime > JN_SLACK) {
-        r->is_touched |=
+        r->has_other_time |=
             is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
     }
 }
@@ -108,10 +105,10 @@ static bool review_chain(review *r)
             first = i;
         } else if (entry->kind == JN_FILE && last != NULL) {
             compare_size(r, last, entry->size);
-            r->is_touched |= has_exact_time(r, last) && entry->mtime != last->mtime;
+            r->has_other_time |= has_exact_time(r, last) && entry->mtime != last->mtime;
         }
         r->why = has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
-        r->is_touched |= has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
+        r->has_other_time |= has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
         was_freed = false;
         last = entry;
     }
@@ -163,12 +160,12 @@ static bool review_writers(review *r, bool is_chain)
 
         era = era == 0 && entry->kind == JN_CHANGE ? item->era : era;
         if (entry->kind == JN_CHANGE && item->era == era && jn_table_get(&seen, source->rank, 0) == 0) {
-            ok = jn_table_set(&seen, source->rank, 0, 1) || jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            ok = jn_table_set(&seen, source->rank, 0, 1) || jn_no_memory(r->plan);
             all_settled = all_settled && is_settled(entry);
             appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
         }
-        has_size |= entry->kind != JN_NAME && is_settled(entry) && entry->size == state->size;
-        has_time |= entry->kind != JN_NAME && is_settled(entry) && entry->mtime == state->mtime;
+        has_size |= is_settled(entry) && entry->size == state->size;
+        has_time |= is_settled(entry) && entry->mtime == state->mtime;
     }
     free(seen.cells);
     review_bounds(r, appends);
@@ -177,7 +174,7 @@ static bool review_writers(review *r, bool is_chain)
     }
     r->why = r->is_too_long || (all_settled && !r->is_remote && !has_size) ? RESIZED : NULL;
     if ((r->flags & JN_MAPPED) == 0) {
-        r->is_touched =
+        r->has_other_time =
             all_settled && !r->is_remote ? !has_time : state->mtime > r->deadline && !(r->flags & JN_UNTIMED);
     }
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
@@ -206,8 +203,8 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
                 .path = jn_node_path(plan, index),
                 .is_remote = (jn_volume_flags(plan, node) & JN_REMOTE) != 0,
                 .open_until = node->lost_until};
-    bool ok = r.path != NULL ? collect(&r) : jn_fail(plan, ENOMEM, "plan the undo", NULL);
-    bool is_all = false;
+    bool ok = r.path != NULL ? collect(&r) : jn_no_memory(plan);
+    bool is_all_compared = false;
 
     if (ok && r.undo != NULL) {
         review_undo(&r);
@@ -216,18 +213,18 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
             !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
 
         ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
-        is_all = is_chain && !node->survives && r.verified == node->state.size;
+        is_all_compared = is_chain && !node->survives && r.verified == node->state.size;
     }
-    ok = ok && jn_review_rest(&r, why, &is_all);
+    ok = ok && jn_review_rest(&r, why, &is_all_compared);
 
     /* A new time alone is no change if every byte is as the job left it. */
-    const char *found = r.why != NULL ? r.why : r.is_touched && !is_all ? MODIFIED : NULL;
-    const bool is_fresh = (node->may_be_new || node->is_freed) && node->state.size == 0;
+    const char *found = r.why != NULL ? r.why : r.has_other_time && !is_all_compared ? MODIFIED : NULL;
+    const bool is_empty_new = (node->may_be_new || node->is_freed) && node->state.size == 0;
     const bool is_lost = node->state.mtime <= r.open_until ||
                          (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
 
-    plan->nodes[index].is_assumed = found != NULL && !is_fresh && is_lost;
-    *why = *why != NULL || is_fresh || is_lost ? *why : found;
+    plan->nodes[index].is_assumed = found != NULL && !is_empty_new && is_lost;
+    *why = *why != NULL || is_empty_new || is_lost ? *why : found;
     free(r.items);
     free(r.path);
     return ok;
