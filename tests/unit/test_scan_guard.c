@@ -27,7 +27,7 @@ static void a_block_counts_once(void)
     cairn_division_init(&state.lead.division, BLOCKS, PROCESSES, share, held, asks, patience);
     guard(); /* one of block 3 says how far it was read, the other one that it is done */
     reads[0].done = true;
-    CU_ASSERT_TRUE(is_broken(guard, "process 0 has block 3 in its aggregates twice"));
+    CU_ASSERT_TRUE(is_broken(guard, "rank 0 has block 3 in its aggregates twice"));
     reads[0].block = 4;
     guard();
     share[5].is = CAIRN_BLOCK_GRANTED;

@@ -135,7 +135,7 @@ static void refusals(void)
 
     make_files(BY_BLOCKS);
     CU_ASSERT_EQUAL(commit(BY_BLOCKS, 40001, &error), CAIRN_E_CORRUPT);
-    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "processes 40000 and 40001 overlap"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "ranks 40000 and 40001 overlap"));
     CU_ASSERT_EQUAL(unlink(cairn_store_located_path(path, cairn_store_snapshot_path(path, dir, 1), 640, 640)), 0);
     CU_ASSERT_EQUAL(commit(BY_BLOCKS, COUNT, &error), CAIRN_E_NOT_FOUND);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "host-000640.h5"));

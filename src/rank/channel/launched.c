@@ -39,12 +39,12 @@ cairn_status cairn_launched_check(const cairn_launched *launched, uint32_t count
     if (count >= launched->count) {
         return CAIRN_OK;
     }
-    return cairn_fail(
-        error, CAIRN_E_STATE,
-        "%u processes were launched, but this one's MPI has only %u: they do not find each other, and each "
-        "would do the whole job. %s",
-        launched->count, count,
-        launched->by_srun ? "Start it by `srun --mpi=pmix` (`srun --mpi=list` says whether there is one), or by mpirun"
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "%u ranks were launched, but this one's MPI has only %u: they do not find each other, and each "
+                      "would do the whole job. %s",
+                      launched->count, count,
+                      launched->by_srun
+                          ? "Start it by `srun --mpi=pmix` (`srun --mpi=list` says whether there is one), or by mpirun"
                           : "Is mpirun of the same MPI as the one that the job was built with?");
 }
 

@@ -191,8 +191,8 @@ static bool has_successor(const cairn_process *p)
 void cairn_end_if_superseded(const cairn_process *p)
 {
     if (has_successor(p)) {
-        fprintf(stderr, "cairn: process %u: launch %u of %s was superseded by a later one: this process exits\n",
-                p->self, p->launch, p->dir);
+        fprintf(stderr, "cairn: rank %u: launch %u of %s was superseded by a later one: this process exits\n", p->self,
+                p->launch, p->dir);
         _exit(CAIRN_EXIT_AGAIN); /* its heartbeat is another rank's by now */
     }
 }

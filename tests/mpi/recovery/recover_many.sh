@@ -59,7 +59,7 @@ kill_some() {
 
 # Of what the leaders said.
 replaced() {
-    sed -n 's/^cairn: ranks\? \([0-9, and]*\) recovered in place .*/\2/p' "$err" | grep -Eo '[0-9]+' | wc -l
+    sed -n 's/^cairn: ranks\? \([0-9, and]*\) recovered in place .*/\1/p' "$err" | grep -Eo '[0-9]+' | wc -l
 }
 
 for name in "${names[@]}"; do

@@ -24,7 +24,7 @@ command_at() { # RATE
 
 # How many processes were replaced, by what the leaders said.
 replaced() {
-    sed -n 's/^cairn: ranks\? \([0-9, and]*\) recovered in place .*/\2/p' "$err" | grep -Eo '[0-9]+' | wc -l
+    sed -n 's/^cairn: ranks\? \([0-9, and]*\) recovered in place .*/\1/p' "$err" | grep -Eo '[0-9]+' | wc -l
 }
 
 # A relaunch is right when there was nothing to go back to, when the spares are used up, when a majority of those that

@@ -18,7 +18,7 @@ chmod +x "$room/alone"
 echo "- by mpirun"
 run mpirun --oversubscribe -n 3 "$room/alone" "$jobs/heat" --size 48 --steps 10
 [ "$code" -eq 1 ] || fail "three jobs of one process: exit status $code instead of 1"
-expect_text "$err" '3 processes were launched, but this one.s MPI has only 1' "three jobs of one process"
+expect_text "$err" '3 ranks were launched, but this one.s MPI has only 1' "three jobs of one process"
 [ ! -s "$out" ] || show=$out fail "an answer of one of three jobs"
 
 echo "- by srun"

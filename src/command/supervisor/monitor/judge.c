@@ -107,7 +107,7 @@ static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
         return cairn_verdict_restart("rank %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
     }
     return cairn_verdict_failed(status, "%s %d ended with exit status %d%s",
-                                e->plan->options->transparent ? COMPANION " of rank" : "process", rank, status,
+                                e->plan->options->transparent ? COMPANION " of rank" : "rank", rank, status,
                                 e->shutdown->phase != CAIRN_SHUTDOWN_NONE ? " while the job was stopping" : "");
 }
 
