@@ -2,7 +2,7 @@
  *
  * Unlike the store (coord.h), a table does not use consensus for each write. Its mode determines
  * when a write is acknowledged (eager: all replicas have it on disk; lazy: one has) and which
- * replicas accept writes (the primary, or any). docs/consistency.md compares the modes.
+ * replicas accept writes (the primary, or any). docs/extras/consistency.md compares the modes.
  *
  * Use a handle only in the job's own thread. Calls block for at most the process's timeout, and
  * their results are valid until the next call on the handle. A write is applied once, however often
@@ -49,8 +49,8 @@ CAIRN_MUST_CHECK cairn_status cairn_table_create(cairn_process *process, const c
                                                  cairn_table_merge merge, uint32_t copies);
 /* Create a CAIRN_TABLE_LAZY_ANY table whose siblings are merged by a shell command of 1 to 1024
  * bytes. Ranks with a replica run it with the names of two files that hold one value each, and it
- * prints the merged value; docs/replicated-tables.md has the rules. Until it succeeds, readers see
- * siblings. */
+ * prints the merged value; docs/extras/replicated-tables.md has the rules. Until it succeeds,
+ * readers see siblings. */
 CAIRN_MUST_CHECK cairn_status cairn_table_create_merged(cairn_process *process, const char *name, const char *command,
                                                         uint32_t copies);
 /* Returns when the other ranks know of the drop, or after 1 s. Handles stay open; their sessions

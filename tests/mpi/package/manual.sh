@@ -19,7 +19,9 @@ in_memory=yes
 
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 # readers are ordinary users
 cd "$top" || exit 1
-mapfile -t pages < <(ls README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md docs/*.md docs/*/*.md)
+mapfile -t docs < <(find docs -name '*.md' | sort)
+pages=(README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md "${docs[@]}")
+for_users=(docs/*.md docs/extras/*.md)
 
 # ------------------------------------------------------------------------------------------------
 # examples
@@ -170,6 +172,7 @@ run_examples() {
 if [ $# -gt 0 ]; then
     asked=()
     for page in "$@"; do
+        [ -f "$page" ] || [ ! -f "docs/extras/$page.md" ] || page=docs/extras/$page.md
         [ -f "$page" ] || page=docs/$page.md
         [ -f "$page" ] || give_up "there is no $page"
         asked+=("$page")
@@ -218,7 +221,7 @@ done
 # Both are read from their first to their last line.
 [ "$(wc -l <README.md)" -le 110 ] || fail "README.md: more than 110 lines"
 [ "$(wc -l <ARCHITECTURE.md)" -le 150 ] || fail "ARCHITECTURE.md: more than 150 lines"
-for page in docs/*.md docs/*/*.md; do
+for page in "${docs[@]}"; do
     grep -qxF "$page" "$room/linked" || fail "$page: no page leads there"
 done
 
@@ -252,7 +255,7 @@ done <"$room/wide"
 
 # What can be run or asked for has its place in the manual.
 for command in "${commands[@]}"; do
-    [[ $command =~ ^(help|version)$ ]] || grep -q "cairn $command" docs/*.md || fail "docs/ do not name cairn $command"
+    [[ $command =~ ^(help|version)$ ]] || grep -q "cairn $command" "${for_users[@]}" || fail "docs/ do not name cairn $command"
 done
 for job in jobs/*; do
     name=$(basename "$job" .c)
@@ -261,7 +264,7 @@ done
 mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/extras/scan/function/function.c)
 [ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
 for function in "${functions[@]}"; do
-    grep -q "\`${function}[(\`]" docs/scan.md || fail "docs/scan.md does not name the aggregate $function"
+    grep -q "\`${function}[(\`]" docs/extras/scan.md || fail "docs/extras/scan.md does not name the aggregate $function"
 done
 
 # Options of others, which the pages name too.
@@ -271,7 +274,7 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket --with-ft
 TEXT
 options_in "$room/help" >"$room/offered"
-options_in docs/*.md >"$room/documented"
+options_in "${for_users[@]}" >"$room/documented"
 for option in $(comm -23 "$room/offered" "$room/documented"); do
     fail "docs/ do not name $option, which a help text offers"
 done
@@ -279,8 +282,8 @@ run "$cairn" run --help
 for option in $(comm -23 <(options_in "$out") <(options_in docs/running.md)); do
     [ "$option" = --help ] || fail "docs/running.md does not name $option of cairn run"
 done
-for option in $(options_in README.md docs/*.md slurm/README.md | comm -23 - <(sort -u "$room/offered" "$room/others")); do
-    fail "no help text offers $option, which $(grep -lE -- "$option" README.md docs/*.md slurm/README.md | head -n 1) names"
+for option in $(options_in README.md "${for_users[@]}" slurm/README.md | comm -23 - <(sort -u "$room/offered" "$room/others")); do
+    fail "no help text offers $option, which $(grep -lE -- "$option" README.md "${for_users[@]}" slurm/README.md | head -n 1) names"
 done
 
 # ------------------------------------------------------------------------------------------------

@@ -39,7 +39,7 @@ async function together() {
     return statuses;
 }
 
-const CONNECTIONS = 512; // the limit in docs/rest.md
+const CONNECTIONS = 512; // the limit in docs/extras/rest.md
 
 /** Who comes when all places are taken is served as soon as one is free. */
 async function crowd() {

@@ -2,7 +2,7 @@
 # timeout: 180
 # wide
 # The web UI in a browser: for a run of `cairn run`, and for the record of a run of weeks.
-# PICTURES=DIRECTORY saves screenshots, of which weeks-light-wide.png is docs/page.png.
+# PICTURES=DIRECTORY saves screenshots, of which weeks-light-wide.png is docs/extras/page.png.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"

@@ -101,7 +101,7 @@ void history_free(history *h);
 /* Copies. An operation of unknown outcome is replaced by a later one of the same client and begin.
  * false: no memory. */
 bool history_add(history *h, const history_op *op);
-/* A line of JSON, as docs/histories.md describes it; an empty one says nothing. false: why says
+/* A line of JSON (docs/extras/histories.md); an empty one says nothing. false: why says
  * what is wrong with it. */
 bool history_add_line(history *h, const char *text, size_t bytes, uint64_t line, char why[HISTORY_WHY]);
 size_t history_operations(const history *h); /* after a check: without those that were replaced */

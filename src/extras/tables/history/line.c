@@ -1,4 +1,4 @@
-/* Operations as lines of JSON. What a line must have is in docs/histories.md. */
+/* Operations as lines of JSON. What a line must have is in docs/extras/histories.md. */
 #include "extras/tables/history/parts.h"
 #include "extras/tables/history/record/cut.h"
 #include "foundation/base/format.h"

@@ -1,4 +1,4 @@
-/* Writing a history for `cairn kv check`: one line of JSON an operation (docs/histories.md).
+/* Writing a history for `cairn kv check`: one line of JSON an operation (docs/extras/histories.md).
  * `cairn kv --record` and the handles of a job both write through these functions.
  *
  * A write is recorded before it is asked for, too. So who is killed leaves that it may have been
