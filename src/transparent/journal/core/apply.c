@@ -374,7 +374,7 @@ bool jn_plan_apply(jn_plan *plan, const jn_log *log)
 
     /* Files that shrink come first, in case the disk is full. */
     for (uint32_t i = 0; ok && i < 2 * plan->order_count; i++) {
-        const uint32_t index = plan->order[i % plan->order_count];
+        const uint32_t index = plan->order[i < plan->order_count ? i : i - plan->order_count];
         const jn_node *node = &plan->nodes[index];
 
         if (node->has_size && (node->state.size > node->size) == (i < plan->order_count)) {
