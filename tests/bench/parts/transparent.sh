@@ -162,7 +162,7 @@ bench_transparent() {
     companion_kib=$(idle_companion_kib)
     measure snapshot_cost_round cairn plain
     row 'pause for the first snapshot of 256 MiB' s '<=1.5' cairn:first plain:copy
-    row 'pause for a later one' s '<=1.5' cairn:later plain:copy
+    row 'pause for a later snapshot of 256 MiB' s '<=1.5' cairn:later plain:copy
     row 'the same, against one process_vm_readv' s none cairn:later plain:kernel
     row 'extra memory for snapshots, against the touched pages' B '<=1.1' cairn:peak cairn:touched
     write_melt 100000
@@ -171,5 +171,5 @@ bench_transparent() {
     row 'the same, against its touched pages' B none stored touched
     measure transparent_recovery_round spare relaunch
     row 'from a kill until computing again in place, 4 ranks x 64 MiB' s none spare:time relaunch:time
-    row 'the same, absolute' s '<=0.5' spare:time
+    row 'from a kill until computing again in place, 4 ranks x 64 MiB, absolute' s '<=0.5' spare:time
 }
