@@ -296,6 +296,12 @@ done < <(grep -ohE '(cairn|CAIRN)_[A-Za-z][A-Za-z0-9_]*[A-Za-z0-9]' "${pages[@]}
 while IFS= read -r path; do
     [[ $path =~ [A-Z]{3} ]] || compgen -G "$path" >/dev/null || fail "$(grep -lF -- "$path" "${pages[@]}" | head -n 1): there is no $path"
 done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
+# A page may leave out the first directories of a source file.
+find src tests jobs include -type f -printf '/%p\n' >"$room/files"
+while IFS= read -r path; do
+    [[ $path != *heatdis* ]] || continue # files of other projects
+    grep -q "/$path\$" "$room/files" || fail "$(grep -lF -- "$path" "${docs[@]}" | head -n 1): there is no $path"
+done < <(grep -ohE '`[a-z_]+(/[a-z_0-9]+)+\.[ch]`' "${docs[@]}" | tr -d '`' | sort -u)
 while IFS= read -r name; do
     grep -q "\`$name\`" docs/reference.md || fail "docs/reference.md does not name $name, which the environment may hold"
 done < <(grep -E '^(SETTING|INTERNAL)' src/foundation/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')

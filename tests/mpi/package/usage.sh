@@ -24,7 +24,7 @@ says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
 says 2 "to run it as a job: $cairn run -- /bin/true" /bin/true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
-says 2 '--s: ambiguous; it could be --start-over, --spares, --survive, --srun-args' run --s -- true
+says 2 '--s: ambiguous; it could be --spares, --start-over, --survive, --srun-args' run --s -- true
 says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
 says 2 "-host is an option of mpirun" run -host a -- true
 says 2 "--map-by is an option of mpirun" run --map-by node -- true
@@ -54,6 +54,17 @@ says 2 '--mpirun-args is for --launcher mpirun' run --launcher srun --mpirun-arg
 says 2 'prune: --keep is for a DIR, not for --local' prune --local "$room" --keep 1
 says 2 'prune: --quick is for a DIR, not for --local' prune --quick --local "$room"
 [ -z "$left" ] || fail "wrong usage left $left"
+
+echo "- the first screen of cairn run --help has what a first run needs, and no more"
+run "$cairn" run --help
+head -n 24 "$out" >"$room/screen"
+expect_text "$room/screen" '^Example: cairn run ' "the first screen"
+expect_text "$room/screen" '^Starting and resuming:' "the first screen"
+first=$(sed -nE 's/^ {2,6}(-[a-z], )?(--[a-z-]+).*/\2/p' "$room/screen" | head -n 6 | xargs)
+[ "$first" = '--processes --transparent --interval --dir --spares --help' ] || fail "the first screen has $first"
+variables=$(grep -oE 'CAIRN_[A-Z_]+' "$out" | xargs)
+[ "$variables" = 'CAIRN_LIVENESS_PORTS CAIRN_LIVENESS_INTERFACE CAIRN_LOST_AFTER CAIRN_ELECTION' ] ||
+    fail "cairn run --help names $variables"
 
 echo "- how many processes"
 for given in "-np 2" "-np2" "-np=2" "--np 2" "--np=2" "-n 2" "-n2" "--processes 2"; do

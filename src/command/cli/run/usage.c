@@ -24,19 +24,23 @@ static const cairn_usage_row rows[] = {
                  "forget a remembered option or variable, as in --without trace; may be repeated"),
     USAGE_HEADING("Options of cairn run"),
 
-    USAGE_UNSIGNED(
-        "processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
-        "number of ranks, also -np N (default: the tasks of the Slurm allocation, or else the ranks of the "
-        "snapshot of --from, or the physical cores); it may change when a run is resumed, except with --transparent"),
+    /* What a first run needs. These rows end within the first 24 lines of --help. */
+    USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
+                   "number of ranks, also -np N (default: the tasks of the Slurm allocation, or the physical cores)"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
     FLAG("transparent", transparent,
-         "checkpoint an unmodified program: save its whole processes, and roll its files and standard output back "
-         "with them (x86-64 Linux)"),
-    FLAG("undo-files", undo_files,
-         "roll the files and standard output of a program that names its state back with its snapshots, so that they "
-         "end as in an undisturbed run (x86-64 Linux)"),
+         "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
+    PATTERN("interval", interval, "TIME", "auto off",
+            "time between snapshots, as in 90, 10m or 1h30m (default 30 s); 0: back to back; auto: computed from their "
+            "measured cost and --mtbf; off: none"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
+    INTEGER("spares", spares, "S", 0, 1e4,
+            "replace a failed rank without a relaunch, if the job supports it: by one of S waiting spares, or by a "
+            "spawned process when none is left"),
+    USAGE_HELP('h'),
+
+    USAGE_HEADING("Starting and resuming"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
     FLAG("ignore-cpu-features", ignore_cpu_features,
@@ -48,14 +52,10 @@ static const cairn_usage_row rows[] = {
     STRING("from", from, "N", USAGE_TEXT,
            "go back to snapshot N of the run in DIR, even if that has finished, and set the newer ones aside"),
     FLAG("from-finished", from_finished, "start a new run from the last snapshot of the finished run in DIR"),
-    FLAG("quiet", quiet, "print no progress and no summary"),
-    USAGE_HELP('h'),
+    USAGE_PARAGRAPH("The number of ranks may change when a run is resumed, except with --transparent. With --from, "
+                    "its default outside Slurm is that of the snapshot."),
 
     USAGE_HEADING("Snapshots"),
-    PATTERN("interval", interval, "TIME", "auto off",
-            "time between snapshots, as in 90, 10m or 1h30m (default 30 s); 0: back to back; auto: computed from their "
-            "measured cost and "
-            "--mtbf; off: no snapshots"),
     STRING("interval", interval, "LEVELS", USAGE_TEXT,
            "an interval for each storage level, as in shared=10m,local=1m,memory=10s. shared is DIR, local is --local "
            "on each host, and memory needs --copies. flush=TIME copies the newest local snapshot to DIR in the "
@@ -70,18 +70,17 @@ static const cairn_usage_row rows[] = {
          "for jobs that fill their memory: write the protected arrays from where they are, while all ranks wait"),
     FLAG("incremental", incremental,
          "write only the blocks that have changed since the last snapshot; the others are in hard links to its files"),
+    FLAG("undo-files", undo_files,
+         "roll the files and standard output of a program that names its state back with its snapshots, so that they "
+         "end as in an undisturbed run (x86-64 Linux)"),
     FLAG("final-snapshot", final_snapshot,
          "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
          "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),
     STRING("final-from", final_from, "STEP", USAGE_TEXT,
            "with --final-snapshot: copy the state from this step on, whatever cairn_progress shows"),
-    WORD("clock", clock, "KIND", "lamport vector", "logical clock: lamport (default) or vector"),
 
     USAGE_HEADING("Failures"),
     INTEGER("restarts", restarts, "K", 0, 1e6, "give up after K restarts in a row without progress (default 10)"),
-    INTEGER("spares", spares, "S", 0, 1e4,
-            "recover in place: replace a failed rank and roll back to the newest snapshot without a relaunch, if the "
-            "job supports it. S spare ranks wait for that; when none is left, a replacement is spawned"),
     PATTERN("copies", copies, "partner", "partner xor none",
             "with --spares: keep a copy of each rank's state in the memory of another rank, on another host if "
             "possible, so that a replacement reads no file (default none)"),
@@ -100,9 +99,11 @@ static const cairn_usage_row rows[] = {
                  "orders by commas"),
 
     USAGE_HEADING("Inspecting a run"),
+    FLAG("quiet", quiet, "print no progress and no summary"),
     FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
     INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
             "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
+    WORD("clock", clock, "KIND", "lamport vector", "logical clock: lamport (default) or vector"),
     USAGE_TYPED(STRING, "watch", 0, run_settings, run.watch, .value = "WHAT", .is_open = true,
                 .words = "deadlock deadlock,keys mpi mpi,keys",
                 .help = "`deadlock`: detect a deadlock, explain it, and end the job with exit status 86. `mpi`: also "
@@ -144,6 +145,13 @@ static const cairn_usage_row rows[] = {
     USAGE_DOUBLE("unless-done", 0, run_settings, run.unless_done, "WHEN", 0, 1e12,
                  "exit with status 0 instead of starting a new run if the run in DIR finished at WHEN (seconds since "
                  "1970) or later"),
+
+    USAGE_HEADING("Variables for a site"),
+    USAGE_TERM("CAIRN_LIVENESS_PORTS", "FIRST-LAST: TCP and UDP ports for failure detection (default: any)"),
+    USAGE_TERM("CAIRN_LIVENESS_INTERFACE", "their network interface (default: loopback on one host, else all)"),
+    USAGE_TERM("CAIRN_LOST_AFTER", "seconds without a heartbeat after which a rank is lost"),
+    USAGE_TERM("CAIRN_ELECTION", "seconds without a leader before an election starts (default 0.4)"),
+    USAGE_PARAGRAPH("`man cairn` lists all variables."),
     USAGE_END,
 };
 
@@ -185,8 +193,6 @@ static const cairn_usage_entry files[] = {
 static const cairn_usage_entry examples[] = {
     {"cairn run -n 4 --interval 10 -- ./my-job --steps 1000",
      "Run on four ranks with a snapshot every 10 s. The same command resumes an unfinished run:"},
-    {"cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
-     "Checkpoint an unmodified program, and replace a failed rank in place:"},
     {"cairn run -n 4 --kill 2@50% -- heat", "Kill rank 2 halfway, to see that the answer stays the same:"},
     {"cairn run -n 4 --spares 1 --copies partner -- heat", "Replace a failed rank without a relaunch:"},
     {NULL, NULL},
@@ -196,13 +202,15 @@ const cairn_usage cairn_run_usage = {
     .name = "run",
     .summary = "run an MPI job with checkpoints, and restart it after a failure",
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
-    .about = "Launch a job, watch it, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank "
-             "is killed, crashes or hangs, or a host is lost. If DIR holds an unfinished run with the same arguments "
-             "and input, resume it. JOB is a program, found in PATH or in the working directory, or else one of "
-             "Cairn's own jobs: heat, "
-             "scan, bank, farm, coord, stations, philosophers, counter.",
+    .about = "Launch an MPI job, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank is "
+             "killed, crashes or hangs, or a host is lost. Ctrl-C stops it after a last snapshot, and the same command "
+             "resumes it.\n"
+             "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes = "A TIME is in seconds, or has the units d, h, m and s.\n"
+    .notes = "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
+             "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
+             "arguments and input, that is resumed.\n"
+             "A TIME is in seconds, or has the units d, h, m and s.\n"
              "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
              "every launch, if that is a file or a pipe whose writer has ended (not with srun). The launcher's own "
              "messages go to DIR/log/mpirun.log. With --transparent, standard output has each line once, and standard "
