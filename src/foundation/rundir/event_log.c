@@ -4,6 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
@@ -72,18 +73,16 @@ static bool append(cairn_event_log *log, const char *path)
     int fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC | O_NONBLOCK);
     cairn_pack text = {0};
     struct stat file;
-    char last = '\0';
 
-    if (fd < 0 || fstat(fd, &file) != 0 || pread(fd, &last, 1, file.st_size - 1) != 1) {
+    if (fd < 0 || fstat(fd, &file) != 0 || file.st_size == 0) {
         log->needs_rewrite = true; /* it has been removed or emptied */
         cairn_close(&fd);
         return false;
     }
-    cairn_pack_printf(&text, "%s", last != '\n' ? "\n" : "");
     for (size_t i = log->events.stored; i < log->events.count; i++) {
         pack_line(&text, &log->events.of[i]);
     }
-    const bool is_written = cairn_pack_ok(&text) && cairn_write_all(fd, text.data, text.bytes);
+    const bool is_written = cairn_pack_ok(&text) && cairn_line_log_append(fd, "\n", text.data, text.bytes);
     const bool is_done = close(fd) == 0 && is_written;
     free(text.data);
     if (!is_done && truncate(path, file.st_size) != 0) {

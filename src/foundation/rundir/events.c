@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/format.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
@@ -216,8 +217,7 @@ static bool take_event(const json_t *object, cairn_run_event *event)
 
 typedef struct lines {
     char path[CAIRN_PATH_BYTES];
-    char *data;
-    size_t bytes, next;
+    cairn_lines text;
 } lines;
 
 /* It does not block on a FIFO of this name. */
@@ -232,28 +232,26 @@ static cairn_status load(lines *file, const char *dir, cairn_rundir_entry entry,
     }
     const cairn_status status =
         fstat(fd, &found) == 0 && S_ISREG(found.st_mode) && (size_t)found.st_size <= FILE_BYTES_MAX
-            ? cairn_file_read_fd(fd, file->path, FILE_BYTES_MAX, &file->data, &file->bytes, error)
+            ? cairn_file_read_fd(fd, file->path, FILE_BYTES_MAX, &file->text.data, &file->text.bytes, error)
             : cairn_fail(error, CAIRN_E_CORRUPT, "%s: not a file that Cairn wrote", file->path);
     cairn_close(&fd);
     return status;
 }
 
 /* Returns NULL for a damaged line. After a crash, a file may have zeros in place of lost lines. */
-static json_t *next_line(lines *file)
+static json_t *parse_line(const cairn_lines *text)
 {
-    const char *begin = file->data + file->next;
-    const char *const newline = memchr(begin, '\n', file->bytes - file->next);
-    const char *const end = newline != NULL ? newline : file->data + file->bytes;
+    const char *begin = text->data + text->begin;
+    const char *const end = text->data + text->end;
     const char *const zero = memrchr(begin, '\0', (size_t)(end - begin));
 
     begin = zero != NULL ? zero + 1 : begin;
-    file->next = (size_t)(end - file->data) + (newline != NULL);
     return json_loadb(begin, (size_t)(end - begin), 0, NULL);
 }
 
 static cairn_status check_header(lines *file, const char *run_id, cairn_error *error)
 {
-    json_t *const header = next_line(file);
+    json_t *const header = cairn_lines_next(&file->text) ? parse_line(&file->text) : NULL;
     const json_int_t format = json_integer_value(json_object_get(header, "format"));
     const char *const run = json_string_value(json_object_get(header, "run"));
     cairn_status status = cairn_format_check(file->path, format > 0 ? (uint64_t)format : 0, CAIRN_EVENTS_FORMAT, error);
@@ -272,8 +270,8 @@ static cairn_status add_lines(cairn_run_events *events, lines *file, double afte
 {
     bool has_memory = true;
 
-    while (has_memory && file->next < file->bytes) {
-        json_t *const object = next_line(file);
+    while (has_memory && cairn_lines_next(&file->text)) {
+        json_t *const object = parse_line(&file->text);
         cairn_run_event event;
 
         has_memory = !take_event(object, &event) || event.time <= after || cairn_run_events_add(events, &event);
@@ -298,8 +296,8 @@ static double outdated_until(const cairn_run_events *events)
 
 cairn_status cairn_run_events_read(const char *dir, const char *run_id, cairn_run_events *events, cairn_error *error)
 {
-    lines alive = {.data = NULL};
-    lines record = {.data = NULL};
+    lines alive = {.text = {0}};
+    lines record = {.text = {0}};
 
     /* In this order, so that no event before that of RUNDIR_ALIVE is missed. */
     (void)load(&alive, dir, RUNDIR_ALIVE, NULL);
@@ -309,13 +307,13 @@ cairn_status cairn_run_events_read(const char *dir, const char *run_id, cairn_ru
     status = status == CAIRN_OK ? check_header(&record, run_id, error) : status;
     status = status == CAIRN_OK ? add_lines(events, &record, 0, error) : status;
     events->stored = events->count;
-    if (status == CAIRN_OK && alive.data != NULL && events->count > 0) {
+    if (status == CAIRN_OK && alive.text.data != NULL && events->count > 0) {
         status = add_lines(events, &alive, outdated_until(events), error);
     }
     if (status != CAIRN_OK) {
         cairn_run_events_free(events);
     }
-    free(alive.data);
-    free(record.data);
+    free(alive.text.data);
+    free(record.text.data);
     return status;
 }

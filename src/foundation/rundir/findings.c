@@ -3,6 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
@@ -16,7 +17,7 @@ static int open_file(const char *dir, int flags)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_FINDINGS, NULL);
-    return open(path, O_WRONLY | O_CLOEXEC | flags, 0644);
+    return open(path, O_RDWR | O_CLOEXEC | flags, 0644);
 }
 
 void cairn_findings_clear(const char *dir)
@@ -51,8 +52,10 @@ bool cairn_findings_append(const char *dir, const cairn_finding *finding)
         add_field(&line, finding->calls[i].function, '\t');
         add_field(&line, finding->calls[i].site, i == 0 ? '\t' : '\n');
     }
-    (void)cairn_flock(fd, LOCK_EX); /* on NFS, O_APPEND alone is not atomic */
-    const bool is_written = cairn_pack_string(&line) != NULL && cairn_write_all(fd, line.data, line.bytes);
+    /* On NFS, O_APPEND alone is not atomic. Where there are no locks, nothing may be cut off. */
+    const bool is_written =
+        cairn_pack_ok(&line) && (cairn_flock(fd, LOCK_EX) ? cairn_line_log_append(fd, NULL, line.data, line.bytes)
+                                                          : cairn_write_all(fd, line.data, line.bytes));
 
     free(line.data);
     return close(fd) == 0 && is_written;

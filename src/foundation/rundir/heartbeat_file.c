@@ -7,6 +7,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/line_log.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -15,31 +16,19 @@
 
 #define FILE_BYTES_MAX ((size_t)1 << 30)
 
-/* The lines of a file, one after the other. */
-typedef struct lines {
-    char *data; /* NULL: the file cannot be read */
-    size_t bytes;
-    size_t begin, end; /* of the current line */
-} lines;
-
-static lines read_lines(const char *path)
+static cairn_lines read_lines(const char *path)
 {
-    lines file = {0};
+    cairn_lines file = {0};
 
     (void)cairn_file_read(path, FILE_BYTES_MAX, &file.data, &file.bytes, NULL);
     return file;
 }
 
 /* Skips damaged lines. A hole may precede a line, if the file was removed during the launch. */
-static bool next_heartbeat(lines *file, cairn_heartbeat *heartbeat)
+static bool next_heartbeat(cairn_lines *file, cairn_heartbeat *heartbeat)
 {
-    const char *newline;
-
-    while (file->data != NULL && (newline = memchr(file->data + file->end, '\n', file->bytes - file->end)) != NULL) {
-        const size_t end = (size_t)(newline + 1 - file->data);
-
-        file->begin = end - file->end > CAIRN_HEARTBEAT_BYTES ? end - CAIRN_HEARTBEAT_BYTES : file->end;
-        file->end = end;
+    while (cairn_lines_next(file) && !file->is_torn) {
+        file->begin = file->end - file->begin > CAIRN_HEARTBEAT_BYTES ? file->end - CAIRN_HEARTBEAT_BYTES : file->begin;
         if (cairn_heartbeat_parse(file->data + file->begin, file->end - file->begin, heartbeat)) {
             return true;
         }
@@ -52,7 +41,7 @@ static bool next_heartbeat(lines *file, cairn_heartbeat *heartbeat)
 /* Only one live process has a launcher's rank, so none competes for the line that it had before. */
 static int64_t find_slot(const char *path, int32_t rank)
 {
-    lines file = read_lines(path);
+    cairn_lines file = read_lines(path);
     cairn_heartbeat found;
     int64_t slot = CAIRN_NO_SLOT;
 
@@ -116,7 +105,7 @@ cairn_status cairn_heartbeat_probe(const char *dir)
 /* `process` is that of a file of an earlier format, or NULL. */
 static void add_file(cairn_heartbeats *list, const char *path, uint32_t launch, const uint64_t *process)
 {
-    lines file = read_lines(path);
+    cairn_lines file = read_lines(path);
     cairn_heartbeat heartbeat;
 
     while (next_heartbeat(&file, &heartbeat)) {

@@ -5,6 +5,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
@@ -25,7 +26,7 @@ static const cairn_directory_format FORMAT = {"transactions", 1};
 struct txn_log {
     cairn_lock *lock;
     int fd;
-    uint64_t bytes;
+    uint64_t bytes;  /* when it was opened */
     bool keeps_text; /* it is inherited, but describes another transaction */
     char path[CAIRN_PATH_BYTES];
 };
@@ -120,7 +121,7 @@ static cairn_status lock_and_open(txn_log **out, const char *dir, uint32_t numbe
     status =
         status == CAIRN_OK ? cairn_format_check_directory(cairn_path_parent(directory, lock), FORMAT, error) : status;
     status = status == CAIRN_OK ? cairn_lock_take(&log->lock, lock, LEASE_SECONDS, error) : status;
-    if (status == CAIRN_OK && (log->fd = open(log->path, O_RDWR | O_CLOEXEC | flags, 0666)) < 0) {
+    if (status == CAIRN_OK && (log->fd = open(log->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, 0666)) < 0) {
         status = cairn_fail_errno(error, errno, log->path, "open");
     }
     if (status != CAIRN_OK) {
@@ -162,10 +163,9 @@ cairn_status txn_log_open(txn_log **out, const char *dir, uint32_t *number, cair
 
 static cairn_status append(txn_log *log, const char *line, cairn_error *error)
 {
-    const cairn_status status = cairn_write_at(log->fd, line, strlen(line), log->bytes, log->path, error);
-
-    log->bytes += status == CAIRN_OK ? strlen(line) : 0;
-    return status;
+    return cairn_line_log_append(log->fd, NULL, line, strlen(line))
+               ? CAIRN_OK
+               : cairn_fail_errno(error, errno, log->path, "write");
 }
 
 cairn_status txn_log_begin(txn_log *log, const char *id, const char *origin, cairn_error *error)
@@ -188,8 +188,8 @@ cairn_status txn_log_commit(txn_log *log, const char *id, cairn_error *error)
 
 void txn_log_end(txn_log *log)
 {
-    if (log != NULL && !log->keeps_text && ftruncate(log->fd, 0) == 0) { /* otherwise it is ended again later */
-        log->bytes = 0;
+    if (log != NULL && !log->keeps_text) {
+        (void)!ftruncate(log->fd, 0); /* if this fails, it is ended again later */
     }
 }
 

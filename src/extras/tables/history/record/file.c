@@ -4,6 +4,7 @@
 #include "extras/tables/history/record/cut.h"
 #include "foundation/base/format.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +13,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 cairn_status record_check_format(const char *path, cairn_error *error)
 {
@@ -42,32 +42,6 @@ int record_open(const char *path, int *file)
     return 0;
 }
 
-/* SIGKILL can end a write in the middle. The next line must not become a part of that one. */
-static bool is_cut(int file, const struct stat *now)
-{
-    char last = '\n';
-
-    return S_ISREG(now->st_mode) && now->st_size > 0 && pread(file, &last, 1, now->st_size - 1) == 1 && last != '\n';
-}
-
-/* What a full disk cuts off is taken back. */
-static int append_locked(int file, const char *text, size_t bytes)
-{
-    struct stat before;
-
-    if (fstat(file, &before) != 0) {
-        return errno;
-    }
-    const bool written = (!is_cut(file, &before) || cairn_write_all(file, HISTORY_CUT, sizeof HISTORY_CUT - 1)) &&
-                         cairn_write_all(file, text, bytes);
-    const int fault = written ? 0 : errno;
-
-    if (fault != 0 && S_ISREG(before.st_mode)) {
-        (void)(ftruncate(file, before.st_size) != 0);
-    }
-    return fault;
-}
-
 int record_append(int file, json_t *line)
 {
     char *text = line == NULL ? NULL : json_dumps(line, JSON_COMPACT);
@@ -79,7 +53,7 @@ int record_append(int file, json_t *line)
         return ENOMEM;
     }
     text[bytes] = '\n'; /* in place of the end */
-    fault = cairn_flock(file, LOCK_EX) ? append_locked(file, text, bytes + 1) : errno;
+    fault = cairn_flock(file, LOCK_EX) && cairn_line_log_append(file, HISTORY_CUT, text, bytes + 1) ? 0 : errno;
     (void)cairn_flock(file, LOCK_UN);
     free(text);
     return fault;

@@ -5,12 +5,12 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -48,37 +48,11 @@ json_t *redo_loss_json(const tb_loss *loss)
     return line;
 }
 
-/* A line without its end is of a process that died while it wrote, or of a full disk. It goes, or the next
- * one would be damaged by it. What it said is said again: the copy has not logged yet that it is gone. */
-static bool cut_torn_line(int fd)
-{
-    char data[512];
-    off_t end = lseek(fd, 0, SEEK_END);
-    off_t whole = end;
-    ssize_t got = 0;
-
-    while (whole > 0) {
-        size_t bytes = whole < (off_t)sizeof data ? (size_t)whole : sizeof data;
-
-        got = pread(fd, data, bytes, whole - (off_t)bytes);
-        if (got != (ssize_t)bytes) {
-            return false;
-        }
-        while (got > 0 && data[got - 1] != '\n') {
-            got--;
-        }
-        whole -= (off_t)bytes - got;
-        if (got > 0) {
-            break;
-        }
-    }
-    return end >= 0 && (whole == end || ftruncate(fd, whole) == 0);
-}
-
-static cairn_status append(const char *path, const char *text, cairn_error *error)
+/* A torn line is removed. It will be written again: the copy has not logged yet that it is gone. */
+static cairn_status append(const char *path, const char *text, size_t bytes, cairn_error *error)
 {
     int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
-    const bool written = fd >= 0 && cut_torn_line(fd) && cairn_write_all(fd, text, strlen(text));
+    const bool written = fd >= 0 && cairn_line_log_append(fd, NULL, text, bytes);
 
     cairn_close(&fd);
     return written ? CAIRN_OK : cairn_fail_errno(error, errno, path, "write");
@@ -96,21 +70,20 @@ static cairn_status add_line(const redo_whose *whose, cairn_rundir_entry kind, j
     char path[CAIRN_PATH_BYTES];
     bool named = json_object_set_new(line, "table", json_integer((json_int_t)whose->created)) == 0;
     char *text = named ? json_dumps(line, JSON_COMPACT) : NULL;
-    char *whole = text == NULL ? NULL : malloc(strlen(text) + 2);
     cairn_status status;
 
     json_decref(line);
-    if (whole == NULL) {
-        free(text);
+    if (text == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
     }
-    (void)sprintf(whole, "%s\n", text);
+    const size_t length = strlen(text);
+
+    text[length] = '\n';
     folder_of(path, whose->dir, whose->table);
     status = cairn_make_directories(path, error);
     status = status == CAIRN_OK ? cairn_format_claim_directory(path, FORMAT, error) : status;
     path_of(path, whose, kind);
-    status = status == CAIRN_OK ? append(path, whole, error) : status;
-    free(whole);
+    status = status == CAIRN_OK ? append(path, text, length + 1, error) : status;
     free(text);
     return status;
 }
@@ -157,32 +130,20 @@ cairn_status redo_sync_lost(const redo_whose *whose, cairn_error *error)
  * same, but not known. */
 static cairn_status read_file(const char *path, json_t *list, cairn_error *error)
 {
-    FILE *file = fopen(path, "re");
-    char *text = NULL;
-    size_t room = 0;
-    size_t number = 0;
-    ssize_t length;
-    cairn_status status = CAIRN_OK;
+    cairn_lines file = {0};
+    cairn_status status = cairn_file_read(path, PTRDIFF_MAX, &file.data, &file.bytes, error);
 
-    if (file == NULL) {
-        return cairn_fail_errno(error, errno, path, "open");
-    }
-    while (status == CAIRN_OK && (length = getline(&text, &room, file)) > 0) {
-        json_t *line = json_loadb(text, (size_t)length, JSON_ALLOW_NUL, NULL);
+    for (size_t number = 1; status == CAIRN_OK && cairn_lines_next(&file); number++) {
+        json_t *line = json_loadb(file.data + file.begin, file.end - file.begin, JSON_ALLOW_NUL, NULL);
 
-        number++;
-        if (line == NULL && text[length - 1] == '\n') {
+        if (line == NULL && !file.is_torn) {
             status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: line %zu is damaged", path, number);
         } else if (line != NULL) {
             (void)json_array_append(list, line);
         }
         json_decref(line);
     }
-    if (status == CAIRN_OK && ferror(file)) {
-        status = cairn_fail_errno(error, errno, path, "read");
-    }
-    free(text);
-    (void)fclose(file);
+    free(file.data);
     return status;
 }
 
