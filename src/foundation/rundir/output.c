@@ -9,7 +9,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define EPOCH_DAMAGED           UINT64_MAX
@@ -155,4 +158,49 @@ cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, c
     }
     *epoch = stored.rollback.epoch;
     return status;
+}
+
+/* ---------------------------------------------------------------- the writer */
+
+void cairn_output_name(cairn_output_file *file, const char *dir, const char *run, uint32_t rank)
+{
+    *file = (cairn_output_file){.rank = rank, .fd = -1};
+    (void)cairn_rundir_of_run(file->directory, dir, run, RUNDIR_OUTPUT, NULL);
+    (void)cairn_rundir_child(file->path, file->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+}
+
+cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error)
+{
+    const off_t end = (off_t)to.bytes;
+    struct stat before;
+
+    if (fstat(file->fd, &before) != 0 || ftruncate(file->fd, end) != 0 || lseek(file->fd, end, SEEK_SET) < 0) {
+        return cairn_fail_errno(error, errno, file->path, "truncate");
+    }
+    /* It may have been removed to make space, which is no reason to give up the run. */
+    if (before.st_size < end) {
+        (void)fprintf(stderr, "cairn: warning: %s is shorter than at the snapshot; the missing part reads as zeros\n",
+                      file->path);
+    }
+    return cairn_output_write_rollback(file->directory, file->rank, to, &file->epoch, error);
+}
+
+/* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk. */
+bool cairn_output_flush(const cairn_output_file *file)
+{
+    const int copy = fcntl(file->fd, F_DUPFD_CLOEXEC, 0);
+
+    return copy >= 0 && close(copy) == 0;
+}
+
+bool cairn_output_notify(const cairn_output_file *file, int launcher)
+{
+    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16];
+    const int length = snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u\n", file->rank);
+
+    if (poll(&(struct pollfd){.fd = launcher, .events = POLLOUT}, 1, 0) <= 0) {
+        return false;
+    }
+    (void)cairn_write_all(launcher, notice, (size_t)length);
+    return true;
 }

@@ -59,6 +59,23 @@ cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, ca
 cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, cairn_output_position to,
                                          uint64_t *epoch, cairn_error *error);
 
+/* The writer's side. */
+typedef struct cairn_output_file {
+    char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
+    uint32_t rank;
+    int fd;         /* the writer opens and closes it */
+    uint64_t epoch; /* of its last rollback */
+} cairn_output_file;
+
+/* A path that is too long fails when it is opened. */
+void cairn_output_name(cairn_output_file *file, const char *dir, const char *run, uint32_t rank);
+/* Truncates the file, sets its position to the end, and records the rollback. */
+cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error);
+/* Makes what was written visible to other hosts, as a notice requires. False sets errno. */
+bool cairn_output_flush(const cairn_output_file *file);
+/* False: the launcher does not read, and must get the notice later. One that is gone needs none. */
+bool cairn_output_notify(const cairn_output_file *file, int launcher);
+
 /* How far the supervisor has read a rank's file, and how much it has shown in any epoch. */
 typedef struct cairn_output_reader {
     uint64_t epoch;

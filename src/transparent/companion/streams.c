@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -44,7 +43,7 @@ struct cairn_streams {
     cairn_process *process;
     uint32_t rank;
     double notice_interval;
-    char directory[CAIRN_PATH_BYTES], output_path[CAIRN_PATH_BYTES], input_path[CAIRN_PATH_BYTES];
+    char input_path[CAIRN_PATH_BYTES];
     cairn_tree_external externals[3];
     saved_state loaded;
     int failed, wake; /* eventfds */
@@ -55,10 +54,9 @@ struct cairn_streams {
     bool is_closing;
     cairn_error error; /* the first one */
     connection output, input;
-    int output_file; /* -1 until there is output, so that a silent rank costs nothing */
+    cairn_output_file file; /* not open until there is output, so that a silent rank costs nothing */
     int input_file;
     cairn_output_position written;
-    uint64_t epoch;
     double fenced_at, notified_at;
     bool owes_notice, needs_sync, is_name_durable;
     uint64_t fed, input_bytes;
@@ -100,10 +98,10 @@ static void disconnect(connection *c)
 
 static bool open_output_file(cairn_streams *s)
 {
-    if (s->output_file < 0 && (s->output_file = open(s->output_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
-        fail(s, s->output_path, "open");
+    if (s->file.fd < 0 && (s->file.fd = open(s->file.path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+        fail(s, s->file.path, "open");
     }
-    return s->output_file >= 0;
+    return s->file.fd >= 0;
 }
 
 /* A companion that was taken for dead, and has been replaced, must not write to the file. */
@@ -113,9 +111,9 @@ static bool owns_output(cairn_streams *s)
     cairn_output_rollback newest;
 
     if (now - s->fenced_at > FENCE_SECONDS &&
-        cairn_output_read_rollback(s->directory, s->rank, &newest, &s->error) == CAIRN_OK) {
+        cairn_output_read_rollback(s->file.directory, s->rank, &newest, &s->error) == CAIRN_OK) {
         s->fenced_at = now;
-        if (newest.epoch != s->epoch) {
+        if (newest.epoch != s->file.epoch) {
             (void)cairn_fail(&s->error, CAIRN_E_PEER, "another process has replaced rank %u", s->rank);
         }
     }
@@ -140,7 +138,7 @@ static void move_output(cairn_streams *s, uint64_t limit)
         }
         has_more = bytes == CHUNK_BYTES;
         if (bytes > 0 && owns_output(s) && open_output_file(s) &&
-            cairn_write_at(s->output_file, s->chunk, bytes, s->written.bytes, s->output_path, &s->error) == CAIRN_OK) {
+            cairn_write_at(s->file.fd, s->chunk, bytes, s->written.bytes, s->file.path, &s->error) == CAIRN_OK) {
             cairn_output_advance(&s->written, s->chunk, bytes);
             s->owes_notice = true;
             s->needs_sync = true;
@@ -148,29 +146,10 @@ static void move_output(cairn_streams *s, uint64_t limit)
     }
 }
 
-/* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk
- * there. */
 static void flush_output(cairn_streams *s)
 {
-    const int copy = fcntl(s->output_file, F_DUPFD_CLOEXEC, 0);
-
-    if (copy < 0 || close(copy) != 0) {
-        fail(s, s->output_path, "write");
-    }
-}
-
-/* A launcher that does not read gets the notice later. One that is gone needs none. */
-static void notify(cairn_streams *s)
-{
-    struct pollfd launcher = {.fd = STDOUT_FILENO, .events = POLLOUT};
-    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16];
-    const int length = snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u\n", s->rank);
-
-    flush_output(s);
-    s->notified_at = cairn_monotonic();
-    if (poll(&launcher, 1, 0) > 0) {
-        s->owes_notice = false;
-        (void)cairn_write_all(STDOUT_FILENO, notice, (size_t)length);
+    if (!cairn_output_flush(&s->file)) {
+        fail(s, s->file.path, "write");
     }
 }
 
@@ -202,26 +181,6 @@ static void open_pipe(cairn_streams *s, connection *c, bool program_reads)
     if (!is_open || fcntl(c->ours, F_SETFL, O_NONBLOCK) != 0) {
         fail(s, "the program's standard streams", "create a pipe");
     }
-}
-
-static void roll_output_back(cairn_streams *s)
-{
-    struct stat file;
-
-    if (!open_output_file(s)) {
-        return;
-    }
-    if (fstat(s->output_file, &file) != 0 || ftruncate(s->output_file, (off_t)s->written.bytes) != 0) {
-        fail(s, s->output_path, "truncate");
-        return;
-    }
-    /* It may have been removed to make space, which is no reason to give up the run. */
-    if ((uint64_t)file.st_size < s->written.bytes) {
-        (void)fprintf(stderr, "cairn: warning: %s is shorter than at the snapshot; the missing part reads as zeros\n",
-                      s->output_path);
-    }
-    (void)cairn_output_write_rollback(s->directory, s->rank, s->written, &s->epoch, &s->error);
-    s->owes_notice = s->written.bytes > 0;
 }
 
 /* ---------------------------------------------------------------- input */
@@ -298,7 +257,9 @@ static void *serve(void *context)
             move_input(s);
         }
         if (s->owes_notice && cairn_monotonic() >= s->notified_at + s->notice_interval) {
-            notify(s);
+            flush_output(s);
+            s->notified_at = cairn_monotonic();
+            s->owes_notice = !cairn_output_notify(&s->file, STDOUT_FILENO);
         }
     }
     (void)unlock(s, NULL);
@@ -369,9 +330,8 @@ static cairn_status set_up(cairn_streams *s, cairn_error *error)
         return cairn_fail(error, CAIRN_E_STATE, "the companion must be started by `cairn run --transparent`");
     }
     /* A path that is too long fails when it is opened. */
-    (void)cairn_rundir_of_run(s->directory, dir, run, RUNDIR_OUTPUT, NULL);
     (void)cairn_rundir_of_run(s->input_path, dir, run, RUNDIR_KEPT_INPUT, NULL);
-    (void)cairn_rundir_child(s->output_path, s->directory, RUNDIR_RANK_OUTPUT, s->rank, NULL);
+    cairn_output_name(&s->file, dir, run, s->rank);
 
     int failure = 0;
     if ((s->failed = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0 ||
@@ -398,7 +358,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->process = process;
     s->rank = cairn_id(process);
     s->notice_interval = cairn_output_notice_interval(cairn_count(process));
-    s->failed = s->wake = s->output_file = s->input_file = -1;
+    s->failed = s->wake = s->file.fd = s->input_file = -1;
     s->output = s->input = (connection){-1, -1};
     (void)pthread_mutex_init(&s->mutex, NULL);
 
@@ -425,7 +385,7 @@ void cairn_streams_close(cairn_streams *streams)
     }
     disconnect(&streams->output);
     disconnect(&streams->input);
-    cairn_close(&streams->output_file);
+    cairn_close(&streams->file.fd);
     cairn_close(&streams->input_file);
     cairn_close(&streams->failed);
     cairn_close(&streams->wake);
@@ -445,8 +405,9 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
     s->written = s->loaded.output;
     s->fed = s->loaded.input;
     s->loaded = (saved_state){0};
-    if (is_repeated || s->output_file >= 0) {
-        roll_output_back(s);
+    if ((is_repeated || s->file.fd >= 0) && s->error.status == CAIRN_OK && open_output_file(s)) {
+        (void)cairn_output_roll_back(&s->file, s->written, &s->error);
+        s->owes_notice = s->written.bytes > 0;
     }
     if (!open_terminal(&s->output)) {
         open_pipe(s, &s->output, false);
@@ -479,7 +440,7 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
 cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error)
 {
     (void)pthread_mutex_lock(&streams->mutex);
-    const int file = streams->needs_sync ? streams->output_file : -1;
+    const int file = streams->needs_sync ? streams->file.fd : -1;
     const bool is_name_durable = streams->is_name_durable;
     streams->needs_sync = false;
     (void)pthread_mutex_unlock(&streams->mutex);
@@ -489,14 +450,14 @@ cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error)
     /* Without the mutex, so that the program can print meanwhile. A failure lasts, because the
      * kernel reports lost data only once. */
     const bool is_synced =
-        fdatasync(file) == 0 && (is_name_durable || cairn_sync_directory(streams->directory, NULL) == CAIRN_OK);
+        fdatasync(file) == 0 && (is_name_durable || cairn_sync_directory(streams->file.directory, NULL) == CAIRN_OK);
     const int failure = errno;
 
     (void)pthread_mutex_lock(&streams->mutex);
     streams->is_name_durable = true;
     if (!is_synced) {
         errno = failure;
-        fail(streams, streams->output_path, "sync");
+        fail(streams, streams->file.path, "sync");
     }
     return unlock(streams, error);
 }

@@ -12,11 +12,9 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
-#include "foundation/rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio_ext.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -28,18 +26,18 @@
 static struct {
     const cairn_process *process;
     pid_t pid;
-    char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
-    int launcher, file, aside;
+    cairn_output_file file;
+    int launcher, aside;
     cairn_output_position counted;
     _Atomic off_t notified; /* the end of the file at the last notice */
     uint64_t synced;        /* bytes; for the writer's thread */
-} output = {.launcher = -1, .file = -1, .aside = -1};
+} output = {.launcher = -1, .file.fd = -1, .aside = -1};
 
 _Noreturn static void fail(const char *what)
 {
     cairn_error error;
 
-    (void)cairn_fail_errno(&error, errno, output.path, what);
+    (void)cairn_fail_errno(&error, errno, output.file.path, what);
     files_fail(output.process, &error);
 }
 
@@ -96,20 +94,19 @@ void output_open(cairn_process *p, bool is_repeated)
 
     output.process = p;
     output.pid = getpid();
-    (void)cairn_rundir_of_run(output.directory, p->dir, p->run, RUNDIR_OUTPUT, NULL);
-    (void)cairn_rundir_child(output.path, output.directory, RUNDIR_RANK_OUTPUT, p->self, NULL);
+    cairn_output_name(&output.file, p->dir, p->run, p->self);
     if (fstat(STDOUT_FILENO, &given) == 0 && S_ISREG(given.st_mode)) {
         files_end(p, CAIRN_EXIT_JOB_USAGE,
                   "the standard output of rank %u was redirected to a file before the rank joined the job, so it "
                   "cannot roll back: redirect that of `cairn run` instead",
                   p->self);
     }
-    const int file = open(output.path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    const int file = open(output.file.path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
     if (file < 0 || (is_repeated && (output.aside = memfd_create("cairn-setup-output", MFD_CLOEXEC)) < 0)) {
         fail("open");
     }
-    output.file = file;
+    output.file.fd = file;
     const bool is_terminal = isatty(STDOUT_FILENO);
 
     if (!is_terminal && S_ISCHR(given.st_mode)) { /* /dev/null */
@@ -119,7 +116,7 @@ void output_open(cairn_process *p, bool is_repeated)
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
     }
     output.launcher = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    if (output.launcher < 0 || dup2(is_repeated ? output.aside : output.file, STDOUT_FILENO) < 0) {
+    if (output.launcher < 0 || dup2(is_repeated ? output.aside : output.file.fd, STDOUT_FILENO) < 0) {
         fail("redirect standard output");
     }
 }
@@ -129,7 +126,7 @@ static void count_to_end(void)
     char chunk[CHUNK_BYTES];
     ssize_t got = 0;
 
-    while ((got = cairn_pread_all(output.file, chunk, sizeof chunk, output.counted.bytes)) > 0) {
+    while ((got = cairn_pread_all(output.file.fd, chunk, sizeof chunk, output.counted.bytes)) > 0) {
         cairn_output_advance(&output.counted, chunk, (size_t)got);
     }
     if (got < 0) {
@@ -146,34 +143,22 @@ static void drop_aside(void)
 
 void output_roll_back(const cairn_output_position *to)
 {
-    const cairn_process *p = output.process;
     cairn_error error;
-    struct stat file;
-    uint64_t epoch;
 
     drop_aside();
     output.counted = to != NULL ? *to : (cairn_output_position){0};
     if (to == NULL) {
         count_to_end();
     }
-    const off_t end = (off_t)output.counted.bytes;
-
-    if (fstat(output.file, &file) != 0 || ftruncate(output.file, end) != 0 || lseek(output.file, end, SEEK_SET) < 0) {
-        fail("truncate");
+    if (cairn_output_roll_back(&output.file, output.counted, &error) != CAIRN_OK) {
+        files_fail(output.process, &error);
     }
-    if (file.st_size < end) { /* it may have been removed to make space */
-        fprintf(stderr, "cairn: warning: %s is shorter than at the snapshot; the missing part reads as zeros\n",
-                output.path);
-    }
-    if (cairn_output_write_rollback(output.directory, p->self, output.counted, &epoch, &error) != CAIRN_OK) {
-        files_fail(p, &error);
-    }
-    output.notified = end > 0 ? UNKNOWN : 0;
+    output.notified = output.counted.bytes > 0 ? UNKNOWN : 0;
 }
 
 bool output_has_grown(void)
 {
-    return output.aside >= 0 ? end_of(output.aside) > 0 : end_of(output.file) > (off_t)output.counted.bytes;
+    return output.aside >= 0 ? end_of(output.aside) > 0 : end_of(output.file.fd) > (off_t)output.counted.bytes;
 }
 
 void output_resume(bool keeps)
@@ -181,10 +166,10 @@ void output_resume(bool keeps)
     if (output.aside < 0) {
         return;
     }
-    if (keeps && !copy_aside(output.file)) {
+    if (keeps && !copy_aside(output.file.fd)) {
         fail("write");
     }
-    redirect(output.aside, output.file);
+    redirect(output.aside, output.file.fd);
     cairn_close(&output.aside);
 }
 
@@ -193,7 +178,7 @@ void output_divert(void)
     if (output.aside >= 0) {
         (void)copy_aside(STDERR_FILENO);
     }
-    redirect(output.aside >= 0 ? output.aside : output.file, STDERR_FILENO);
+    redirect(output.aside >= 0 ? output.aside : output.file.fd, STDERR_FILENO);
     cairn_close(&output.aside);
 }
 
@@ -205,54 +190,50 @@ cairn_output_position output_cut(void)
     /* Programs do not check their printf. */
     if (ferror(stdout) && output.launcher >= 0) {
         files_end(p, CAIRN_EXIT_CANNOT_WRITE, "%s: rank %u could not write its standard output; is the disk full?",
-                  output.path, p->self);
+                  output.file.path, p->self);
     }
-    const off_t end = end_of(output.file);
+    const off_t end = end_of(output.file.fd);
 
-    if (fstat(output.file, &file) != 0) {
+    if (fstat(output.file.fd, &file) != 0) {
         fail("examine");
     }
-    if (file.st_size != end && end == end_of(output.file)) { /* a child may be printing */
+    if (file.st_size != end && end == end_of(output.file.fd)) { /* a child may be printing */
         files_end(p, CAIRN_EXIT_JOB_USAGE,
-                  "%s was changed other than through standard output: rank %u must not open /dev/stdout", output.path,
-                  p->self);
+                  "%s was changed other than through standard output: rank %u must not open /dev/stdout",
+                  output.file.path, p->self);
     }
     count_to_end();
     return output.counted;
 }
 
-/* A launcher that does not read gets the notice later. */
 void output_notify(void)
 {
-    struct pollfd launcher = {.fd = output.launcher, .events = POLLOUT};
-    const off_t end = end_of(output.file);
+    const off_t end = end_of(output.file.fd);
 
-    if (end == output.notified || poll(&launcher, 1, 0) <= 0) {
+    if (end == output.notified || output.launcher < 0) {
         return;
     }
-    /* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk. */
-    const int copy = fcntl(output.file, F_DUPFD_CLOEXEC, 0);
-
-    if (copy >= 0 && close(copy) != 0) {
+    if (!cairn_output_flush(&output.file) && errno != EMFILE) { /* the program may use all descriptors */
         fail("write");
     }
-    output.notified = end;
-    (void)dprintf(output.launcher, CAIRN_OUTPUT_NOTICE "%u\n", output.process->self);
+    if (cairn_output_notify(&output.file, output.launcher)) {
+        output.notified = end;
+    }
 }
 
 /* A failure ends the run, because the kernel reports lost data only once. */
 cairn_status output_sync(cairn_error *error)
 {
-    const uint64_t end = (uint64_t)end_of(output.file);
+    const uint64_t end = (uint64_t)end_of(output.file.fd);
     const bool is_first = output.synced == 0;
 
     if (end == output.synced) {
         return CAIRN_OK;
     }
-    if (fdatasync(output.file) != 0) {
+    if (fdatasync(output.file.fd) != 0) {
         fail("sync");
     }
-    const cairn_status status = is_first ? cairn_sync_directory(output.directory, error) : CAIRN_OK;
+    const cairn_status status = is_first ? cairn_sync_directory(output.file.directory, error) : CAIRN_OK;
 
     output.synced = status == CAIRN_OK ? end : output.synced;
     return status;

@@ -1,9 +1,8 @@
 /* The locks of flock(2) and fcntl(2). */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
-#include "foundation/base/parse.h"
-#include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/rank/held_lock.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/kinds.h"
 
@@ -13,49 +12,25 @@
 /* A killed process keeps its locks until the kernel has freed its memory. */
 #define RELEASE_TIMEOUT 2.0
 
-static const char *next_word(const char *at)
-{
-    at += strcspn(at, " \t\n");
-    return at + strspn(at, " \t");
-}
-
-/* `at` is a line such as "lock: 1: POSIX  ADVISORY  WRITE 77 08:01:1234 0 EOF". */
-static bool parse(const char *at, fd_lock *lock)
-{
-    static const char *const kinds[FD_LOCK_KINDS] = {"FLOCK ", "OFDLCK ", "POSIX "};
-    uint64_t last = 0;
-
-    at = next_word(next_word(at));
-    while (lock->kind < FD_LOCK_KINDS && !cairn_starts_with(at, kinds[lock->kind])) {
-        lock->kind++;
-    }
-    at = next_word(next_word(at));
-    lock->exclusive = cairn_starts_with(at, "WRITE");
-    at = next_word(next_word(next_word(at)));
-    if (lock->kind == FD_LOCK_KINDS || !cairn_take_u64(&at, &lock->start) || !cairn_take_spaces(&at)) {
-        return false;
-    }
-    if (cairn_take_u64(&at, &last)) {
-        lock->length = last - lock->start + 1;
-        return true;
-    }
-    return cairn_starts_with(at, "EOF");
-}
-
 cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
     cairn_descriptors *model = scan->model;
+    cairn_held_lock held;
 
-    for (const char *at = entry->info; (at = strstr(at, "\nlock:")) != NULL;) {
-        fd_lock lock = {.slot = model->slot_count - 1};
-
-        if (!parse(++at, &lock)) {
+    for (const char *at = entry->info; cairn_held_lock_next(&at, &held);) {
+        if (held.command == CAIRN_HELD_LEASE) {
             return cairn_fd_refuse(entry, error, "%s with a lease (F_SETLEASE; a lock can be saved)", entry->link);
         }
         if (CAIRN_APPEND(model->locks, model->lock_count, model->lock_capacity) == NULL) {
             return cairn_fd_no_memory(error);
         }
-        model->locks[model->lock_count - 1] = lock;
+        model->locks[model->lock_count - 1] = (fd_lock){.slot = model->slot_count - 1,
+                                                        .kind = held.command == F_SETLK       ? FD_LOCK_PROCESS
+                                                                : held.command == F_OFD_SETLK ? FD_LOCK_DESCRIPTION
+                                                                                              : FD_LOCK_FLOCK,
+                                                        .exclusive = held.range.l_type == F_WRLCK,
+                                                        .start = (uint64_t)held.range.l_start,
+                                                        .length = (uint64_t)held.range.l_len};
     }
     return CAIRN_OK;
 }

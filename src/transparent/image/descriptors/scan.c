@@ -35,7 +35,7 @@ static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
     return name;
 }
 
-cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const char *format, ...)
+cairn_status cairn_fd_reject(cairn_status status, const fd_entry *entry, cairn_error *error, const char *format, ...)
 {
     char name[NAME_BYTES];
     char what[380];
@@ -44,19 +44,8 @@ cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const ch
     va_start(arguments, format);
     (void)vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
-    return cairn_fail(error, CAIRN_E_STATE, "%s is %s, which cannot be saved", name_of(entry, name), what);
-}
-
-cairn_status cairn_fd_defer(const fd_entry *entry, cairn_error *error, const char *format, ...)
-{
-    char name[NAME_BYTES];
-    char what[380];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(what, sizeof what, format, arguments);
-    va_end(arguments);
-    return cairn_fail(error, CAIRN_E_AGAIN, "%s is %s", name_of(entry, name), what);
+    return cairn_fail(error, status, "%s is %s%s", name_of(entry, name), what,
+                      status == CAIRN_E_AGAIN ? "" : ", which cannot be saved");
 }
 
 cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure)

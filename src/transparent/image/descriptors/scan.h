@@ -44,9 +44,11 @@ int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry);
 int cairn_fd_open_entry(const fd_entry *entry, int flags);
 
 /* Fails with CAIRN_E_STATE: "descriptor 5 of lmp (process 77) is WHAT, which cannot be saved". */
-cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const char *format, ...) CAIRN_PRINTF(3, 4);
+#define cairn_fd_refuse(...) cairn_fd_reject(CAIRN_E_STATE, __VA_ARGS__)
 /* The same with CAIRN_E_AGAIN, for a state that usually passes. */
-cairn_status cairn_fd_defer(const fd_entry *entry, cairn_error *error, const char *format, ...) CAIRN_PRINTF(3, 4);
+#define cairn_fd_defer(...) cairn_fd_reject(CAIRN_E_AGAIN, __VA_ARGS__)
+cairn_status cairn_fd_reject(cairn_status status, const fd_entry *entry, cairn_error *error, const char *format, ...)
+    CAIRN_PRINTF(4, 5);
 /* Appends a cure to the error, and returns `status`. */
 cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure);
 /* Refuses a description, which this process has as `fd`, that sends signals to a process. */
