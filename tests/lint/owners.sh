@@ -7,7 +7,12 @@ source=$1
 shift
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
-check() { "$@" -std=gnu11 -fsyntax-only -D_GNU_SOURCE -DNDEBUG -DCAIRN_OWNED=const -Werror; }
+compile() { "$@" -std=gnu11 -D_GNU_SOURCE -DNDEBUG -DCAIRN_OWNED=const -Werror; }
+check() { compile "$@" -fsyntax-only -include "$room/shared.h"; }
+
+# Most of the time would go to parsing this header for each file.
+echo '#include "rank/runtime/runtime.h"' >"$room/shared.h"
+compile "$@" -x c-header "$room/shared.h" -o "$room/shared.h.gch"
 
 cat >"$room/writes.c" <<'END'
 #include "rank/runtime/runtime.h"

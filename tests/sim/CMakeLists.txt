@@ -86,6 +86,7 @@ if(CAIRN_TRANSPARENT)
   simulator(lanes 500 2000 ${stamped})
   cairn_objects(journal_core transparent_journal /core/)
   simulator(journal 500 10000 ${journal_core})
+  sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)
 endif()
 
 # The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.

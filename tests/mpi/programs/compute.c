@@ -1,9 +1,13 @@
 /* A job that calls nobody for long: it must not be taken for dead.
  *
- *   compute COUNT SECONDS       under `cairn run --survive`; all processes but the first compute, the first waits */
+ *   compute COUNT SECONDS [FILE]
+ *
+ * Under `cairn run --survive`. Rank 0 waits, and the others compute for so long, or until FILE
+ * exists. */
 #include "support/program.h"
 
 #include <time.h>
+#include <unistd.h>
 
 static cairn_status on_lost(cairn_process *p, uint32_t id, void *context)
 {
@@ -37,6 +41,9 @@ int main(int argc, char **argv)
     MUST(cairn_set_deadline(program_process, seconds * 4.0 + 60.0));
     MUST(cairn_barrier(program_process));
     for (double end = now() + seconds; cairn_id(program_process) > 0 && now() < end;) {
+        if (argc > 3 && access(argv[3], F_OK) == 0) {
+            break;
+        }
         for (int i = 1; i < 1000000; i++) {
             sum = sum + 1.0 / i;
         }

@@ -29,7 +29,8 @@ all_run() {
 
 for signal in KILL STOP; do
     echo "- SIG$signal to one that computes"
-    begin "$cairn" run --survive -n 4 --interval off --dir "$room/run" -- "$tools/program_compute" 4 10
+    begin "$cairn" run --survive -n 4 --interval off --dir "$room/run" -- "$tools/program_compute" 4 10 \
+        "$room/enough"
     until_true 30 all_run || fail "SIG$signal: the job does not run"
     sleep 2
     begun=$EPOCHREALTIME
@@ -39,8 +40,9 @@ for signal in KILL STOP; do
     took=$(awk -v a="$begun" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.2f", b - a }')
     echo "  noticed after $took s"
     kill -CONT "$victim" 2>/dev/null # it ends by itself when it hears that it is lost
+    touch "$room/enough"
     finish
-    rm -rf "$room/run"
+    rm -rf "$room/run" "$room/enough"
 done
 
 echo "- one that was stopped for too long ends when it goes on"

@@ -7,8 +7,8 @@ in_memory=yes
 
 base=$room/base
 dir=$room/dir
-job=("$jobs/bank" --transfers 5000 --work 150) # lasts as long on a busy machine as on an idle one
-large=("$jobs/heat" --size 300 --steps 4000)
+job=("$jobs/bank" --transfers 1000 --work 150) # lasts as long on a busy machine as on an idle one
+large=("$jobs/heat" --size 300 --steps 200 --work 2000)
 again=("$cairn" run --dir "$dir" -n 2 --interval off --keep 5)
 
 clean_up_more() {
@@ -34,7 +34,7 @@ has_three() {
 }
 
 # A run that was stopped with several snapshots.
-begin_slowly 150 "$cairn" run --dir "$base" -n 2 --interval 0 --keep 5 -- "${job[@]}"
+LINGER_TIMES=100 begin_slowly 150 "$cairn" run --dir "$base" -n 2 --interval 0 --keep 5 -- "${job[@]}"
 until_true 30 has_three || fail "three snapshots were not committed"
 kill -TERM "$pid"
 finish

@@ -340,6 +340,24 @@ static uint32_t urgent_actor(const explore_step *search, const uint32_t *state)
     return i;
 }
 
+/* Four of five events are known to change nothing, or to be impossible: these cost no call. */
+static inline uint32_t follow_quickly(explore_step *search, uint32_t parent, const uint32_t *state,
+                                      uint32_t actor_number, uint32_t event)
+{
+    const local *one = &search->actors[actor_number].locals[state[actor_number]];
+    const uint32_t result = event < one->result_count ? one->results[event] : UNKNOWN;
+
+    if (result == IMPOSSIBLE) {
+        return parent;
+    }
+    if (result == UNKNOWN || result - 1 != state[actor_number] || search->broken != NULL) {
+        return follow(search, parent, state, actor_number, event);
+    }
+    search->transitions++;
+    search->idle++;
+    return parent;
+}
+
 /* Every event of a state, until `goal` comes of one (UINT32_MAX: none) or something is broken. */
 static step_taken follow_all(explore_step *search, uint32_t number, uint32_t goal)
 {
@@ -352,7 +370,7 @@ static step_taken follow_all(explore_step *search, uint32_t number, uint32_t goa
     for (taken.actor = 0; taken.actor < model->actors; taken.actor++) {
         for (taken.event = 0; taken.event < model->choices && (only == model->actors || only == taken.actor);
              taken.event++) {
-            taken.state = follow(search, number, state, taken.actor, taken.event);
+            taken.state = follow_quickly(search, number, state, taken.actor, taken.event);
             if (taken.state == goal || search->broken != NULL) {
                 return taken;
             }
@@ -362,7 +380,7 @@ static step_taken follow_all(explore_step *search, uint32_t number, uint32_t goa
 
             for (; i < search->actors[from].locals[state[from]].first[taken.actor + 1]; i++) {
                 taken.event = model->choices + search->actors[from].locals[state[from]].arrives[i];
-                taken.state = follow(search, number, state, taken.actor, taken.event);
+                taken.state = follow_quickly(search, number, state, taken.actor, taken.event);
                 if (taken.state == goal || search->broken != NULL) {
                     return taken;
                 }
