@@ -19,6 +19,11 @@ directories;os;os/dir.h;d = opendir(path);$(call '(fd)?opendir|scandir|n?ftw')
 locks;os;os/lock.h or os/file.h;flock(fd, LOCK_EX);$(call flock)
 clocks;os;os/time.h;clock_gettime(id, &now);$(call 'clock_gettime|gettimeofday|nanosleep|u?sleep')
 host;os;os/host.h;gethostname(name, 64);$(call 'gethostname|getrandom')
+filesystems;os/host;os/host/filesystem.h;fstatfs(fd, &about);$(call 'f?statfs(64)?')|[.>]f_type
+refresh;os/host;cairn_fs_refresh;f(d, O_RDONLY | O_DIRECTORY) THEN close(fd);(O_RDONLY . O_DIRECTORY|CAIRN_DIR_EACH).* THEN |close[(]open(at)?[(].*O_DIRECTORY
+memory;os/host;os/host/peek.h;process_vm_readv(pid, &a, 1, &b, 1, 0);$(call process_vm_readv)|["/]mem"|PTRACE_PEEK(TEXT|DATA)
+descendants;os/host;os/host/descendants.h;f("task/%d/children");/children"
+passing;os/host;os/host/passing.h;part->cmsg_type = SCM_RIGHTS;SCM_RIGHTS|CMSG_(DATA|FIRSTHDR)
 proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
 arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
 numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
@@ -42,16 +47,24 @@ locks src/transparent/undo_files/locks.c takes the program's own locks again
 clocks src/transparent/image/agent/clocks.c wraps the C library's clocks
 clocks src/transparent/image/agent/deadlines.c wraps the C library's clocks
 clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
+memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_readv
+memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
+memory src/transparent/journal/tracer/main.c reads one instruction of a thread that it traces
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
 EXCEPTIONS
 
-# The code, without comments, as FILE:LINE:TEXT.
+# The code, without comments, as FILE:LINE:TEXT. A line that only closes or breaks is printed as
+# "PREVIOUS THEN LINE" too, which shows a directory that is opened for nothing else.
 find src jobs -name '*.[ch]' ! -path 'jobs/examples/*' -exec awk '
     FNR == 1 { comment = 0 }
     comment && !sub(/^.*\*\//, "") { next }
     { gsub(/(^| )\/\*([^*]|\*+[^*\/])*\*+\//, ""); comment = sub(/(^| )\/\*.*/, ""); print FILENAME ":" FNR ":" $0 }
+    /^ *(cairn_close[(]|([(]void[)])?close[(]|break;)/ && previous ~ /O_DIRECTORY|CAIRN_DIR_EACH/ {
+        print FILENAME ":" FNR ":" previous " THEN " $0
+    }
+    NF { previous = $0 }
 ' {} + >"$work/code"
 
 status=0

@@ -4,11 +4,12 @@
 #include "command/client/run_status.h"
 #include "command/diagnosis/diagnosis.h"
 #include "foundation/base/json.h"
-#include "foundation/os/dir.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/run_request.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 
 #define POLL_SECONDS   0.1
@@ -71,9 +72,7 @@ static uint32_t read_replies(survey *s, uint32_t previous_request, cairn_blocked
     uint32_t awaited = 0;
 
     (void)cairn_rundir_path(path, s->dir, RUNDIR_STATUS, NULL);
-    CAIRN_DIR_EACH(entry, path) { /* NFS finds new files only after their directory was opened */
-        break;
-    }
+    cairn_fs_refresh(AT_FDCWD, path);
     for (uint32_t rank = 0; rank < s->count; rank++) {
         cairn_stack_reply reply;
 

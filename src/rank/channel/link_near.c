@@ -6,13 +6,13 @@
 #include "rank/channel/link_parts.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/memory/shared.h"
 #include "foundation/rundir/config.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
 
 #define LINES      128U
 #define BODIES_MIN 32768U
@@ -161,11 +161,8 @@ void link_take_knocks(cairn_link *link, void (*found)(cairn_link *link, uint32_t
 
 static bool read_there(const neighbour *other, uint64_t address, void *data, size_t bytes)
 {
-    const struct iovec here = {data, bytes};
-    const struct iovec there = {(void *)(uintptr_t)address, bytes};
-
-    errno = 0;
-    return process_vm_readv(other->address.memory.pid, &here, 1, &there, 1, 0) == (ssize_t)bytes;
+    errno = cairn_peek_direct(other->address.memory.pid, address, data, bytes);
+    return errno == 0;
 }
 
 /* The number of a process that has ended may be another one's, but not so soon: numbers are given

@@ -15,14 +15,12 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/rundir/paths.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define OWN_MEMORY "/proc/self/mem"
 
 /* For the writer. */
 typedef struct state_task {
@@ -59,7 +57,7 @@ static void leave_out(state_task *t, const char *name)
 static bool record_states(cairn_process *p, state_task *t, bool safe)
 {
     cut *c = t->cut;
-    int memory = open(OWN_MEMORY, O_RDONLY | O_CLOEXEC);
+    int memory = cairn_peek_open_own();
     bool is_located = safe;
     char *at;
 
@@ -87,8 +85,8 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
         } else if (s->kind == CAIRN_STATE_CAPTURED || p->checkpoint->no_copy || (r->locate != NULL && !is_located)) {
             there = false;
         } else {
-            there = s->bytes == 0 || cairn_read_at(memory, at, (size_t)s->bytes, (uint64_t)(uintptr_t)r->data,
-                                                   OWN_MEMORY, NULL) == CAIRN_OK;
+            there =
+                s->bytes == 0 || cairn_pread_all(memory, at, (size_t)s->bytes, (uintptr_t)r->data) == (ssize_t)s->bytes;
             s->data = at;
             at += (s->bytes + 63) / 64 * 64;
         }

@@ -5,8 +5,8 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/text.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/rank/descendants.h"
 
 #include <math.h>
 #include <stdlib.h>

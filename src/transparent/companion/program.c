@@ -3,8 +3,8 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/rank/descendants.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"

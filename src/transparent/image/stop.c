@@ -10,6 +10,7 @@
  * and the parent of any other cannot see a death before the owner, which rolls the rank back. */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/image/blocked_call.h"
@@ -18,7 +19,6 @@
 
 #include <elf.h>
 #include <errno.h>
-#include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -113,17 +113,13 @@ static void no_memory(stop_round *round)
 static void add_children(stop_round *round, pid_t pid, pid_t thread, uint32_t parent)
 {
     cairn_tree *tree = round->tree;
-    char file[48];
-    uint32_t child = 0;
+    cairn_pids children = {0};
 
-    (void)snprintf(file, sizeof file, "task/%d/children", (int)thread);
-    char *text = cairn_proc_read(pid, file, NULL);
-    const char *at = text;
-    if (text == NULL) {
+    if (!cairn_add_children(&children, pid, thread)) {
         note_late(round, pid);
     }
-    while (text != NULL && cairn_take_spaces(&at) && cairn_take_u32(&at, &child)) {
-        if (tree->process_count > 0 && (pid_t)child == tree->processes[0].pid) {
+    for (size_t i = 0; i < children.count; i++) {
+        if (tree->process_count > 0 && children.items[i] == tree->processes[0].pid) {
             continue;
         }
         cairn_tree_process *process = CAIRN_APPEND(tree->processes, tree->process_count, tree->process_capacity);
@@ -131,9 +127,9 @@ static void add_children(stop_round *round, pid_t pid, pid_t thread, uint32_t pa
             no_memory(round);
             break;
         }
-        *process = (cairn_tree_process){.pid = (pid_t)child, .parent = parent, .memory = -1};
+        *process = (cairn_tree_process){.pid = children.items[i], .parent = parent, .memory = -1};
     }
-    free(text);
+    free(children.items);
 }
 
 /* Returns the thread's slot, or CAIRN_TREE_NONE. */

@@ -1,7 +1,7 @@
 /* The processes of a tree as the owner sees them, and as they see themselves. */
 #include "foundation/base/array.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/rank/descendants.h"
 #include "transparent/image/tree_parts.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* Decodes the system calls of x86-64 that the filter stops. */
+#include "foundation/os/host/peek.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/state.h"
 
@@ -18,7 +19,7 @@
 
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
-    return jn_succeeds(request, jn_read_memory(request->call->thread, address, data, bytes));
+    return jn_succeeds(request, cairn_peek(request->call->thread, address, data, bytes));
 }
 
 static void lose_sight(const jn_request *request, const char *reason)
@@ -215,7 +216,7 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
     jn_action handler;
     char text[300];
 
-    if (jn_read_memory(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
+    if (cairn_peek(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
         return;
     }
     const int failure = jn_channel_restart_calls(&journal->channel, thread);

@@ -1,5 +1,6 @@
 /* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
 #include "foundation/base/text.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
@@ -175,14 +176,14 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
 
     parts[0] = (struct iovec){(void *)data->address, data->count};
     change->length = 0;
-    if (data->is_vector && !jn_succeeds(request, jn_read_memory(thread, data->address, parts, count * sizeof *parts))) {
+    if (data->is_vector && !jn_succeeds(request, cairn_peek(thread, data->address, parts, count * sizeof *parts))) {
         return;
     }
     for (size_t i = 0; i < count; i++) {
         const size_t bytes = jn_min(parts[i].iov_len, JN_PAYLOAD_BYTES - used);
 
         is_read = is_read &&
-                  (bytes == 0 || jn_read_memory(thread, (uint64_t)parts[i].iov_base, journal->data + used, bytes) == 0);
+                  (bytes == 0 || cairn_peek(thread, (uint64_t)parts[i].iov_base, journal->data + used, bytes) == 0);
         used += bytes;
         change->length = jn_min(change->length + jn_min(parts[i].iov_len, WRITE_MAX), WRITE_MAX);
     }

@@ -2,6 +2,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
 #include "transparent/journal/state.h"
@@ -217,46 +218,48 @@ bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static C
     return rolls_back;
 }
 
-typedef struct inspection {
-    cairn_journal *journal;
-    cairn_status status;
-    cairn_error *error;
-} inspection;
-
-static void inspect(void *context, pid_t process)
+static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *error)
 {
-    inspection *found = context;
-    cairn_journal *journal = found->journal;
+    cairn_status status = jn_inspect_mappings(journal, process, error);
     char directory[JN_LINK_BYTES];
     char link[CAIRN_PATH_BYTES];
 
-    if (found->status == CAIRN_OK) {
-        found->status = jn_inspect_mappings(journal, process, found->error);
-    }
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
         jn_place place = {0};
         struct stat about;
 
-        if (found->status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
         const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
 
         (void)cairn_path_join(link, directory, entry.name);
         if (!writes || !find_recorded_file(journal, link, &place)) {
-            found->status = jn_inspect_deleted(journal, link, writes, found->error);
+            status = jn_inspect_deleted(journal, link, writes, error);
         } else if (!jn_add_named(&journal->open_files, place.path, &place.state, false)) {
-            found->status = cairn_fail(found->error, CAIRN_E_NOMEM, "no memory for the journal");
+            status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
         }
         jn_place_free(&place);
     }
+    return status;
+}
+
+static cairn_status inspect_all(cairn_journal *journal, cairn_error *error)
+{
+    cairn_status status = inspect(journal, journal->channel.first, error);
+    size_t count = 0;
+    pid_t *pids = cairn_descendants(journal->channel.first, &count);
+
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        status = inspect(journal, pids[i], error);
+    }
+    free(pids);
+    return status;
 }
 
 static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
-    inspection found = {journal, CAIRN_OK, error};
-
     if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
         return cairn_fail(error, CAIRN_E_INVALID, "the journal cannot be cut for attempt %" PRIu64 " now", attempt);
     }
@@ -268,11 +271,9 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     }
     jn_free_named(&journal->open_files);
     jn_forget_mapped(journal);
-    if (journal->is_watching && journal->channel.first > 0) {
-        jn_each_process(journal->channel.first, inspect, &found);
-    }
-    cairn_status status = found.status == CAIRN_OK ? jn_check_mapped(journal, error) : found.status;
+    cairn_status status = journal->is_watching && journal->channel.first > 0 ? inspect_all(journal, error) : CAIRN_OK;
 
+    status = status == CAIRN_OK ? jn_check_mapped(journal, error) : status;
     status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
     jn_forget_deleted(journal);
     status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;

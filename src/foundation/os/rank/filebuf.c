@@ -3,9 +3,9 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 
-#include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,7 +121,6 @@ static uintptr_t search(int memory, const FILE *stream)
 void *cairn_filebuf_find(FILE *stream)
 {
     const int fd = fileno(stream);
-    char path[CAIRN_PATH_BYTES];
     struct stat file;
 
     if (filebuf_vtable == NULL || filebuf_sync == NULL || fstat(fd, &file) != 0 ||
@@ -129,7 +128,7 @@ void *cairn_filebuf_find(FILE *stream)
         return NULL;
     }
     known_file *own = &known[fd];
-    int memory = open(cairn_proc_path(path, getpid(), "mem"), O_RDONLY | O_CLOEXEC);
+    int memory = cairn_peek_open_own();
 
     if (own->stream != stream || own->inode != file.st_ino ||
         (own->filebuf != 0 && !is_owner(memory, own->filebuf, stream))) {

@@ -1,10 +1,10 @@
 /* Sends the owner a descriptor of a stopped process, where the kernel does not let it take one. */
+#include "foundation/os/host/passing.h"
 #include "transparent/image/agent/parts.h"
 
 #include <fcntl.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/un.h>
 
 /* From inside a namespace, the owner has no id. */
@@ -22,18 +22,6 @@ static bool connect_to_owner(const cairn_tree_control *control, long socket)
                                          : peer.pid == control->owner);
 }
 
-static void send_descriptor(long socket, int fd)
-{
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
-    const struct msghdr message = {
-        .msg_iov = &(struct iovec){"", 1}, .msg_iovlen = 1, .msg_control = space, .msg_controllen = sizeof space};
-    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
-
-    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(header), &fd, sizeof fd);
-    (void)CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL);
-}
-
 /* After a failure the owner finds no message. */
 void cairn_lend(const cairn_tree_control *control)
 {
@@ -46,8 +34,10 @@ void cairn_lend(const cairn_tree_control *control)
         const bool is_memory = control->lent == CAIRN_LEND_MEMORY;
         const long fd =
             is_memory ? CAIRN_SYSTEM_CALL(SYS_open, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC) : control->lent;
+        struct msghdr message = CAIRN_PASS_MESSAGE("", 1, CAIRN_PASS_FDS(1));
 
-        send_descriptor(socket, (int)fd);
+        cairn_pass_attach(&message, &(int){(int)fd}, 1);
+        (void)CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL);
         if (is_memory && fd >= 0) {
             (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
         }

@@ -1,13 +1,13 @@
 /* Reads from a stopped process. Where the kernel lets no other process do so (Yama's ptrace_scope 2
  * and 3, some containers), the agent opens its own memory and sends the descriptor. */
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/image/capture/parts.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -31,17 +31,13 @@ static int listen_for_agent(cairn_tree_control *control)
 
 static int receive_from(int connection, pid_t pid)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))] = {0};
-    struct msghdr message = {.msg_iov = &(struct iovec){&(char){0}, 1},
-                             .msg_iovlen = 1,
-                             .msg_control = space,
-                             .msg_controllen = sizeof space};
+    struct msghdr message = CAIRN_PASS_MESSAGE(&(char){0}, 1, CAIRN_PASS_FDS(1));
     struct ucred peer = {0};
     int fd = -1;
 
     if (getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 && peer.pid == pid &&
-        recvmsg(connection, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1 && CMSG_FIRSTHDR(&message) != NULL) {
-        memcpy(&fd, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof fd);
+        recvmsg(connection, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1) {
+        (void)cairn_pass_take(&message, &fd, 1);
     }
     return fd;
 }
@@ -77,51 +73,19 @@ int cairn_tree_borrow(void *context, size_t process, int number)
     return fd;
 }
 
-/* This is slower than process_vm_readv, but also reads pages that the process itself cannot. */
-static bool read_by_file(cairn_tree *tree, size_t index, void *into, const struct iovec *range)
-{
-    cairn_tree_process *process = &tree->processes[index];
-    char path[CAIRN_PATH_BYTES];
-
-    if (process->memory < 0) {
-        process->memory = open(cairn_proc_path(path, process->live, "mem"), O_RDONLY | O_CLOEXEC);
-    }
-    if (process->memory < 0 && (errno == EACCES || errno == EPERM)) {
-        process->memory = cairn_tree_borrow(tree, index, CAIRN_LEND_MEMORY);
-    }
-    if (process->memory < 0) {
-        return false;
-    }
-    const ssize_t got = cairn_pread_all(process->memory, into, range->iov_len, (uint64_t)range->iov_base);
-    errno = got >= 0 ? ESRCH : errno;
-    return got == (ssize_t)range->iov_len;
-}
-
 bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count)
 {
-    struct iovec *const end = ranges + count;
-    struct iovec local = {into, 0};
+    cairn_tree_process *own = &tree->processes[process];
+    cairn_peek_list left = {into, ranges, count};
 
-    for (size_t i = 0; i < count; i++) {
-        local.iov_len += ranges[i].iov_len;
+    if (cairn_peek_ranges(own->live, &own->memory, &left)) {
+        return true;
     }
-    while (ranges < end) {
-        const ssize_t got =
-            process_vm_readv(tree->processes[process].live, &local, 1, ranges, (size_t)(end - ranges), 0);
-        size_t done = got > 0 ? (size_t)got : ranges->iov_len;
-
-        if (got <= 0 && !read_by_file(tree, process, local.iov_base, ranges)) {
-            return false;
-        }
-        local = (struct iovec){(char *)local.iov_base + done, local.iov_len - done};
-        for (; ranges < end && done >= ranges->iov_len; ranges++) {
-            done -= ranges->iov_len;
-        }
-        if (ranges < end) {
-            *ranges = (struct iovec){(char *)ranges->iov_base + done, ranges->iov_len - done};
-        }
+    if (own->memory >= 0 || (errno != EACCES && errno != EPERM)) {
+        return false;
     }
-    return true;
+    own->memory = cairn_tree_borrow(tree, process, CAIRN_LEND_MEMORY);
+    return own->memory >= 0 && cairn_peek_ranges(own->live, &own->memory, &left);
 }
 
 bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes)

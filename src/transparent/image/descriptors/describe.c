@@ -1,4 +1,5 @@
 #include "foundation/base/array.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/section.h"
@@ -7,10 +8,8 @@
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/vfs.h>
 
 #define MEMORY_DEVICES 1 /* the major number of /dev/null and its kin */
-#define MQUEUE_MAGIC   0x19800202
 
 /* The entries of one inode. */
 typedef struct inode_group {
@@ -31,12 +30,10 @@ static bool is_anonymous(const fd_entry *entry)
 static bool is_message_queue(const fd_entry *entry)
 {
     char path[CAIRN_PATH_BYTES];
-    struct statfs about;
 
     return S_ISREG(entry->mode) &&
            (strrchr(entry->link, '/') == entry->link || strstr(entry->link, "/mqueue/") != NULL) &&
-           statfs(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), &about) == 0 &&
-           about.f_type == MQUEUE_MAGIC;
+           cairn_fs_type_at(cairn_proc_path(path, entry->pid, "fd/%d", entry->number)) == CAIRN_FS_MQUEUE;
 }
 
 static const fd_entry *find_external(const fd_entry *entries, size_t count, int number)

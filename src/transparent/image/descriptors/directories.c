@@ -3,14 +3,13 @@
  * of the names, and a restore looks for the position before those that were left. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <linux/magic.h>
 #include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 /* Reads on until the digests of the names add up to `wanted`, which may be NULL, or to the end.
@@ -47,14 +46,12 @@ cairn_status cairn_fd_describe_directory(const fd_entry *entry, fd_object *objec
 {
     int fd = entry->position != 0 ? cairn_fd_open_entry(entry, O_RDONLY | O_DIRECTORY) : -1;
     cairn_digest *sums = &object->named.digest; /* of all names, and of those that are left */
-    struct statfs about;
     uint64_t end = 0;
 
     object->named.size = fd >= 0 && sum_from(fd, entry->position, &sums->high, &end) &&
                          (sums->high == 0 || sum_from(fd, 0, &sums->low, &end));
     /* A tmpfs lists the names in the order of their creation, which no rollback keeps. */
-    const bool is_unstable =
-        object->named.size != 0 && sums->high != 0 && fstatfs(fd, &about) == 0 && about.f_type == TMPFS_MAGIC;
+    const bool is_unstable = object->named.size != 0 && sums->high != 0 && cairn_fs_type(fd) == CAIRN_FS_TMPFS;
 
     cairn_close(&fd);
     return is_unstable ? cairn_fail(error, CAIRN_E_AGAIN,

@@ -5,6 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -12,10 +13,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 /* Small input files are compared by their contents, so a copy or a `touch` does no harm. They are
@@ -23,20 +22,9 @@
 #define DIGEST_FILE_BYTES ((uint64_t)1 << 20)
 #define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
 
-#define XFS_MAGIC 0x58465342 /* older headers lack it */
-
 static uint64_t modified_ns(const struct stat *about)
 {
     return ((uint64_t)about->st_mtim.tv_sec * 1000000000) + (uint64_t)about->st_mtim.tv_nsec;
-}
-
-static bool is_on_local_disk(const char *path)
-{
-    struct statfs about;
-
-    return statfs(path, &about) == 0 &&
-           (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_MAGIC || about.f_type == BTRFS_SUPER_MAGIC ||
-            about.f_type == TMPFS_MAGIC || about.f_type == OVERLAYFS_SUPER_MAGIC);
 }
 
 /* /dev/null, zero, full, random and urandom. */
@@ -140,7 +128,8 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
     if (!written) {
         return describe_input(scan, entry, object, error);
     }
-    object->named.check = is_on_local_disk(entry->link) ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
+    object->named.check =
+        cairn_fs_kind_of(cairn_fs_type_at(entry->link)) == CAIRN_FS_LOCAL ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
     object->named.inode = entry->inode;
     return CAIRN_OK;
 }
@@ -207,7 +196,7 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
     }
     /* The same inode means the same disk, under another host name. */
     if (object->named.check == FD_CHECK_SCRATCH && about.st_ino != object->named.inode && is_other_host(model) &&
-        is_on_local_disk(object->path)) {
+        cairn_fs_kind_of(cairn_fs_type_at(object->path)) == CAIRN_FS_LOCAL) {
         return refuse_scratch(model, object, error);
     }
     return CAIRN_OK;
@@ -221,10 +210,8 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
 
     description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     if (description->fd < 0 && (errno == ENOENT || errno == ESTALE)) {
-        /* Another host may just have rolled it back. Opening the directory makes NFS look again. */
-        int directory = open(cairn_path_parent(parent, object->path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-        cairn_close(&directory);
+        /* Another host may just have rolled it back. */
+        cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, object->path));
         description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     }
     if (description->fd >= 0) {

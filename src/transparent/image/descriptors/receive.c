@@ -1,13 +1,12 @@
 #include "transparent/image/descriptors/receive.h"
 
+#include "foundation/os/host/passing.h"
 #include "transparent/image/descriptors/request.h"
 #include "transparent/image/system_call.h"
 
 #include <errno.h>
-#include <stddef.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
 
 /* Returns the result, or a negative errno. */
 static long call(long number, long a, long b, long c, long d)
@@ -80,31 +79,17 @@ static long serve(int *socket, int fd, const fd_request *request)
 
 int cairn_descriptors_receive(int socket)
 {
-    fd_request request;
-    struct {
-        size_t length; /* these three are a struct cmsghdr */
-        int level, type;
-        int fd;
-    } control;
-    struct iovec buffer = {&request, sizeof request};
-    struct msghdr message;
+    fd_request request = {.operation = FD_DONE};
 
     do {
-        /* Field by field, because an initialiser may become a call of memset. */
-        message.msg_name = NULL;
-        message.msg_namelen = 0;
-        message.msg_iov = &buffer;
-        message.msg_iovlen = 1;
-        message.msg_control = &control;
-        message.msg_controllen = sizeof control;
-        message.msg_flags = 0;
-        request.operation = FD_DONE;
-        control.type = 0;
-        control.fd = -1;
+        struct msghdr message = CAIRN_PASS_MESSAGE(&request, sizeof request, CAIRN_PASS_FDS(1));
+        int fd = -1;
+
         if (call(SYS_recvmsg, socket, (long)&message, MSG_WAITALL, 0) != (long)sizeof request) {
             return -1;
         }
-        const long result = serve(&socket, control.type == SCM_RIGHTS ? control.fd : -1, &request);
+        (void)cairn_pass_take(&message, &fd, 1);
+        const long result = serve(&socket, fd, &request);
         const int32_t reply = result < 0 ? (int32_t)-result : 0;
 
         if (call(SYS_sendto, socket, (long)&reply, sizeof reply, MSG_NOSIGNAL) != (long)sizeof reply || reply != 0) {

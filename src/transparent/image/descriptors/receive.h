@@ -1,5 +1,5 @@
 /* The side of a restored process in cairn_descriptors_send. receive.c makes its system calls itself
- * and uses no library, errno or global, so the loader and a signal handler can both call it. */
+ * and needs only memcpy and memset, so the loader and a signal handler can both call it. */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_RECEIVE_H
 #define CAIRN_IMAGE_DESCRIPTORS_RECEIVE_H
 

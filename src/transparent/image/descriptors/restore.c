@@ -1,5 +1,6 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -9,7 +10,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 static cairn_status fail(const fd_object *object, const char *action, cairn_error *error)
@@ -142,19 +142,10 @@ const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size
 /* Sends a request, with `fd` unless that is negative. Returns 0 or an errno. */
 static int ask(int socket, const fd_request *request, int fd)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof fd)] = {0};
-    struct iovec buffer = {(void *)request, sizeof *request};
-    struct msghdr message = {.msg_iov = &buffer, .msg_iovlen = 1};
+    struct msghdr message = CAIRN_PASS_MESSAGE(request, sizeof *request, CAIRN_PASS_FDS(1));
     int32_t reply = 0;
 
-    if (fd >= 0) {
-        message.msg_control = control;
-        message.msg_controllen = sizeof control;
-        struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-
-        *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        memcpy(CMSG_DATA(header), &fd, sizeof fd);
-    }
+    cairn_pass_attach(&message, &fd, fd >= 0);
     errno = EPIPE;
     if (TEMP_FAILURE_RETRY(sendmsg(socket, &message, MSG_NOSIGNAL)) != (ssize_t)sizeof *request ||
         cairn_read_all(socket, &reply, sizeof reply) != (ssize_t)sizeof reply) {

@@ -8,6 +8,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
@@ -152,9 +153,7 @@ static claim_state watch_claim(const char *directory, const char *claim, bool wa
         }
         cairn_sleep(pause);
         pause = pause < 0.5 ? pause * 1.5 : pause;
-        /* Opening the directory makes a client of NFS look again. */
-        int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        cairn_close(&fd);
+        cairn_fs_refresh(AT_FDCWD, directory);
     }
     return name[0] == '\0' && errno == ENOENT ? CLAIM_RELEASED : CLAIM_ABANDONED;
 }

@@ -2,13 +2,13 @@
 
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "foundation/os/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -67,18 +67,11 @@ static int execute(cairn_broker_message *message, int file)
 
 static void reply(int broker, const struct msghdr *received, cairn_broker_message *body, int fd)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
-    const struct msghdr message = {.msg_name = received->msg_name,
-                                   .msg_namelen = received->msg_namelen,
-                                   .msg_iov = &(struct iovec){body, sizeof *body},
-                                   .msg_iovlen = 1,
-                                   .msg_control = space,
-                                   .msg_controllen = fd >= 0 ? sizeof space : 0};
-    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+    struct msghdr message = CAIRN_PASS_MESSAGE(body, sizeof *body, CAIRN_PASS_FDS(1));
 
-    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(header), &fd, sizeof fd);
-    if (sendmsg(broker, &message, MSG_NOSIGNAL) < 0) {
+    message.msg_name = received->msg_name;
+    message.msg_namelen = received->msg_namelen;
+    if (sendmsg(broker, cairn_pass_attach(&message, &fd, fd >= 0), MSG_NOSIGNAL) < 0) {
         body->code = errno;
         (void)sendto(broker, body, sizeof *body, MSG_NOSIGNAL, message.msg_name, message.msg_namelen);
     }
@@ -89,27 +82,18 @@ static void reply(int broker, const struct msghdr *received, cairn_broker_messag
  * become another user, and must then be told. */
 void cairn_broker_serve(int broker)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_LEN(sizeof(int))] = {0};
     cairn_broker_message body;
     struct sockaddr_un client;
-    struct msghdr message = {.msg_name = &client,
-                             .msg_namelen = sizeof client,
-                             .msg_iov = &(struct iovec){&body, sizeof body},
-                             .msg_iovlen = 1,
-                             .msg_control = space,
-                             .msg_controllen = sizeof space};
-    const ssize_t got = recvmsg(broker, &message, MSG_CMSG_CLOEXEC);
+    struct msghdr message = CAIRN_PASS_MESSAGE(&body, sizeof body, CAIRN_PASS_SENDER + CAIRN_PASS_FDS(1));
     struct ucred sender = {.uid = (uid_t)-1};
     int file = -1;
 
-    for (struct cmsghdr *header = got >= 0 ? CMSG_FIRSTHDR(&message) : NULL; header != NULL;
-         header = CMSG_NXTHDR(&message, header)) {
-        if (header->cmsg_type == SCM_CREDENTIALS) {
-            memcpy(&sender, CMSG_DATA(header), sizeof sender);
-        } else if (header->cmsg_type == SCM_RIGHTS) {
-            memcpy(&file, CMSG_DATA(header), sizeof file);
-        }
-    }
+    message.msg_name = &client;
+    message.msg_namelen = sizeof client;
+    const ssize_t got = recvmsg(broker, &message, MSG_CMSG_CLOEXEC);
+
+    (void)cairn_pass_part(&message, SCM_CREDENTIALS, &sender, sizeof sender);
+    (void)cairn_pass_take(&message, &file, 1);
     if (got == (ssize_t)sizeof body && (sender.uid == getuid() || getuid() == 0)) {
         body.code = sender.uid == getuid() ? body.code : -1;
         int fd = execute(&body, file);

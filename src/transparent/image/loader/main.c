@@ -1,5 +1,6 @@
 /* cairn-loader: an executable without any library, which the owner turns into a saved process
  * (orders.h). */
+#include "foundation/os/host/passing.h"
 #include "transparent/image/descriptors/receive.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/next_id.h"
@@ -11,7 +12,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 _Noreturn void cairn_loader_main(const uint64_t *initial_stack);
@@ -71,19 +71,13 @@ static void reply(long result, size_t index)
 /* Returns the number of orders. */
 static size_t receive(void)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fds)] = {0};
-    struct msghdr message = {.msg_iov = &(struct iovec){orders, sizeof orders},
-                             .msg_iovlen = 1,
-                             .msg_control = space,
-                             .msg_controllen = sizeof space};
-    const struct cmsghdr *header = (const struct cmsghdr *)(const void *)space;
+    struct msghdr message = CAIRN_PASS_MESSAGE(orders, sizeof orders, CAIRN_PASS_FDS(CAIRN_BATCH_FDS));
     const long bytes = CAIRN_SYSTEM_CALL(SYS_recvmsg, owner, &message, 0);
 
     if (bytes <= 0 || (message.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0) {
         fail();
     }
-    fd_count = message.msg_controllen > 0 ? (header->cmsg_len - CMSG_LEN(0)) / sizeof *fds : 0;
-    memcpy(fds, CMSG_DATA(header), fd_count * sizeof *fds);
+    fd_count = cairn_pass_take(&message, fds, CAIRN_BATCH_FDS);
     return (size_t)bytes / sizeof *orders;
 }
 

@@ -3,13 +3,13 @@
  * needed. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "foundation/os/time.h"
 #include "transparent/image/restore/parts.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define IN_FLIGHT_SECONDS 30.0
@@ -27,18 +27,11 @@ static bool fail(cairn_batch *batch, const char *step, int error_number)
 
 static bool send_orders(cairn_batch *batch)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof batch->fds)] = {0};
-    const size_t fd_bytes = batch->fd_count * sizeof *batch->fds;
-    const struct msghdr message = {.msg_iov =
-                                       &(struct iovec){batch->orders, batch->order_count * sizeof *batch->orders},
-                                   .msg_iovlen = 1,
-                                   .msg_control = space,
-                                   .msg_controllen = fd_bytes > 0 ? CMSG_SPACE(fd_bytes) : 0};
-    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+    struct msghdr message =
+        CAIRN_PASS_MESSAGE(batch->orders, batch->order_count * sizeof *batch->orders, CAIRN_PASS_FDS(CAIRN_BATCH_FDS));
     const double deadline = cairn_monotonic() + IN_FLIGHT_SECONDS;
 
-    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(fd_bytes), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(header), batch->fds, fd_bytes);
+    cairn_pass_attach(&message, batch->fds, batch->fd_count);
     while (TEMP_FAILURE_RETRY(sendmsg(batch->socket, &message, MSG_NOSIGNAL)) < 0) {
         /* All ranks of a host share one limit on the descriptors that are on their way. */
         if (errno != ETOOMANYREFS || cairn_monotonic() > deadline) {
@@ -75,17 +68,16 @@ static bool send_data(cairn_batch *batch)
     return true;
 }
 
-static bool receive_reply(cairn_batch *batch, int socket, cairn_order_reply *reply, struct msghdr *message)
+static bool receive_reply(cairn_batch *batch, int socket, cairn_order_reply *reply, struct ucred *sender)
 {
-    struct iovec data = {reply, sizeof *reply};
+    struct msghdr message = CAIRN_PASS_MESSAGE(reply, sizeof *reply, CAIRN_PASS_SENDER);
 
     if (batch->status != CAIRN_OK) {
         return false;
     }
-    message->msg_iov = &data;
-    message->msg_iovlen = 1;
-    const ssize_t got = TEMP_FAILURE_RETRY(recvmsg(socket, message, 0));
-    message->msg_iov = NULL;
+    const ssize_t got = TEMP_FAILURE_RETRY(recvmsg(socket, &message, 0));
+
+    (void)cairn_pass_part(&message, SCM_CREDENTIALS, sender, sizeof *sender);
     return got == (ssize_t)sizeof *reply || fail(batch, "cannot hear " CAIRN_LOADER_NAME, got < 0 ? errno : EPIPE);
 }
 
@@ -108,13 +100,11 @@ bool cairn_batch_connect(cairn_batch *batch, int ends[2])
 
 bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply, pid_t *pid)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred))] = {0};
-    struct ucred sender;
+    struct ucred sender = {0};
 
-    if (!receive_reply(batch, socket, reply, &(struct msghdr){.msg_control = space, .msg_controllen = sizeof space})) {
+    if (!receive_reply(batch, socket, reply, &sender)) {
         return false;
     }
-    memcpy(&sender, CMSG_DATA((const struct cmsghdr *)(const void *)space), sizeof sender);
     *pid = sender.pid;
     return (sender.pid > 0 && pass_credentials(socket, false)) || fail(batch, "cannot find " CAIRN_LOADER_NAME, ESRCH);
 }
@@ -132,7 +122,7 @@ bool cairn_batch_execute(cairn_batch *batch)
     const size_t count = batch->order_count;
     cairn_order_reply reply = {0};
 
-    if (count > 0 && cairn_batch_post(batch) && receive_reply(batch, batch->socket, &reply, &(struct msghdr){0}) &&
+    if (count > 0 && cairn_batch_post(batch) && receive_reply(batch, batch->socket, &reply, &(struct ucred){0}) &&
         reply.result < 0) {
         return fail(batch, reply.index < count ? batch->steps[reply.index] : CAIRN_LOADER_NAME, (int)-reply.result);
     }

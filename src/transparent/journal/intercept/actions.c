@@ -1,5 +1,6 @@
 #include "transparent/journal/intercept/actions.h"
 
+#include "foundation/os/host/peek.h"
 #include "foundation/os/rank/restart.h"
 #include "transparent/journal/intercept/caller.h"
 
@@ -73,7 +74,7 @@ bool jn_actions_answer(const jn_channel *channel, const jn_call *call)
     if (channel->listener < 0 || call->number != SYS_rt_sigaction || !is_asynchronous(signal) || signal == SIGKILL ||
         signal == SIGSTOP || call->arguments[3] != sizeof action.mask ||
         syscall(SYS_tgkill, getpid(), call->thread, 0) != 0 ||
-        (address != 0 && jn_read_memory(call->thread, address, &action, sizeof action) != 0) ||
+        (address != 0 && cairn_peek(call->thread, address, &action, sizeof action) != 0) ||
         !exchange(signal, NULL, &before) || !exchange(signal, NULL, old)) {
         return false;
     }

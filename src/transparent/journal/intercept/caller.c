@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 
 #include <errno.h>
@@ -9,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #define PAGE 4096
@@ -100,29 +100,11 @@ pid_t jn_process_of(pid_t thread)
     return process;
 }
 
-int jn_read_memory(pid_t thread, uint64_t address, void *data, size_t bytes)
-{
-    const ssize_t got =
-        process_vm_readv(thread, &(struct iovec){data, bytes}, 1, &(struct iovec){(void *)address, bytes}, 1, 0);
-
-    if (got < 0 && (errno == ENOSYS || errno == EPERM)) { /* some containers forbid only this call */
-        char path[JN_LINK_BYTES];
-
-        (void)snprintf(path, sizeof path, JN_PROC "/%d/mem", thread);
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
-        const int failure = fd < 0 ? EPERM : cairn_pread_all(fd, data, bytes, address) == (ssize_t)bytes ? 0 : EFAULT;
-
-        cairn_close(&fd);
-        return failure;
-    }
-    return got < 0 ? errno : (size_t)got == bytes ? 0 : EFAULT;
-}
-
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
         const size_t bytes = jn_min(PAGE - ((address + done) % PAGE), CAIRN_PATH_BYTES - done);
-        const int failure = jn_read_memory(thread, address + done, text + done, bytes);
+        const int failure = cairn_peek(thread, address + done, text + done, bytes);
 
         if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {
             return failure;
@@ -136,23 +118,4 @@ const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd)
 {
     (void)snprintf(link, JN_LINK_BYTES, fd == AT_FDCWD ? JN_PROC "/%d/cwd" : JN_PROC "/%d/fd/%d", thread, fd);
     return link;
-}
-
-void jn_each_process(pid_t process, void (*each)(void *context, pid_t process), void *context)
-{
-    cairn_dir threads = cairn_proc_threads(process);
-
-    each(context, process);
-    for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
-        char file[JN_LINK_BYTES];
-        uint32_t child;
-
-        (void)snprintf(file, sizeof file, "task/%d/children", thread);
-        char *children = cairn_proc_read(process, file, NULL);
-        for (const char *at = children; at != NULL && cairn_take_spaces(&at) && cairn_take_u32(&at, &child);) {
-            jn_each_process((pid_t)child, each, context);
-        }
-        free(children);
-    }
-    cairn_dir_close(&threads);
 }

@@ -32,7 +32,6 @@ int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *pos
 bool jn_has_left(pid_t thread, int number);
 pid_t jn_process_of(pid_t thread);
 
-int jn_read_memory(pid_t thread, uint64_t address, void *data, size_t bytes);
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
 
 /* Writes the link in /proc of a descriptor, or of the working directory for AT_FDCWD. Returns
@@ -54,8 +53,5 @@ int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *t
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);
 void jn_place_free(jn_place *place);
-
-/* Calls `each` for a process and all its descendants. */
-void jn_each_process(pid_t process, void (*each)(void *context, pid_t process), void *context);
 
 #endif

@@ -3,6 +3,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/intercept/actions.h"
 
@@ -11,7 +12,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 /* The listener's interface, which the oldest headers lack. */
@@ -36,11 +36,6 @@ typedef enum step { HAS_LISTENER, NEEDS_TRACER, ALLOWS_TRACER, HAS_NO_FILTER } s
 typedef struct greeting {
     int32_t step, pid, error;
 } greeting;
-
-typedef union one_descriptor {
-    struct cmsghdr header;
-    char bytes[CMSG_SPACE(sizeof(int))];
-} one_descriptor;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
 {
@@ -71,15 +66,10 @@ void jn_channel_close(jn_channel *channel)
 static int greet(int socket, step which, int error, int fd)
 {
     greeting message = {(int32_t)which, (int32_t)syscall(SYS_getpid), error};
-    one_descriptor control = {
-        .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
-    const struct msghdr header = {.msg_iov = &(struct iovec){&message, sizeof message},
-                                  .msg_iovlen = 1,
-                                  .msg_control = fd >= 0 ? &control : NULL,
-                                  .msg_controllen = fd >= 0 ? sizeof control : 0};
+    struct msghdr header = CAIRN_PASS_MESSAGE(&message, sizeof message, CAIRN_PASS_FDS(1));
     int32_t answer = -EPIPE;
 
-    memcpy(CMSG_DATA(&control.header), &fd, sizeof fd);
+    cairn_pass_attach(&header, &fd, fd >= 0);
     if (TEMP_FAILURE_RETRY(sendmsg(socket, &header, MSG_NOSIGNAL)) < 0 ||
         TEMP_FAILURE_RETRY(recv(socket, &answer, sizeof answer, 0)) < 0) {
         return -errno;
@@ -160,20 +150,17 @@ void jn_channel_reply(const jn_channel *channel, int32_t answer)
 cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *error)
 {
     greeting message = {.step = HAS_NO_FILTER};
-    one_descriptor control = {0};
-    struct msghdr header = {.msg_iov = &(struct iovec){&message, sizeof message},
-                            .msg_iovlen = 1,
-                            .msg_control = &control,
-                            .msg_controllen = sizeof control};
+    struct msghdr header = CAIRN_PASS_MESSAGE(&message, sizeof message, CAIRN_PASS_FDS(1));
+    int listener = -1;
     int32_t answer = 0;
 
     if (recvmsg(channel->greeting[0], &header, MSG_CMSG_CLOEXEC) < 0) {
         message.error = errno;
     }
     channel->first = message.pid;
-    if (message.step == HAS_LISTENER && header.msg_controllen >= CMSG_LEN(sizeof(int))) {
+    if (message.step == HAS_LISTENER && cairn_pass_take(&header, &listener, 1) == 1) {
         cairn_close(&channel->listener);
-        memcpy(&channel->listener, CMSG_DATA(&control.header), sizeof(int));
+        channel->listener = listener;
         (void)ioctl(channel->listener, NOTIF_SET_FLAGS, SYNC_WAKE_UP); /* Linux 6.6 */
     } else if (message.step == HAS_LISTENER) {
         answer = -EMFILE;

@@ -2,6 +2,7 @@
  * so /dev/stdout and /dev/fd, would otherwise lead to this process. */
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/intercept/caller.h"
 
@@ -10,10 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-#define PROC_TYPE 0x9fa0
 #define LINKS_MAX 40 /* as in the kernel */
 
 static const char *own_link(char link[static JN_LINK_BYTES], int fd)
@@ -77,13 +76,6 @@ static int read_path(const char *link, bool is_directory, char **path)
     return failure;
 }
 
-static bool is_in_proc(const char *path)
-{
-    struct statfs about;
-
-    return statfs(path, &about) == 0 && about.f_type == PROC_TYPE;
-}
-
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
 {
     int failure = jn_look_through(link, false, &place->state);
@@ -101,7 +93,7 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
         place->path = NULL;
         /* The /proc of a PID namespace has other files under the same names, and none rolls
          * back. */
-        place->state.links = is_in_proc(link) ? 0 : place->state.links;
+        place->state.links = cairn_fs_type_at(link) == CAIRN_FS_PROC ? 0 : place->state.links;
     }
     return failure;
 }
@@ -148,7 +140,7 @@ static bool names_caller(const walk *w, const char *component)
     char link[JN_LINK_BYTES];
 
     return (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0) &&
-           is_in_proc(own_link(link, w->fd));
+           cairn_fs_type_at(own_link(link, w->fd)) == CAIRN_FS_PROC;
 }
 
 /* Sets *name to the last component, unless the path ends in "." or in the link of a descriptor. */
@@ -160,7 +152,6 @@ static int walk_path(walk *w, bool follows, const char **name)
         char target[CAIRN_PATH_BYTES + 1];
         char *component = w->rest;
         const size_t length = strcspn(component, "/");
-        struct statfs about;
 
         w->rest += length + strspn(component + length, "/");
         component[length] = '\0';
@@ -168,6 +159,7 @@ static int walk_path(walk *w, bool follows, const char **name)
         const bool is_dots = strcmp(component, ".") == 0 || strcmp(component, "..") == 0;
         const ssize_t bytes = is_last && !follows ? -1 : readlinkat(w->fd, component, target, sizeof target - 1);
         const bool is_link = bytes >= 0 || (errno == ENAMETOOLONG && (follows || !is_last));
+        const uint32_t link_type = is_link ? cairn_fs_type(w->fd) : 0;
 
         target[bytes > 0 ? bytes : 0] = '\0';
         if ((follows || !is_last) && names_caller(w, component)) {
@@ -175,7 +167,7 @@ static int walk_path(walk *w, bool follows, const char **name)
             failure = begin_at(w, target);
         } else if (!is_link && is_last && !is_dots) {
             *name = component;
-        } else if (is_link && fstatfs(w->fd, &about) == 0 && about.f_type != PROC_TYPE) {
+        } else if (link_type != 0 && link_type != CAIRN_FS_PROC) {
             failure = bytes < 0 ? ENOENT : redirect(w, target);
         } else {
             failure = enter(w, component);

@@ -1,11 +1,11 @@
 #include "transparent/journal/store/disk.h"
 
-#include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/core/sets.h"
@@ -14,18 +14,9 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/sysmacros.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #define NS INT64_C(1000000000)
-
-/* Types of statfs(2): ext4, XFS, btrfs, F2FS, ZFS, bcachefs, tmpfs, ramfs, hugetlbfs, overlayfs. */
-static const uint32_t local_types[] = {0xef53,     0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1,
-                                       0xca451a4e, 0x01021994, 0x858458f6, 0x958458f6, 0x794c7630};
-/* proc, sysfs, cgroup, cgroup2, devpts, debugfs, tracefs, securityfs, selinuxfs, mqueue,
- * resctrl. */
-static const uint32_t virtual_types[] = {0x9fa0,     0x62656572, 0x27e0eb,   0x63677270, 0x1cd1,   0x64626720,
-                                         0x74726163, 0x73636673, 0xf97cff8c, 0x19800202, 0x7655821};
 
 /* A path as a directory and a rest that the kernel accepts. */
 typedef struct spot {
@@ -74,24 +65,18 @@ int jn_open(const char *path, int flags)
     return at.directory == -1 ? -1 : openat(at.directory, at.rest, flags | O_CLOEXEC, 0600);
 }
 
-static bool has_type(const char *directory, const uint32_t *types, size_t count)
+static cairn_fs_kind kind_of(const char *directory)
 {
-    struct statfs about;
     int fd = jn_open(directory, O_PATH);
-    const bool is_known = fd >= 0 && fstatfs(fd, &about) == 0;
+    const uint32_t type = cairn_fs_type(fd);
 
     cairn_close(&fd);
-    for (size_t i = 0; is_known && i < count; i++) {
-        if (types[i] == (uint32_t)about.f_type) {
-            return true;
-        }
-    }
-    return false;
+    return cairn_fs_kind_of(type);
 }
 
 bool jn_is_virtual(const char *directory)
 {
-    return has_type(directory, virtual_types, CAIRN_COUNT_OF(virtual_types));
+    return kind_of(directory) == CAIRN_FS_VIRTUAL;
 }
 
 bool jn_is_session(const char *name, size_t length)
@@ -141,22 +126,15 @@ static bool is_descriptor(const char *path)
     return cairn_path_is_within(path, JN_PROC) && strstr(path, "/fd/") != NULL;
 }
 
-/* NFS checks its cache of a directory's names when the directory is opened. */
-static void refresh_parent(const spot *at)
-{
-    char parent[CAIRN_PATH_BYTES];
-    int fd = openat(at->directory, cairn_path_parent(parent, at->rest), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    cairn_close(&fd);
-}
-
 static int look(void *context, const char *path, bool fresh, jn_state *state)
 {
     const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
     SPOT(at, path);
 
     if (fresh && at.directory != -1 && !is_descriptor(path)) {
-        refresh_parent(&at);
+        char parent[CAIRN_PATH_BYTES];
+
+        cairn_fs_refresh(at.directory, cairn_path_parent(parent, at.rest));
     }
     int failure = examine(at.directory, at.rest, flags, fresh, state);
 
@@ -180,7 +158,7 @@ static int classify(void *context, const char *path, uint32_t *flags)
     jn_state state;
     const int failure = look(context, path, false, &state);
 
-    if (has_type(path, local_types, CAIRN_COUNT_OF(local_types))) {
+    if (kind_of(path) == CAIRN_FS_LOCAL) {
         *flags = state.device != disk->shared_device ? JN_PRIVATE : 0;
     } else {
         *flags = JN_REMOTE;

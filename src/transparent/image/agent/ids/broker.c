@@ -1,10 +1,10 @@
 /* Requests to the keeper outside the namespaces (keeper/broker.h), and the memfds of the owner. */
 #include "transparent/image/keeper/broker.h"
+#include "foundation/os/host/passing.h"
 #include "transparent/image/agent/parts.h"
 
 #include <fcntl.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/un.h>
 
 #define REPEAT(call)                                                                                                   \
@@ -17,24 +17,17 @@
 
 static long exchange(long socket, cairn_broker_message *body, int fd)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
-    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
-    struct msghdr message = {.msg_iov = &(struct iovec){body, sizeof *body},
-                             .msg_iovlen = 1,
-                             .msg_control = space,
-                             .msg_controllen = fd >= 0 ? sizeof space : 0};
+    struct msghdr request = CAIRN_PASS_MESSAGE(body, sizeof *body, CAIRN_PASS_FDS(1));
+    struct msghdr reply = CAIRN_PASS_MESSAGE(body, sizeof *body, CAIRN_PASS_FDS(1));
     const bool gets_descriptor = body->code == CAIRN_BROKER_OPEN_MEMFD;
+    long result =
+        REPEAT(CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, cairn_pass_attach(&request, &fd, fd >= 0), MSG_NOSIGNAL));
 
-    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(header), &fd, sizeof fd);
-    long result = REPEAT(CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL));
-    message.msg_controllen = sizeof space;
-    result = result >= 0 ? REPEAT(CAIRN_SYSTEM_CALL(SYS_recvmsg, socket, &message, MSG_CMSG_CLOEXEC)) : result;
+    result = result >= 0 ? REPEAT(CAIRN_SYSTEM_CALL(SYS_recvmsg, socket, &reply, MSG_CMSG_CLOEXEC)) : result;
     if (result < 0 || body->code != 0 || !gets_descriptor) {
         return result < 0 ? result : -body->code;
     }
-    memcpy(&fd, CMSG_DATA(header), sizeof fd);
-    return message.msg_controllen >= CMSG_LEN(sizeof fd) ? fd : -EMFILE;
+    return cairn_pass_take(&reply, &fd, 1) == 1 ? fd : -EMFILE;
 }
 
 long cairn_broker_ask(cairn_broker_message *body, int fd)

@@ -1,6 +1,7 @@
 /* The order in which sockets are restored, and the filling of their queues. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 #include "transparent/image/descriptors/sockets/peer_mark.h"
@@ -82,21 +83,15 @@ static bool send_stream(int from, int to, const fd_message *message)
 /* `to` has no bytes for a connected sender. */
 static bool send_message(const cairn_descriptors *model, int from, fd_address to, const fd_message *message)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(FD_MAX_RIGHTS * sizeof(int))] = {0};
-    const size_t right_bytes = message->slot_count * sizeof(int);
-    const struct msghdr header = {.msg_name = to.bytes > 0 ? &to.any : NULL,
-                                  .msg_namelen = to.bytes,
-                                  .msg_iov = &(struct iovec){(void *)message->data, message->bytes},
-                                  .msg_iovlen = 1,
-                                  .msg_control = control,
-                                  .msg_controllen = right_bytes > 0 ? CMSG_SPACE(right_bytes) : 0};
-    struct cmsghdr *rights = (struct cmsghdr *)(void *)control;
+    struct msghdr header = CAIRN_PASS_MESSAGE(message->data, message->bytes, CAIRN_PASS_FDS(FD_MAX_RIGHTS));
+    int fds[FD_MAX_RIGHTS];
 
-    *rights = (struct cmsghdr){.cmsg_len = CMSG_LEN(right_bytes), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
     for (uint32_t i = 0; i < message->slot_count; i++) {
-        memcpy(control + CMSG_LEN(i * sizeof(int)),
-               &model->descriptions[model->slots[message->slots[i]].description].fd, sizeof(int));
+        fds[i] = model->descriptions[model->slots[message->slots[i]].description].fd;
     }
+    cairn_pass_attach(&header, fds, message->slot_count);
+    header.msg_name = to.bytes > 0 ? &to.any : NULL;
+    header.msg_namelen = to.bytes;
     errno = ENOBUFS;
     return cairn_socket_set(from, SO_SNDBUF, INT_MAX / 2) &&
            sendmsg(from, &header, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)message->bytes;

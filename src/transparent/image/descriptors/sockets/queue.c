@@ -2,6 +2,7 @@
  * transit gives duplicates of them, and these are described like those of a process. */
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/passing.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 
 #include <errno.h>
@@ -53,14 +54,11 @@ static void close_rights(peeked *message)
 /* A negative offset means the head of the queue. */
 static void peek(int fd, int offset, size_t capacity, int flags, peeked *message)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof message->rights) + 1024];
-    struct msghdr header = {.msg_name = message->from.terminated,
-                            .msg_namelen = sizeof(struct sockaddr_un),
-                            .msg_iov = &(struct iovec){message->data, capacity},
-                            .msg_iovlen = 1,
-                            .msg_control = control,
-                            .msg_controllen = sizeof control};
+    struct msghdr header = CAIRN_PASS_MESSAGE(message->data, capacity, CAIRN_PASS_FDS(FD_MAX_RIGHTS) + 1024);
+    struct ucred sender;
 
+    header.msg_name = message->from.terminated;
+    header.msg_namelen = sizeof(struct sockaddr_un);
     close_rights(message);
     message->from = (fd_address){.terminated = ""};
     message->has_credentials = false;
@@ -72,13 +70,8 @@ static void peek(int fd, int offset, size_t capacity, int flags, peeked *message
     }
     message->from.bytes =
         header.msg_namelen < sizeof(struct sockaddr_un) ? header.msg_namelen : sizeof(struct sockaddr_un);
-    for (struct cmsghdr *part = CMSG_FIRSTHDR(&header); part != NULL; part = CMSG_NXTHDR(&header, part)) {
-        if (part->cmsg_level == SOL_SOCKET && part->cmsg_type == SCM_RIGHTS) {
-            message->right_count = (uint32_t)((part->cmsg_len - CMSG_LEN(0)) / sizeof(int));
-            memcpy(message->rights, CMSG_DATA(part), message->right_count * sizeof(int));
-        }
-        message->has_credentials |= part->cmsg_level == SOL_SOCKET && part->cmsg_type == SCM_CREDENTIALS;
-    }
+    message->right_count = (uint32_t)cairn_pass_take(&header, message->rights, FD_MAX_RIGHTS);
+    message->has_credentials = cairn_pass_part(&header, SCM_CREDENTIALS, &sender, sizeof sender) > 0;
     if ((header.msg_flags & MSG_CTRUNC) != 0) {
         message->bytes = -1;
         errno = EMFILE;

@@ -1,12 +1,19 @@
 /* The processes below one of this host, and what they use. They may come and go meanwhile. */
-#ifndef CAIRN_OS_DESCENDANTS_H
-#define CAIRN_OS_DESCENDANTS_H
+#ifndef CAIRN_OS_HOST_DESCENDANTS_H
+#define CAIRN_OS_HOST_DESCENDANTS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
+typedef struct cairn_pids {
+    pid_t *items; /* the caller frees it */
+    size_t count, capacity;
+} cairn_pids;
+
+/* Appends the children of one thread. False: the list may be incomplete. */
+bool cairn_add_children(cairn_pids *list, pid_t pid, pid_t thread);
 /* Lists the children of `pid`, theirs and so on, parents first; zombies too. The caller frees the
  * list. It is incomplete without memory, and empty on a kernel without CONFIG_PROC_CHILDREN. */
 pid_t *cairn_descendants(pid_t pid, size_t *count);

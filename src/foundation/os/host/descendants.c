@@ -1,4 +1,4 @@
-#include "foundation/os/rank/descendants.h"
+#include "foundation/os/host/descendants.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -9,38 +9,37 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-typedef struct pid_list {
-    pid_t *items;
-    size_t count, capacity;
-} pid_list;
-
-static void add_children(pid_list *list, pid_t parent)
+bool cairn_add_children(cairn_pids *list, pid_t pid, pid_t thread)
 {
-    cairn_dir threads = cairn_proc_threads(parent);
-    char file[64];
+    char file[48];
 
-    for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
-        (void)snprintf(file, sizeof file, "task/%d/children", (int)thread);
-        char *text = cairn_proc_read(parent, file, NULL);
-        const char *at = text;
-        uint32_t child = 0;
+    (void)snprintf(file, sizeof file, "task/%d/children", (int)thread);
+    char *text = cairn_proc_read(pid, file, NULL);
+    const char *at = text;
+    bool ok = text != NULL;
 
-        while (cairn_take_u32(&at, &child) && cairn_take_spaces(&at) &&
-               CAIRN_RESERVE(list->items, list->capacity, list->count + 1)) {
+    for (uint32_t child = 0; ok && cairn_take_spaces(&at) && cairn_take_u32(&at, &child);) {
+        ok = CAIRN_RESERVE(list->items, list->capacity, list->count + 1);
+        if (ok) {
             list->items[list->count++] = (pid_t)child;
         }
-        free(text);
     }
-    cairn_dir_close(&threads);
+    free(text);
+    return ok;
 }
 
 pid_t *cairn_descendants(pid_t pid, size_t *count)
 {
-    pid_list list = {0};
+    cairn_pids list = {0};
 
-    add_children(&list, pid);
-    for (size_t i = 0; i < list.count; i++) {
-        add_children(&list, list.items[i]);
+    for (size_t i = 0; i <= list.count; i++) {
+        const pid_t parent = i == 0 ? pid : list.items[i - 1];
+        cairn_dir threads = cairn_proc_threads(parent);
+
+        for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
+            (void)cairn_add_children(&list, parent, thread);
+        }
+        cairn_dir_close(&threads);
     }
     *count = list.count;
     return list.items;

@@ -1,0 +1,65 @@
+#include "foundation/os/host/filesystem.h"
+
+#include "foundation/os/file.h"
+
+#include <fcntl.h>
+#include <sys/vfs.h>
+
+uint32_t cairn_fs_type(int fd)
+{
+    struct statfs about;
+
+    return fstatfs(fd, &about) == 0 ? (uint32_t)about.f_type : 0;
+}
+
+uint32_t cairn_fs_type_at(const char *path)
+{
+    struct statfs about;
+
+    return statfs(path, &about) == 0 ? (uint32_t)about.f_type : 0;
+}
+
+/* The numbers are spelled out, since linux/magic.h lacks many of them. */
+cairn_fs_kind cairn_fs_kind_of(uint32_t type)
+{
+    switch (type) {
+    case 0xef53:     /* ext2, ext3, ext4 */
+    case 0x58465342: /* XFS */
+    case 0x9123683e: /* btrfs */
+    case 0xf2f52010: /* F2FS */
+    case 0x2fc12fc1: /* ZFS */
+    case 0xca451a4e: /* bcachefs */
+    case 0x858458f6: /* ramfs */
+    case 0x958458f6: /* hugetlbfs */
+    case 0x794c7630: /* overlayfs */
+    case CAIRN_FS_TMPFS:
+        return CAIRN_FS_LOCAL;
+    case 0x47504653: /* GPFS */
+    case 0x00c36400: /* Ceph */
+    case 0x01161970: /* GFS2 */
+    case 0x7461636f: /* OCFS2 */
+        return CAIRN_FS_CLUSTER;
+    case 0x62656572: /* sysfs */
+    case 0x0027e0eb: /* cgroup */
+    case 0x63677270: /* cgroup2 */
+    case 0x1cd1:     /* devpts */
+    case 0x64626720: /* debugfs */
+    case 0x74726163: /* tracefs */
+    case 0x73636673: /* securityfs */
+    case 0xf97cff8c: /* selinuxfs */
+    case 0x07655821: /* resctrl */
+    case CAIRN_FS_MQUEUE:
+    case CAIRN_FS_PROC:
+        return CAIRN_FS_VIRTUAL;
+    default:
+        return CAIRN_FS_OTHER;
+    }
+}
+
+/* NFS checks its cache of a directory's names when the directory is opened. */
+void cairn_fs_refresh(int base, const char *directory)
+{
+    int fd = openat(base, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    cairn_close(&fd);
+}

@@ -1,0 +1,29 @@
+/* The types of file systems, and what follows from them. */
+#ifndef CAIRN_OS_HOST_FILESYSTEM_H
+#define CAIRN_OS_HOST_FILESYSTEM_H
+
+#include <stdint.h>
+
+/* The types that callers single out. */
+#define CAIRN_FS_LUSTRE 0x0bd00bd0U
+#define CAIRN_FS_MQUEUE 0x19800202U
+#define CAIRN_FS_NFS    0x6969U
+#define CAIRN_FS_PROC   0x9fa0U
+#define CAIRN_FS_TMPFS  0x01021994U
+
+typedef enum cairn_fs_kind {
+    CAIRN_FS_OTHER,   /* other hosts may see it: NFS, Lustre, FUSE and all unknown ones */
+    CAIRN_FS_LOCAL,   /* no other host sees it */
+    CAIRN_FS_CLUSTER, /* shared, and flock always excludes the other hosts */
+    CAIRN_FS_VIRTUAL, /* its files hold no data, as in /proc */
+} cairn_fs_kind;
+
+/* The f_type of statfs(2), or 0 if that fails. `fd` may have O_PATH. */
+uint32_t cairn_fs_type(int fd);
+uint32_t cairn_fs_type_at(const char *path);
+cairn_fs_kind cairn_fs_kind_of(uint32_t type);
+/* Makes a client of NFS see the names that other hosts have changed in a directory. `base` is as
+ * for openat(2). */
+void cairn_fs_refresh(int base, const char *directory);
+
+#endif
