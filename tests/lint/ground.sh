@@ -50,6 +50,7 @@ clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
 memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_readv
 memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
 memory src/transparent/journal/tracer/main.c reads one instruction of a thread that it traces
+variables src/command/cli/run/usage.c names them in its help
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
