@@ -40,7 +40,8 @@ foreach(directory unit lint sim fuzz mpi released cluster bench)
   add_subdirectory(${directory})
 endforeach()
 if(CAIRN_SANITIZE) # what takes longer to optimise than it runs
-  foreach(target command command_supervisor command_client extras_tables_client extras_serve foundation_usage
+  foreach(target command_cli extras_tables_cli extras_viewers_cli extras_serve_cli extras_scan_cli
+          command_supervisor command_client extras_tables_client extras_serve foundation_usage
           protocols_trace extras_viewers_export foundation_sealed extras_scan_plan)
     if(TARGET cairn_${target})
       target_compile_options(cairn_${target} PRIVATE -O0)

@@ -9,8 +9,13 @@ set(share ${CMAKE_INSTALL_DATADIR}/cairn)
 install(TARGETS cairn_command RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)
 set(doc ${CMAKE_INSTALL_DATADIR}/doc/cairn)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${doc} COMPONENT runtime RENAME copyright)
-install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION ${doc} COMPONENT runtime)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${doc} COMPONENT runtime PATTERN internals EXCLUDE)
+foreach(page README CHANGELOG ARCHITECTURE CONTRIBUTING)
+  install(FILES ${PROJECT_SOURCE_DIR}/${page}.md DESTINATION ${doc} COMPONENT runtime)
+endforeach()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${doc} COMPONENT runtime)
+foreach(directory data slurm) # the manual links to these
+  install(FILES ${PROJECT_SOURCE_DIR}/${directory}/README.md DESTINATION ${doc}/${directory} COMPONENT runtime)
+endforeach()
 
 # Pages for man(1), and what a shell completes: build/share, made by the programs themselves, which therefore have to run here.
 set(jobs)

@@ -1,9 +1,9 @@
 #include "rank/hooks.h"
 
-#include "extras/tables/rank/tables.h"
 #include "rank/membership/stacks.h"
 #include "rank/recovery/partner/partner.h"
 #include "rank/recovery/recover.h"
+#include "rank/runtime/modules.h"
 
 #include <unistd.h>
 
@@ -19,7 +19,9 @@ static void drive(cairn_process *p)
         cairn_consensus_drive(p, now);
         cairn_socket_gather(p, false);
         cairn_checkpoint_settle(p); /* what was chosen */
-        cairn_tables_drive(p, now);
+        CAIRN_FOR_MODULES_WITH(drive) {
+            module->drive(p, now);
+        }
     }
     if (__builtin_expect(p->survive, 0)) {
         cairn_agree_on_lost(p);
@@ -147,13 +149,16 @@ static bool take_frame(cairn_process *p, const cairn_frame *frame)
         cairn_consensus_frame(p, frame);
         cairn_socket_gather(p, false);
         return true;
-    case CAIRN_KIND_TABLE:
-        cairn_tables_frame(p, frame);
-        return true;
     case CAIRN_KIND_COPY:
         cairn_copies_frame(p, frame, false);
         return true;
     default:
+        CAIRN_FOR_MODULES_WITH(frame) {
+            if (module->frame_kind == frame->envelope->kind) {
+                module->frame(p, frame);
+                return true;
+            }
+        }
         return false;
     }
 }
@@ -172,8 +177,6 @@ const cairn_hooks cairn_hook_table = {.drive = drive,
                                       .first_send = cairn_checkpoint_sends,
                                       .waits_for_held = cairn_checkpoint_waits_for_held,
                                       .others_stand_still = cairn_no_copy_stops_others,
-                                      .ask_table = cairn_tables_ask,
-                                      .forget_table = cairn_tables_forget,
                                       .patience = cairn_checkpoint_patience,
                                       .lost = cairn_checkpoint_lost,
                                       .recorded = cairn_copies_taken,

@@ -1,5 +1,4 @@
 /* Joining and leaving the job. */
-#include "extras/tables/rank/tables.h"
 #include "rank/hooks.h"
 #include "rank/membership/result.h"
 #include "rank/recovery/partner/partner.h"
@@ -8,12 +7,9 @@
 #include "foundation/base/invariant.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "rank/runtime/modules.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
-
-#if CAIRN_HAVE_TRANSPARENT
-#include "transparent/undo_files/files.h"
-#endif
 
 #include <stdlib.h>
 #include <string.h>
@@ -194,11 +190,9 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         fprintf(stderr, "cairn: rank %u cannot be replaced: %s\n", p->self, p->error.text);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
-#if CAIRN_HAVE_TRANSPARENT
-    if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
-        cairn_undo_files_join(p);
+    CAIRN_FOR_MODULES_WITH(joined) {
+        module->joined(p);
     }
-#endif
     cairn_beat_job_begins(p);
     cairn_tracing_joined(p);
     *out = p;
@@ -207,22 +201,6 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 }
 
 /* ---------------------------------------------------------------- leaving */
-
-/* The others get the last writes of lazy tables, since the next launch may be without this process.
- * One that is cut off or hangs is not waited for long. */
-static cairn_status ship_tables(cairn_process *p)
-{
-    const uint64_t until = cairn_now_us() + UINT64_C(5000000);
-    waiting w = {0};
-    cairn_status status = CAIRN_OK;
-
-    cairn_tables_hurry(p);
-    while (status == CAIRN_OK && !cairn_tables_have_shipped(p) && cairn_now_us() < until) {
-        status = cairn_pause(p, &w);
-        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
-    }
-    return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
-}
 
 static cairn_status await_snapshots(cairn_process *p)
 {
@@ -252,7 +230,9 @@ static cairn_status quiesce(cairn_process *p)
 
     status = status == CAIRN_OK ? cairn_final_snapshot(p) : status;
     status = status == CAIRN_OK ? await_snapshots(p) : status; /* the pruning after it */
-    status = status == CAIRN_OK ? ship_tables(p) : status;
+    CAIRN_FOR_MODULES_WITH(leave) {
+        status = status == CAIRN_OK ? module->leave(p) : status;
+    }
     return status == CAIRN_OK ? cairn_await_all_leaving(p) : status;
 }
 
@@ -277,7 +257,9 @@ cairn_status cairn_finalize(cairn_process *p)
     cairn_flush_end(p);
     cairn_writer_end(&p->writer);
     cairn_writer_drive(&p->writer); /* what it had done last */
-    cairn_tables_end(p);
+    CAIRN_FOR_MODULES_WITH(end) {
+        module->end(p);
+    }
     cairn_consensus_end(p);
     cairn_driver_close(p);
     if (!p->stopped) {

@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 cp "$3" "$work/list"
 mkdir "$work/src"
 
-lower="rank_runtime rank_coord extras_tables_rank rank_membership rank_snapshot rank_recovery"
+lower="rank_runtime rank_coord rank_membership rank_snapshot rank_recovery"
 echo 'int cairn_init(void); int upwards(void); int upwards(void) { return cairn_init(); }' >"$work/upwards.c"
 "$1" -c -o "$work/upwards.o" "$work/upwards.c"
 for name in $lower; do
@@ -22,13 +22,13 @@ protocols/clock protocols/snapshot/store/store.h protocols_snapshot
 protocols/clock protocols/recovery/recovery.h protocols_recovery
 foundation/sealed protocols/snapshot/store/store.h protocols_snapshot
 extras/scan/table extras/scan/read/reader.h extras_scan_read
-foundation/usage command/cli/cli.h command
+foundation/usage command/cli/cli.h command_cli
 rank/runtime mpi/front/front.h mpi_front
 rank/runtime mpi/back.h mpi
 mpi/back mpi/front/front.h mpi_front
 rank/runtime rank/hooks.h rank
 rank/coord rank/hooks.h rank
-extras/tables/rank rank/hooks.h rank
+rank/coord extras/tables/rank/tables.h extras_tables_rank
 rank/membership rank/hooks.h rank
 rank/snapshot rank/hooks.h rank
 rank/recovery rank/hooks.h rank

@@ -1,8 +1,11 @@
 /* The ranks' states in a deadlock: which ones the supervisor waits for, and how it reports missing
  * ones. */
+#include "command/supervisor/modules.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
+
+const cairn_command_module *const cairn_command_modules[] = {NULL};
 
 enum { COUNT = 4, LONG = 3600 };
 

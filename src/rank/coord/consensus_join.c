@@ -1,12 +1,11 @@
 /* Joining the coordination service, and leaving it. */
 #include "rank/coord/consensus_parts.h"
 
-#include "extras/tables/replication/common/table.h"
-#include "extras/tables/replication/redo/redo.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/lock.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "rank/runtime/modules.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -114,16 +113,14 @@ static cairn_status open_patiently(cairn_process *p, cairn_error *error)
     return status;
 }
 
-/* Tables are opened later, but a job whose replicas a newer Cairn wrote must not start without them. */
 static cairn_status open_logs(cairn_process *p, cairn_error *error)
 {
-    char replicas[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
 
-    (void)cairn_rundir_numbered(replicas, p->dir, RUNDIR_REPLICA, p->self, NULL);
-    if (p->self < TB_REPLICAS_MAX && redo_check_format(replicas, error) == CAIRN_E_VERSION) {
-        return CAIRN_E_VERSION;
+    CAIRN_FOR_MODULES_WITH(check) {
+        status = status == CAIRN_OK ? module->check(p, error) : status;
     }
-    return open_patiently(p, error);
+    return status == CAIRN_OK ? open_patiently(p, error) : status;
 }
 
 static cairn_status make_room(cairn_process *p, cairn_error *error)

@@ -14,13 +14,13 @@ static cairn_status get(cairn_coord *c, const char *key, cairn_kv *out, uint64_t
 {
     cairn_question request = {.op = CAIRN_OP_READ, .key = key};
     coord_question *q = NULL;
-    uint64_t begin = c->recorder != NULL ? recorder_begin(c->recorder) : 0;
+    uint64_t begin = c->recorder != NULL ? c->recording->begin(c->recorder) : 0;
     cairn_status status = coord_call(c, &request, c->deadline, key, &q);
 
     if (begin != 0 && (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND)) {
         const cairn_response response = coord_response(q);
 
-        recorder_store_ended(c->recorder, begin, key, NULL, &response);
+        c->recording->ended(c->recorder, begin, key, NULL, &response);
     }
     if (status != CAIRN_OK) {
         return status;
@@ -219,16 +219,16 @@ static cairn_status transact_recorded(cairn_coord *c, cairn_txn txn, coord_quest
     }
     txn.otherwise = &look;
     txn.otherwise_count = txn.compare_count;
-    cairn_status status = recorder_may_delete(c->recorder, txn.then, 1, true);
-    uint64_t begin = recorder_begin(c->recorder);
+    cairn_status status = c->recording->may_delete(c->recorder, txn.then, 1, true);
+    uint64_t begin = c->recording->begin(c->recorder);
 
-    status = say_unrecorded(c, status == CAIRN_OK ? recorder_store_begun(c->recorder, begin, &txn) : status);
+    status = say_unrecorded(c, status == CAIRN_OK ? c->recording->begun(c->recorder, begin, &txn) : status);
     status = status == CAIRN_OK ? transact(c, &txn, key, q) : status;
     if (status == CAIRN_OK) {
         cairn_response response = coord_response(*q);
 
         response.held = response.held || txn.compare_count == 0;
-        recorder_store_ended(c->recorder, begin, key, &txn, &response);
+        c->recording->ended(c->recorder, begin, key, &txn, &response);
     }
     return status;
 }
@@ -238,10 +238,10 @@ static cairn_status record_deletions(cairn_coord *c, const cairn_txn *txn)
     if (!txn_is_good(c, txn)) {
         return CAIRN_E_INVALID;
     }
-    cairn_status status = recorder_may_delete(c->recorder, txn->then, txn->then_count, false);
+    cairn_status status = c->recording->may_delete(c->recorder, txn->then, txn->then_count, false);
 
-    status =
-        status == CAIRN_OK ? recorder_may_delete(c->recorder, txn->otherwise, txn->otherwise_count, false) : status;
+    status = status == CAIRN_OK ? c->recording->may_delete(c->recorder, txn->otherwise, txn->otherwise_count, false)
+                                : status;
     return say_unrecorded(c, status);
 }
 

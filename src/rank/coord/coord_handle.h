@@ -7,7 +7,7 @@
 
 #include "protocols/coord/session.h"
 #include "rank/coord/consensus.h"
-#include "rank/coord/coord_record.h"
+#include "rank/coord/recording.h"
 
 /* A copy of what an answer points to. */
 typedef struct coord_copy {
@@ -69,6 +69,7 @@ struct cairn_coord {
     coord_question *current; /* what the last call's pointers point into */
     cairn_kv *range;         /* of the last cairn_coord_range */
     size_t range_capacity;
+    const cairn_recording *recording;
     recorder *recorder; /* NULL: nothing is recorded */
     cairn_error error;
 };

@@ -2,7 +2,6 @@
 #include "rank/coord/coord_handle.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* What the job is told. A put without a lease finds everything it needs, except its session. */
 static cairn_status told(const coord_question *q, bool get, bool found)
@@ -11,33 +10,6 @@ static cairn_status told(const coord_question *q, bool get, bool found)
         return q->status == CAIRN_OK && !found ? CAIRN_E_NOT_FOUND : q->status;
     }
     return q->status == CAIRN_E_NOT_FOUND ? CAIRN_E_STATE : q->status;
-}
-
-static cairn_status record_asked(cairn_coord *c, coord_question *q, const cairn_question *request)
-{
-    const cairn_do *put = request->txn.then;
-    tb_write what = {.key = request->key};
-
-    if (put != NULL) {
-        what = (tb_write){.kind = TB_PUT, .key = put->key, .value = put->value, .bytes = put->bytes};
-    }
-    what.key_bytes = strlen(what.key);
-    q->note = recorder_note(c->recorder, &what);
-    if (q->note == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    return put == NULL ? CAIRN_OK : recorder_store_begun(c->recorder, q->note->begin, &request->txn);
-}
-
-static void record_answered(cairn_coord *c, const coord_question *q)
-{
-    const tb_write *what = &q->note->write;
-    const cairn_do put = {.kind = CAIRN_DO_PUT, .key = what->key, .value = what->value, .bytes = what->bytes};
-    const cairn_txn txn = {.then = &put, .then_count = 1};
-    cairn_response response = coord_response(q);
-
-    response.held = true; /* nothing is compared */
-    recorder_store_ended(c->recorder, q->note->begin, what->key, what->kind == TB_PUT ? &txn : NULL, &response);
 }
 
 /* Tell what has been answered. In a callback the job is outside, and may begin more. */
@@ -58,7 +30,7 @@ static void tell(cairn_coord *c)
         }
         c->pending--;
         if (q->note != NULL) {
-            record_answered(c, q);
+            c->recording->answered(c->recorder, q->note, coord_response(q));
             free(q->note);
         }
         if (q->answer != NULL) {
@@ -107,7 +79,7 @@ static cairn_status ask(cairn_coord *c, coord_question *q, cairn_question *reque
     q->counted = true;
     q->answer = answer;
     q->context = context;
-    status = c->recorder != NULL ? record_asked(c, q, request) : CAIRN_OK;
+    status = c->recorder != NULL ? c->recording->asked(c->recorder, request, &q->note) : CAIRN_OK;
     status = status == CAIRN_OK ? coord_ask(q, request) : status;
     if (status != CAIRN_OK) {
         free(q->note);

@@ -2,6 +2,8 @@
 #include "rank/coord/coord_handle.h"
 
 #include "foundation/os/host.h"
+#include "foundation/rundir/config.h"
+#include "rank/runtime/modules.h"
 
 #include <stdlib.h>
 
@@ -25,7 +27,9 @@ static void free_handle(cairn_coord *c)
     }
     coord_forget_answers(c);
     free(c->range);
-    recorder_close(c->recorder);
+    if (c->recorder != NULL) {
+        c->recording->close(c->recorder);
+    }
     while (c->free != NULL) {
         coord_question *next = c->free->next;
 
@@ -58,6 +62,19 @@ static cairn_status open_session(cairn_coord *c)
     return status;
 }
 
+static cairn_status open_recorder(cairn_coord *c)
+{
+    CAIRN_FOR_MODULES_WITH(recording) {
+        c->recording = module->recording;
+        return c->recording->open(c->process, &c->recorder, &c->error);
+    }
+    return !cairn_config_is_set(CONFIG_RECORD)
+               ? CAIRN_OK
+               : cairn_fail(&c->error, CAIRN_E_INVALID,
+                            "%s: this Cairn was built without tables, which record histories",
+                            cairn_config_name(CONFIG_RECORD));
+}
+
 cairn_status cairn_coord_open(cairn_process *p, double ttl, cairn_coord **out)
 {
     cairn_coord *c;
@@ -85,7 +102,7 @@ cairn_status cairn_coord_open(cairn_process *p, double ttl, cairn_coord **out)
     c->answered_end = &c->answered;
     c->next = p->coords;
     p->coords = c;
-    status = recorder_open(p, &c->recorder, &c->error);
+    status = open_recorder(c);
     status = status == CAIRN_OK ? open_session(c) : status;
     if (status != CAIRN_OK) {
         cairn_error error = c->error;

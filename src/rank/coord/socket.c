@@ -2,21 +2,21 @@
  * own are. */
 #include "rank/coord/coord_handle.h"
 
-#include "extras/tables/replication/common/bytes.h"
-#include "extras/tables/replication/txn/participant.h"
 #include "protocols/coord/socket.h"
 #include "protocols/coord/socket_server.h"
+#include "rank/runtime/modules.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 typedef struct question {
-    struct question *next, **at; /* at: what points here */
+    cairn_module_request for_module; /* first, so that its address is the question's */
+    const cairn_rank_module *module; /* NULL: the store answers it */
+    struct question *next, **at;     /* at: what points here */
     cairn_process *process;
     uint64_t client, id;
     uint64_t tag;
     bool asked; /* an answer is to come */
-    bool table; /* it is about one: replication/ answers it */
     bool watch, told;
     bool prefix;
     uint64_t from;
@@ -48,8 +48,8 @@ static void drop(struct cairn_sockets *s, question *q)
 
 static void forget(cairn_process *p, question *q)
 {
-    if (q->asked && q->table) {
-        p->hooks->forget_table(p, q->tag);
+    if (q->asked && q->module != NULL) {
+        q->module->forget(p, q->for_module.tag);
     } else if (q->asked) {
         cairn_consensus_forget(p, q->tag);
     }
@@ -123,13 +123,13 @@ static void on_answer(void *context, const cairn_response *response)
 
 /* Votes of transactions are created once, and deleted when nobody needs them. To do that twice
  * makes no difference. They are the only keys of Cairn's own that clients write. */
-static bool is_about_votes(const cairn_question *request)
+static bool is_about_votes(const cairn_question *request, const char *prefix)
 {
     const cairn_txn *txn = &request->txn;
     bool all = request->op == CAIRN_OP_TXN && (request->flags & CAIRN_REQUEST_REPEAT) != 0;
 
     for (size_t i = 0; i < txn->then_count && all; i++) {
-        all = strncmp(txn->then[i].key, CM_RECORDS, sizeof CM_RECORDS - 1) == 0;
+        all = strncmp(txn->then[i].key, prefix, strlen(prefix)) == 0;
     }
     for (size_t i = 0; i < txn->otherwise_count && all; i++) {
         all = txn->otherwise[i].kind == CAIRN_DO_GET;
@@ -143,8 +143,12 @@ static const char *not_for_clients(const cairn_question *request)
     if (request->op == CAIRN_OP_EXPIRE) {
         return "only the leader ends a session by itself";
     }
-    if (request->op < CAIRN_OP_READ && request->op != CAIRN_OP_OPEN && request->session == 0 &&
-        !is_about_votes(request)) {
+    CAIRN_FOR_MODULES_WITH(client_keys) {
+        if (is_about_votes(request, module->client_keys)) {
+            return NULL;
+        }
+    }
+    if (request->op < CAIRN_OP_READ && request->op != CAIRN_OP_OPEN && request->session == 0) {
         return "a session is needed";
     }
     return NULL;
@@ -181,34 +185,34 @@ static void begin_watch(cairn_process *p, question *q, const cairn_question *req
     }
 }
 
-static void on_table_answer(void *context, const tb_answer *table)
+static void on_module_answer(cairn_module_request *request, const cairn_pack *pack)
 {
-    question *q = context;
+    question *q = (question *)request;
     struct cairn_sockets *s = q->process->sockets;
-    cairn_pack pack = {0};
-    cairn_kv kv = {.key = "answer"};
-    const cairn_response response = {.text = "", .kvs = &kv, .kv_count = 1};
+    cairn_kv kv = {.key = "answer", .value = pack->data, .bytes = pack->bytes};
 
-    tb_answer_encode(&pack, table);
-    kv.value = pack.data;
-    kv.bytes = pack.bytes;
-    if (cairn_pack_ok(&pack)) {
-        answer(s, q, &response, true);
+    if (cairn_pack_ok(pack)) {
+        answer(s, q, &(cairn_response){.text = "", .kvs = &kv, .kv_count = 1}, true);
     } else {
         refuse(s, q, CAIRN_E_NOMEM, "");
     }
-    free(pack.data);
     drop(s, q);
 }
 
 static void ask_table(cairn_process *p, question *q, const cairn_question *request)
 {
-    cairn_status status;
-
-    q->table = true;
+    CAIRN_FOR_MODULES_WITH(ask) {
+        q->module = module->request_op == request->op ? module : q->module;
+    }
+    if (q->module == NULL) {
+        refuse(p->sockets, q, CAIRN_E_INVALID, "the job's Cairn was built without tables");
+        drop(p->sockets, q);
+        return;
+    }
     q->asked = true;
+    q->for_module.answered = on_module_answer;
     /* It may be answered, and q be gone, when this returns. */
-    status = p->hooks->ask_table(p, request->value, request->bytes, on_table_answer, q, &q->tag);
+    const cairn_status status = q->module->ask(p, request->value, request->bytes, &q->for_module);
     if (status != CAIRN_OK) {
         refuse(p->sockets, q, status, status == CAIRN_E_INVALID ? "not a valid table request" : "");
         drop(p->sockets, q);

@@ -1,10 +1,10 @@
 /* The shell of the failure detector (detector/suspicion/suspicion.h). */
-#include "extras/tables/rank/tables.h"
 #include "foundation/base/invariant.h"
 #include "protocols/spanning/spanning.h"
 #include "rank/coord/consensus.h"
 #include "rank/membership/evidence.h"
 #include "rank/membership/membership_parts.h"
+#include "rank/runtime/modules.h"
 
 #include <stdlib.h>
 
@@ -119,7 +119,9 @@ static void ended(void *context, uint32_t peer)
 
     cairn_link_mute(p->link, peer);
     cairn_consensus_ended(p, peer);
-    cairn_tables_ended(p, peer);
+    CAIRN_FOR_MODULES_WITH(rank_ended) {
+        module->rank_ended(p, peer);
+    }
 }
 
 /* ---------------------------------------------------------------- begin */

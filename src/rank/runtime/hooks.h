@@ -11,7 +11,6 @@
 struct cairn_frame;
 struct cut;
 struct node;
-struct tb_answer;
 
 typedef struct cairn_hooks {
     /* --- from runtime/ --- */
@@ -33,13 +32,6 @@ typedef struct cairn_hooks {
     void (*waits_for_held)(cairn_process *p);
     /* Whether other ranks send nothing until this one has recorded, which is as if it were held. */
     bool (*others_stand_still)(const cairn_process *p);
-
-    /* --- from coord/ --- */
-    /* A client of the socket asks about a table: as cairn_tables_ask and cairn_tables_forget. */
-    cairn_status (*ask_table)(cairn_process *p, const void *question, size_t bytes,
-                              void (*answered)(void *context, const struct tb_answer *answer), void *context,
-                              uint64_t *tag);
-    void (*forget_table)(cairn_process *p, uint64_t tag);
 
     /* --- from membership/ --- */
     /* Seconds that a process may be silent for, since it records. */

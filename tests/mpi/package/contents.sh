@@ -14,7 +14,7 @@ symbols() {
 echo "- no module that only the command and the jobs use"
 symbols --defined-only "$libcairn" "$libcairnmpi" | grep '^cairn_' >held
 grep -qx cairn_init held || fail "the libraries were not read"
-for module in 'extras_(scan|viewers)_.*' 'extras_tables_(exclusion|history|client)' 'command_.*' \
+for module in 'extras_(scan|viewers)_.*' 'extras_tables_(exclusion|history|client|cli)' 'command_.*' \
     foundation_usage foundation_os_cpu; do
     mapfile -t objects < <(awk -v module="^$module\$" '$1 ~ module { for (i = 2; i <= NF; i++) print $i }' \
         "$build/modules.txt")

@@ -19,7 +19,7 @@ done
 mapfile -t flags < <(grep -oE -e ' -W[a-z-]+' CMakeLists.txt | tr -d ' ')
 [ "${#flags[@]}" -ge 8 ] || give_up "the warnings were not found in CMakeLists.txt"
 flags+=(-Werror -fsyntax-only -std=c11 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
-    -DCAIRN_HAVE_URING -DCAIRN_HAVE_SERVE -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL -DCAIRN_HAVE_DW
+    -DCAIRN_HAVE_URING -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL -DCAIRN_HAVE_DW
     '-DCAIRN_LIBEXEC=""' '-DCAIRN_LIBRARIES=""' '-DCAIRN_LIBRARY_VERSION="0"'
     -I include -I src -I jobs -isystem "$room/include")
 for directory in $(mpicc --showme:incdirs); do

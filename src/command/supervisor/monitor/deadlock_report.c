@@ -1,7 +1,7 @@
 #include "command/supervisor/monitor/deadlock_report.h"
 
 #include "command/diagnosis/diagnosis.h"
-#include "extras/viewers/export/page.h"
+#include "command/supervisor/modules.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/json.h"
 #include "foundation/base/text.h"
@@ -144,26 +144,12 @@ static char *page_data(const cairn_deadlock *deadlock, const json_t *details)
 
 static cairn_status write_diagram(const cairn_launch_plan *plan, const char *data, const char *path, cairn_error *error)
 {
-    cairn_trace_set trace = {0};
-    cairn_past past = {0};
-    cairn_status status = cairn_trace_read(&trace, plan->options->dir, plan->run_id, error);
-
-    if (status == CAIRN_OK && !cairn_past_build(&past, trace.lines, trace.line_count)) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "the trace");
-    }
-    if (status == CAIRN_OK) {
-        FILE *const page = fopen(path, "we");
-
-        status =
-            page == NULL ? CAIRN_OK : cairn_trace_draw_deadlock(&trace, &past, plan->options->dir, data, page, error);
-        const bool has_failed = page == NULL || ferror(page) != 0;
-        if (((page != NULL && fclose(page) != 0) || has_failed) && status == CAIRN_OK) {
-            status = cairn_fail_errno(error, errno, path, "cannot be written");
+    for (const cairn_command_module *const *module = cairn_command_modules; *module != NULL; module++) {
+        if ((*module)->draw_deadlock != NULL) {
+            return (*module)->draw_deadlock(plan->options->dir, plan->run_id, data, path, error);
         }
     }
-    cairn_past_free(&past);
-    cairn_trace_set_free(&trace);
-    return status;
+    return cairn_fail(error, CAIRN_E_STATE, "this Cairn was built without the viewers of traces");
 }
 
 static void report_page(const cairn_deadlock *deadlock, const json_t *details, const cairn_launch_plan *plan,

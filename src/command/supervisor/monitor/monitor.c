@@ -2,6 +2,7 @@
 
 #include "command/supervisor/launcher/filter.h"
 #include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/modules.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
 #include "command/supervisor/monitor/judge.h"
@@ -11,7 +12,6 @@
 #include "command/supervisor/monitor/startup.h"
 #include "command/supervisor/output.h"
 #include "command/supervisor/restart/crashes.h"
-#include "extras/tables/client/txn/log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
@@ -51,7 +51,7 @@ struct cairn_monitor {
     cairn_verdict verdict; /* for which it was */
     double guard_read_at;
     bool output_has_failed, has_warned_of_watch;
-    pid_t transaction_resolver; /* 0: none is running */
+    pid_t module_child; /* 0: none is running */
 };
 
 cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot,
@@ -292,17 +292,13 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
     return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_hang, now);
 }
 
-/* Ends the transactions of coordinators that have died. A table may be slow to respond and this
- * loop must not block, so a child does the work. The next tick retries a failed start. */
-static void resolve_transactions(cairn_monitor *m)
+/* One child at a time does such work. The next tick retries a failed start. */
+static void maintain_modules(cairn_monitor *m)
 {
-    const cairn_child resolver = {
-        .program = "/proc/self/exe",
-        .argv = CAIRN_ARGV("cairn", "kv", "transactions", "--dir", m->requests.dir, "--timeout", "10"),
-        .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}}};
-
-    if (m->transaction_resolver == 0 && cairn_txn_has_orphans(m->requests.dir)) {
-        (void)cairn_child_start(&resolver, &m->transaction_resolver, NULL);
+    for (const cairn_command_module *const *module = cairn_command_modules; *module != NULL; module++) {
+        if ((*module)->maintain != NULL && m->module_child == 0) {
+            (*module)->maintain(m->requests.dir, &m->module_child);
+        }
     }
 }
 
@@ -345,7 +341,7 @@ static void tick(cairn_monitor *m, double now)
         if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
             abort_launch(m, now);
         } else {
-            resolve_transactions(m);
+            maintain_modules(m);
         }
     } else if (now - m->aborted_at > KILL_SECONDS) {
         kill_launch(m);
@@ -411,8 +407,8 @@ static void reap_children(cairn_monitor *m)
         if (pid == m->launch->pid) {
             m->has_ended = true;
             m->evidence.wait_status = status;
-        } else if (pid == m->transaction_resolver) {
-            m->transaction_resolver = 0;
+        } else if (pid == m->module_child) {
+            m->module_child = 0;
         }
     }
 }

@@ -1,7 +1,7 @@
 /* cairn data: tables in shards, made of text once and scanned many times. */
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "extras/scan/cli/commands.h"
 #include "extras/scan/import/import.h"
 #include "extras/scan/table/text_rows.h"
 #include "foundation/base/array.h"

@@ -1,9 +1,9 @@
 /* The options of `cairn serve`. The server is in src/extras/serve. */
 #include "extras/serve/serve.h"
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/modules.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
 
@@ -67,7 +67,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_serve_usage = {
+static const cairn_usage serve_usage = {
     .name = "serve",
     .summary = "show a run in a browser, and serve its keys and locks over HTTP",
     .synopsis = "cairn serve [OPTIONS] [DIR]",
@@ -118,11 +118,11 @@ static bool choose_directory(serve_options *options, const char *operand, bool h
     return options->dir != NULL;
 }
 
-int cairn_cli_serve(int argc, char **argv)
+static int serve_command(int argc, char **argv)
 {
     serve_options options = {
         .timeout = TIMEOUT_SECONDS, .jobs_max = JOBS_MAX, .max_age = MAX_AGE_SECONDS, .idle = IDLE_SECONDS};
-    cli_options o = cairn_cli_options(&cairn_serve_usage, argc, argv);
+    cli_options o = cairn_cli_options(&serve_usage, argc, argv);
     char dir[CAIRN_PATH_BYTES];
     char scan[CAIRN_PATH_BYTES];
     cairn_error error;
@@ -150,3 +150,5 @@ int cairn_cli_serve(int argc, char **argv)
     const int exit_status = cairn_cli_fail("serve", &error);
     return status == CAIRN_E_INVALID ? CAIRN_EXIT_USAGE : exit_status;
 }
+
+const cairn_command_module cairn_command_module_serve = {.commands = {{&serve_usage, serve_command}}};

@@ -10,8 +10,8 @@
 #ifndef CAIRN_PROCESS_TABLES_HANDLE_H
 #define CAIRN_PROCESS_TABLES_HANDLE_H
 
+#include "extras/tables/rank/coord_record.h"
 #include "extras/tables/rank/tables_parts.h"
-#include "rank/coord/coord_record.h"
 
 #include <cairn/table.h>
 

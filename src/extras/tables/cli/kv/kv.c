@@ -1,9 +1,9 @@
 /* cairn kv: the command line. */
 #include "extras/tables/cli/kv/kv.h"
 
-#include "command/cli/cli.h"
 #include "command/cli/options.h"
 #include "command/client/remote.h"
+#include "extras/tables/cli/commands.h"
 #include "foundation/base/array.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"

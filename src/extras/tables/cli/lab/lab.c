@@ -2,9 +2,9 @@
  * and reports what worked, what was lost, and whether the replicas have converged. */
 #include "extras/tables/cli/lab/lab.h"
 
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "extras/tables/cli/commands.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"

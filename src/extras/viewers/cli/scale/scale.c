@@ -1,8 +1,8 @@
 /* cairn scale: a job on more and more processes, and what its times say. */
 #include "extras/viewers/cli/scale/scale.h"
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "extras/viewers/cli/commands.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/shell.h"
 

@@ -1,7 +1,7 @@
 /* cairn trace check. */
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "extras/viewers/analysis/gaps.h"
+#include "extras/viewers/cli/commands.h"
 #include "extras/viewers/cli/trace/parts.h"
 
 #include <inttypes.h>

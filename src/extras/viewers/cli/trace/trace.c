@@ -1,7 +1,7 @@
 /* cairn trace: what happened in a run that was traced. */
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "extras/viewers/cli/commands.h"
 #include "extras/viewers/cli/trace/parts.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"

@@ -1,4 +1,14 @@
-# The parts of src/transparent/image that run inside a process tree.
+# The modules and tools of --transparent and --undo-files; src/CMakeLists.txt includes this file.
+cairn_module(transparent/port PURE stamped)
+cairn_module(transparent/image WITHOUT agent keeper loader USES ${xxhash})
+cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer USES ${xxhash})
+cairn_module(transparent/undo_files LIBCAIRN MPI)
+list(APPEND rank_modules undo_files)
+cairn_module(transparent/remote MPI EXCEPTIONS)
+cairn_module(transparent/companion/relay MPI)
+cairn_module(transparent/companion MPI WITHOUT relay)
+
+# What runs inside a process tree.
 add_executable(cairn_keeper transparent/image/keeper/main.c transparent/image/keeper/broker.c
                transparent/image/keeper/namespace.c)
 target_link_libraries(cairn_keeper PRIVATE cairn_serial)
@@ -34,3 +44,27 @@ check_linker_flag(C "-no-pie;LINKER:-Ttext-segment=0x100000" CAIRN_HAVE_TEXT_SEG
 target_link_options(cairn_loader PRIVATE -static -nostdlib
   "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
 cairn_tool(cairn_loader cairn-loader)
+
+# It is preloaded into scripts and interpreters, which were built without sanitizers.
+add_library(cairn_guard MODULE transparent/guard/guard.c)
+cairn_without_sanitizers(cairn_guard)
+target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
+cairn_tool(cairn_guard cairn-guard)
+
+add_executable(cairn_tracer transparent/journal/tracer/main.c)
+target_link_libraries(cairn_tracer PRIVATE cairn_serial)
+target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_tracer cairn-tracer)
+
+if(CAIRN_MPI)
+  # The same front over the back of a transparent run. Of cairn_serial it takes only base, os and the port.
+  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi>
+              $<TARGET_OBJECTS:cairn_transparent_remote>)
+  target_link_libraries(cairn_remote PRIVATE cairn_serial cairn_agent MPI::MPI_C rt)
+  target_link_options(cairn_remote PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL LINKER:-z,defs)
+  cairn_tool(cairn_remote cairn-remote)
+  add_executable(cairn_companion_tool $<TARGET_OBJECTS:cairn_transparent_companion>
+                 $<TARGET_OBJECTS:cairn_transparent_companion_relay>)
+  target_link_libraries(cairn_companion_tool PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
+  cairn_tool(cairn_companion_tool cairn-companion)
+endif()

@@ -1,5 +1,5 @@
 /* CAIRN_RECORD: the file of a handle, and what is written of the store. */
-#include "rank/coord/coord_record.h"
+#include "extras/tables/rank/coord_record.h"
 
 #include "foundation/os/durable.h"
 #include "foundation/rundir/config.h"
@@ -122,13 +122,13 @@ static bool is_own(const char *key)
     return strncmp(key, "cairn/", 6) == 0;
 }
 
-cairn_status recorder_store_begun(recorder *r, uint64_t begin, const cairn_txn *txn)
+static cairn_status recorder_store_begun(recorder *r, uint64_t begin, const cairn_txn *txn)
 {
     return is_own(txn->then->key) ? CAIRN_OK : recorder_append(r, record_store_begun(recorder_line(r, begin), txn));
 }
 
-void recorder_store_ended(recorder *r, uint64_t begin, const char *key, const cairn_txn *txn,
-                          const cairn_response *response)
+static void recorder_store_ended(recorder *r, uint64_t begin, const char *key, const cairn_txn *txn,
+                                 const cairn_response *response)
 {
     bool told = response->status == CAIRN_OK || (txn == NULL && response->status == CAIRN_E_NOT_FOUND);
 
@@ -137,7 +137,7 @@ void recorder_store_ended(recorder *r, uint64_t begin, const char *key, const ca
     }
 }
 
-cairn_status recorder_may_delete(recorder *r, const cairn_do *dos, size_t count, bool leases_only)
+static cairn_status recorder_may_delete(recorder *r, const cairn_do *dos, size_t count, bool leases_only)
 {
     cairn_status status = CAIRN_OK;
 
@@ -150,3 +150,38 @@ cairn_status recorder_may_delete(recorder *r, const cairn_do *dos, size_t count,
     }
     return status;
 }
+
+static cairn_status store_asked(recorder *r, const cairn_question *request, record_note **note)
+{
+    const cairn_do *put = request->txn.then;
+    tb_write what = {.key = request->key};
+
+    if (put != NULL) {
+        what = (tb_write){.kind = TB_PUT, .key = put->key, .value = put->value, .bytes = put->bytes};
+    }
+    what.key_bytes = strlen(what.key);
+    *note = recorder_note(r, &what);
+    if (*note == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    return put == NULL ? CAIRN_OK : recorder_store_begun(r, (*note)->begin, &request->txn);
+}
+
+static void store_answered(recorder *r, const record_note *note, cairn_response response)
+{
+    const tb_write *what = &note->write;
+    const cairn_do put = {.kind = CAIRN_DO_PUT, .key = what->key, .value = what->value, .bytes = what->bytes};
+    const cairn_txn txn = {.then = &put, .then_count = 1};
+
+    response.held = true; /* nothing is compared */
+    recorder_store_ended(r, note->begin, what->key, what->kind == TB_PUT ? &txn : NULL, &response);
+}
+
+const cairn_recording cairn_store_recording = {.open = recorder_open,
+                                               .close = recorder_close,
+                                               .begin = recorder_begin,
+                                               .begun = recorder_store_begun,
+                                               .ended = recorder_store_ended,
+                                               .asked = store_asked,
+                                               .answered = store_answered,
+                                               .may_delete = recorder_may_delete};

@@ -1,12 +1,10 @@
 /* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/supervisor/launcher/program.h"
+#include "command/supervisor/modules.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
-#include "foundation/os/child.h"
 #include "foundation/os/shell.h"
-#include "foundation/rundir/config.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>
@@ -15,36 +13,35 @@
 #include <string.h>
 #include <unistd.h>
 
-static const struct command {
-    const cairn_usage *takes;
-    int (*run)(int argc, char **argv);
-} commands[] = {
-    {&cairn_run_usage, cairn_cli_run},
-    {&cairn_resume_usage, cairn_cli_resume},
-    {&cairn_status_usage, cairn_cli_status},
-    {&cairn_snapshot_usage, cairn_cli_snapshot},
-    {&cairn_list_usage, cairn_cli_list},
-    {&cairn_show_usage, cairn_cli_show},
-    {&cairn_verify_usage, cairn_cli_verify},
-    {&cairn_keep_usage, cairn_cli_keep},
-    {&cairn_prune_usage, cairn_cli_prune},
-    {&cairn_stop_usage, cairn_cli_stop},
+#define COMMANDS_MAX 32
+
+/* The core's commands, followed by those of the optional parts. */
+static cairn_subcommand commands[COMMANDS_MAX] = {
+    {&cairn_run_usage, cairn_cli_run},           {&cairn_resume_usage, cairn_cli_resume},
+    {&cairn_status_usage, cairn_cli_status},     {&cairn_stop_usage, cairn_cli_stop},
+    {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
+    {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
+    {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
     {&cairn_rehearse_usage, cairn_cli_rehearse},
-    {&cairn_data_usage, cairn_cli_data},
-    {&cairn_kv_usage, cairn_cli_kv},
-    {&cairn_trace_usage, cairn_cli_trace},
-    {&cairn_scale_usage, cairn_cli_scale},
-    {&cairn_lab_usage, cairn_cli_lab},
-#ifdef CAIRN_HAVE_SERVE
-    {&cairn_serve_usage, cairn_cli_serve},
-#endif
 };
+static size_t core_count, command_count;
 
-#define COMMAND_COUNT CAIRN_COUNT_OF(commands)
+static void list_commands(void)
+{
+    while (commands[core_count].usage != NULL) {
+        core_count++;
+    }
+    command_count = core_count;
+    for (const cairn_command_module *const *module = cairn_command_modules; *module != NULL; module++) {
+        for (size_t i = 0; i < CAIRN_COUNT_OF((*module)->commands) && command_count < COMMANDS_MAX; i++) {
+            commands[command_count] = (*module)->commands[i];
+            command_count += commands[command_count].usage != NULL ? 1 : 0;
+        }
+    }
+}
 
-static const cairn_usage_row before[] = {USAGE_HEADING("Commands")};
-static const cairn_usage_row behind[] = {
-    USAGE_COMMAND("scan", NULL, "query CSV and HDF5 files and data sets"),
+static const cairn_usage_row last_rows[] = {
+    USAGE_HEADING("Help"),
     USAGE_COMMAND("help", NULL, "show the help of a command"),
     USAGE_COMMAND("version", NULL, "print the version"),
     USAGE_HEADING("Options"),
@@ -69,18 +66,20 @@ static const cairn_usage_entry examples[] = {
 
 static int help(const char *form)
 {
-    cairn_usage_row rows[CAIRN_COUNT_OF(before) + COMMAND_COUNT + CAIRN_COUNT_OF(behind)];
-    char pages[500] = "cairn-scan";
-    size_t count = CAIRN_COUNT_OF(before);
+    cairn_usage_row rows[2 + COMMANDS_MAX + CAIRN_COUNT_OF(last_rows)] = {USAGE_HEADING("Commands")};
+    char pages[500] = "";
+    size_t count = 1;
 
-    memcpy(rows, before, sizeof before);
-    for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        const cairn_usage *takes = commands[i].takes;
+    for (size_t i = 0; i < command_count; i++) {
+        const cairn_usage *usage = commands[i].usage;
 
-        rows[count++] = (cairn_usage_row)USAGE_COMMAND(takes->name, NULL, takes->summary);
-        (void)cairn_text_append(pages, sizeof pages, " cairn-%s", takes->name);
+        if (i == core_count) {
+            rows[count++] = (cairn_usage_row)USAGE_HEADING("Commands of the optional parts");
+        }
+        rows[count++] = (cairn_usage_row)USAGE_COMMAND(usage->name, NULL, usage->summary);
+        (void)cairn_text_append(pages, sizeof pages, "%scairn-%s", i > 0 ? " " : "", usage->name);
     }
-    memcpy(rows + count, behind, sizeof behind);
+    memcpy(rows + count, last_rows, sizeof last_rows);
     const cairn_usage all = {
         .summary = "checkpoint/restart for MPI",
         .synopsis = "cairn COMMAND [OPTIONS] ...",
@@ -94,8 +93,8 @@ static int help(const char *form)
         .see = pages,
     };
     int code = cairn_usage_help(&all, form);
-    for (size_t i = 0; i < COMMAND_COUNT && code == CAIRN_EXIT_OK && form != NULL && strcmp(form, "bash") == 0; i++) {
-        code = cairn_usage_help(commands[i].takes, form);
+    for (size_t i = 0; i < command_count && code == CAIRN_EXIT_OK && form != NULL && strcmp(form, "bash") == 0; i++) {
+        code = commands[i].usage->rows == NULL ? code : cairn_usage_help(commands[i].usage, form);
     }
     return code;
 }
@@ -103,12 +102,18 @@ static int help(const char *form)
 /* A program where a command is to stand is a job that somebody wants to run. */
 static void say_unknown(const char *name)
 {
-    const char *names[COMMAND_COUNT + 3] = {"help", "version", "scan"};
+    const char *names[2 + COMMANDS_MAX] = {"help", "version"};
 
-    for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        names[i + 3] = commands[i].takes->name;
+    for (const char *const *left_out = cairn_left_out_commands; *left_out != NULL; left_out += 2) {
+        if (strcmp(name, left_out[0]) == 0) {
+            fprintf(stderr, "cairn: %s: this command was left out of the build; it needs %s\n", name, left_out[1]);
+            return;
+        }
     }
-    const char *near = cairn_usage_nearest(name, names, COMMAND_COUNT + 3);
+    for (size_t i = 0; i < command_count; i++) {
+        names[2 + i] = commands[i].usage->name;
+    }
+    const char *near = cairn_usage_nearest(name, names, 2 + command_count);
     if (near != NULL) {
         fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_program_name(),
                 near, cairn_program_name());
@@ -118,17 +123,6 @@ static void say_unknown(const char *name)
     } else {
         fprintf(stderr, "cairn: %s: no such command (see %s --help)\n", name, cairn_program_name());
     }
-}
-
-static int find(const char *name)
-{
-    for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        if (strcmp(name, commands[i].takes->name) == 0) {
-            return (int)i;
-        }
-    }
-    say_unknown(name);
-    return -1;
 }
 
 /* What was printed has arrived, or it is said that it has not: the disk may be full. */
@@ -141,33 +135,15 @@ static int finish(const char *name, int code)
     return code;
 }
 
-/* The job is installed outside of PATH. */
-static int become_scan(char **argv)
-{
-    char path[CAIRN_PATH_BYTES];
-    cairn_error error;
-
-    if (!cairn_find_own_job("scan", path)) {
-        (void)cairn_fail(&error, CAIRN_E_NOT_FOUND, "this installation of Cairn does not have the job scan");
-        return cairn_cli_fail("scan", &error);
-    }
-    /* The variable names the user's run for the other commands. A query must not begin a run there. */
-    if (!cairn_config_is_set(CONFIG_RUN)) {
-        cairn_config_set(CONFIG_DIR, NULL);
-    }
-    argv[0] = path;
-    (void)cairn_exec(path, argv, &error);
-    return cairn_cli_fail("scan", &error);
-}
-
 static int run_command(const char *name, int argc, char **argv)
 {
-    if (strcmp(name, "scan") == 0) {
-        return become_scan(argv);
+    for (size_t i = 0; i < command_count; i++) {
+        if (strcmp(name, commands[i].usage->name) == 0) {
+            return finish(name, commands[i].run(argc, argv));
+        }
     }
-    int which = find(name);
-
-    return which < 0 ? CAIRN_EXIT_USAGE : finish(name, commands[which].run(argc, argv));
+    say_unknown(name);
+    return CAIRN_EXIT_USAGE;
 }
 
 /* A closed standard stream would become the next file that is opened, such as DIR/lock. This takes
@@ -184,10 +160,11 @@ static void reserve_standard_streams(void)
 int main(int argc, char **argv)
 {
     reserve_standard_streams();
+    list_commands();
     if (argc < 2) {
         fprintf(stderr, "cairn: no command: expected one of ");
-        for (size_t i = 0; i < COMMAND_COUNT; i++) {
-            fprintf(stderr, "%s%s", i > 0 ? ", " : "", commands[i].takes->name);
+        for (size_t i = 0; i < command_count; i++) {
+            fprintf(stderr, "%s%s", i > 0 ? ", " : "", commands[i].usage->name);
         }
         fprintf(stderr, " (see %s --help)\n", cairn_program_name());
         return CAIRN_EXIT_USAGE;

@@ -1,0 +1,15 @@
+# The data set engine of scan.
+foreach(module number table function query aggregate schedule plan read answer import)
+  set(pure)
+  if(module STREQUAL "schedule")
+    set(pure PURE .)
+  endif()
+  cairn_module(extras/scan/${module} ${pure} USES ${hdf5} ${jansson} ${xxhash} ${zlib} ${zstd} ${uring})
+endforeach()
+# Otherwise two adjacent words become a vector, which is taken apart again at once.
+set(row_loops filter group accumulate front batch_plain batch_columns)
+list(TRANSFORM row_loops REPLACE ".+" "extras/scan/read/\\0.c")
+set_source_files_properties(${row_loops} PROPERTIES COMPILE_OPTIONS -fno-tree-slp-vectorize)
+if(uring)
+  target_compile_definitions(cairn_extras_scan_read PRIVATE CAIRN_HAVE_URING)
+endif()

@@ -1,0 +1,10 @@
+# What reads, checks and draws traces.
+cairn_module(extras/viewers/analysis PURE .)
+cairn_module(extras/viewers/read USES ${hdf5} ${jansson} ${xxhash})
+cairn_module(extras/viewers/export USES ${jansson} ${zlib})
+cairn_embed_page(trace extras/viewers/page Page.cmake)
+if(CAIRN_OTF2_FOUND)
+  target_compile_definitions(cairn_extras_viewers_export PRIVATE CAIRN_HAVE_OTF2)
+  target_link_libraries(cairn_extras_viewers_export PRIVATE PkgConfig::CAIRN_OTF2)
+  target_link_libraries(cairn_command PRIVATE PkgConfig::CAIRN_OTF2)
+endif()
