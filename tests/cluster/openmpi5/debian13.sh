@@ -112,9 +112,9 @@ space() {
 # --- in the Debian --------------------------------------------------------------------------------------------------
 
 the_demo() {
-    echo "- ./dev demo"
+    echo "- ./dev demo scan"
     limit=200
-    run ./dev demo
+    run ./dev demo scan
     expect_code 0 "demo"
     expect_text "$out" '^Both runs gave the same answer, to the last digit' "demo"
     expect_text "$err" 'rank 2 was killed \(signal 9\); restart 1 of' "demo"

@@ -2,7 +2,7 @@
 # timeout: 240
 # wide
 # What cpack makes, on a bare Debian 12: its .deb is installed there by dpkg, its .tar.gz unpacked
-# in a folder, and both run the job of ./dev demo. That Debian has the packages that the .deb
+# in a folder, and both run the job of the demo. That Debian has the packages that the .deb
 # depends on, and nothing else of this machine: they are copied from where they are installed here,
 # in some seconds and without a network. The script runs again in it (--root).
 if [ "${1-}" = --root ]; then
