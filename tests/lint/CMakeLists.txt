@@ -20,6 +20,7 @@ cairn_lint(ground ${PROJECT_SOURCE_DIR})
 
 set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
 cairn_lint(layers ${modules})
+cairn_lint(wings ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/modules.txt)
 
 if(CAIRN_MPI)
   cairn_lint(layers_upwards ${CMAKE_C_COMPILER} ${modules})
