@@ -60,7 +60,7 @@ static const cairn_usage_status statuses[] = {
 
 static const cairn_usage_entry examples[] = {
     {"cairn run -n 4 --interval 60 -- ./solver input.dat",
-     "Run on 4 ranks with a checkpoint every minute; `cairn resume` resumes:"},
+     "Run a program that names its state, with a checkpoint every minute:"},
     {NULL, NULL},
 };
 
@@ -83,7 +83,8 @@ static int help(const char *form)
     const cairn_usage all = {
         .summary = "checkpoint/restart for MPI",
         .synopsis = "cairn COMMAND [OPTIONS] ...",
-        .about = "Checkpoint/restart for MPI: run jobs that resume after a failure, and inspect their snapshots.",
+        .about = "Checkpoint/restart for MPI: run jobs that resume after a failure, and inspect their snapshots.\n"
+                 "Example: cairn run --transparent -n 4 -- ./solver input.dat",
         .rows = rows,
         .notes = "Results go to stdout, progress and errors to stderr.",
         .statuses = statuses,
