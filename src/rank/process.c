@@ -4,7 +4,6 @@
 #include "rank/recovery/partner/partner.h"
 #include "rank/recovery/recover.h"
 
-#include "foundation/base/invariant.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/modules.h"

@@ -6,6 +6,7 @@
  * shapes and layouts. HDF5's own checksums stop most changed files; what a recipe makes gets past them as well.
  * A recipe that begins with "chunks" instead makes a part with captured state. */
 #include "foundation/sealed/sealed.h"
+#include "support/own_file.h"
 #include "support/snapshots.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

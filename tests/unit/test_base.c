@@ -65,15 +65,12 @@ static void overflow_leaves_an_array_alone(void)
 static void compare_with_strtol(const char *text)
 {
     char *end;
-    int64_t value = 5;
     uint64_t magnitude = 5;
 
     errno = 0;
     const int64_t expected = strtoll(text, &end, 10);
     const bool has_number = errno == 0 && end != text;
     const bool valid = has_number && *end == '\0';
-    CU_ASSERT_EQUAL(cairn_parse_i64(text, INT64_MIN, INT64_MAX, &value), valid);
-    CU_ASSERT_EQUAL(value, valid ? expected : 5);
     CU_ASSERT_EQUAL(cairn_parse_u64(text, 0, INT64_MAX, &magnitude), valid && expected >= 0);
     CU_ASSERT_EQUAL(magnitude, valid && expected >= 0 ? (uint64_t)expected : 5);
     CU_ASSERT_EQUAL(cairn_leading_i64(text, 5), has_number ? expected : 5);

@@ -1,5 +1,6 @@
 /* The `cairn` command itself, run as a user runs it: what it prints and with what it exits. And h5dump on a snapshot.
  */
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -2,6 +2,7 @@
  * behind. */
 #include "foundation/sealed/seal.h"
 #include "foundation/sealed/sealed.h"
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

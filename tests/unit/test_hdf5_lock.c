@@ -3,6 +3,7 @@
  * for threads, and counts the calls that meet another one. */
 #include "extras/scan/table/hdf5/text.h"
 #include "foundation/sealed/sealed.h"
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -2,6 +2,7 @@
  * test_damage.c. */
 #include "foundation/sealed/sealed.h"
 #include "support/channel_counts.h"
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

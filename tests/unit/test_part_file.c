@@ -1,5 +1,6 @@
 /* Goal: a part file of format 3 gives back the parts of several ranks, to Cairn and to plain HDF5;
  * any damage is found, by the rank that it concerns; and a failed attempt leaves nothing. */
+#include "support/own_file.h"
 #include "support/part_files.h"
 #include "support/unit.h"
 

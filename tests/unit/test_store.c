@@ -1,4 +1,5 @@
 /* Committing, listing and pruning snapshots, with what a crash leaves at every stage; run.json. */
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

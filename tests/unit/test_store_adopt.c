@@ -1,4 +1,5 @@
 /* A run that begins with the newest snapshot of another one. */
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

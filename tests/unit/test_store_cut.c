@@ -2,6 +2,7 @@
  * (mpi.guard), and gets no rebuilt commit record.
  * Method: the parts of a good snapshot, of which one is written again with a wrong count. */
 #include "protocols/snapshot/store/cut.h"
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,7 @@
 /* Goal: a record that was only proposed never looks committed; it gets its name when its seal was chosen, and no other
  * record ever does.
  * Method: records of one number written several times, confirmed with seals that are theirs and that are not. */
+#include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

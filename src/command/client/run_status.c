@@ -1,6 +1,5 @@
 #include "command/client/run_status.h"
 
-#include "foundation/base/array.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"

@@ -1,6 +1,5 @@
 #include "command/supervisor/console.h"
 
-#include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"

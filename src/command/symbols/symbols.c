@@ -11,8 +11,7 @@
 #include <dlfcn.h>
 #include <inttypes.h>
 
-#define INLINED_MAX     16
-#define EXPANDED_FRAMES 3
+#define INLINED_MAX 16
 
 typedef struct open_file {
     char *name; /* as in a site, with its build id */
@@ -218,27 +217,4 @@ void cairn_symbols_print(const json_t *frames, size_t max, cairn_pack *out)
         cairn_pack_printf(out, "%s", i == 0 ? "" : ", from ");
         print_frame(json_array_get(frames, i), out);
     }
-}
-
-void cairn_symbols_expand(const char *text, char *out, size_t capacity)
-{
-    cairn_symbols *const symbols = cairn_symbols_new();
-    cairn_pack expanded = {0};
-    const char *at = text;
-
-    for (const char *begin; symbols != NULL && (begin = strstr(at, "[[")) != NULL && strstr(begin, "]]") != NULL;) {
-        const char *const end = strstr(begin, "]]") + 2;
-        char *const site = strndup(begin, (size_t)(end - begin));
-        const json_t *const frames =
-            site == NULL ? NULL : json_object_get(cairn_symbols_resolve(symbols, site), "frames");
-
-        cairn_pack_printf(&expanded, "%.*s", (int)((json_array_size(frames) > 0 ? begin : end) - at), at);
-        cairn_symbols_print(frames, EXPANDED_FRAMES, &expanded);
-        free(site);
-        at = end;
-    }
-    cairn_pack_printf(&expanded, "%s", at);
-    (void)snprintf(out, capacity, "%s", cairn_pack_string(&expanded) != NULL ? (const char *)expanded.data : text);
-    free(expanded.data);
-    cairn_symbols_free(symbols);
 }

@@ -23,7 +23,4 @@ const json_t *cairn_symbols_resolve(cairn_symbols *symbols, const char *site);
 /* Appends "halo.c:17 in exchange, from main.c:40 in main", for at most `max` frames. */
 void cairn_symbols_print(const json_t *frames, size_t max, cairn_pack *out);
 
-/* Copies a message, and replaces each site in it as cairn_symbols_print does. */
-void cairn_symbols_expand(const char *text, char *out, size_t capacity);
-
 #endif

@@ -2,7 +2,6 @@
 
 #include "extras/serve/http/response.h"
 #include "extras/serve/schemas.h"
-#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 
 #include <cairn/version.h>

@@ -134,17 +134,6 @@ bool cairn_parse_u32(const char *text, uint32_t min, uint32_t max, uint32_t *val
     return true;
 }
 
-bool cairn_parse_i64(const char *text, int64_t min, int64_t max, int64_t *value)
-{
-    int64_t number;
-
-    if (!cairn_take_spaces(&text) || !cairn_take_i64(&text, &number) || *text != '\0' || number < min || number > max) {
-        return false;
-    }
-    *value = number;
-    return true;
-}
-
 bool cairn_parse_real(const char *text, double min, double max, double *value)
 {
     double number;

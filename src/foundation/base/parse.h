@@ -11,7 +11,6 @@
  * sign may precede it, as for strtol. A real has any form of strtod, and is finite. */
 bool cairn_parse_u64(const char *text, uint64_t min, uint64_t max, uint64_t *value);
 bool cairn_parse_u32(const char *text, uint32_t min, uint32_t max, uint32_t *value);
-bool cairn_parse_i64(const char *text, int64_t min, int64_t max, int64_t *value);
 bool cairn_parse_real(const char *text, double min, double max, double *value);
 
 /* For formats: each of these reads one item at *at and moves *at past it. They chain with &&:

@@ -1,4 +1,5 @@
 /* Error handling for programs that only want to end the job. */
+
 #include "mpi/back/parts.h"
 
 #include <cairn/mpi.h>

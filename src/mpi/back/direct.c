@@ -3,6 +3,7 @@
  * An access must not cross the cut of a snapshot. No rank records before all have pledged to, and a
  * rank that holds the gate cannot pledge. So while a rank holds the gate and knows of no attempt,
  * no other rank has recorded for one that will be committed without this access. */
+
 #include "mpi/back/parts.h"
 
 #include "foundation/rundir/config.h"

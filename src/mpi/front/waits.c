@@ -6,7 +6,6 @@
 #include "mpi/front/rma/window.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 _Static_assert((uint32_t)MPI_ANY_TAG == BLOCKED_ANY && MATCH_ANY == BLOCKED_ANY, "tags are copied");
 

@@ -576,18 +576,6 @@ bool mp_is_acceptor(const mp *core, uint32_t process)
     return mp_index_of(core, process) != MP_NOBODY;
 }
 
-bool mp_vote_at(const mp *core, uint64_t slot, mp_vote *vote, bool *durable)
-{
-    const mp_place *place = mp_find(core, slot);
-
-    if (place == NULL || place->ballot == PX_NONE) {
-        return false;
-    }
-    *vote = (mp_vote){.slot = slot, .ballot = place->ballot, .value = mp_place_value(core, place)};
-    *durable = place->record <= core->persisted;
-    return true;
-}
-
 bool mp_check(const mp *core, const char **broken)
 {
     const char *what = NULL;

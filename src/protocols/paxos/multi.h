@@ -46,7 +46,6 @@
 #define MP_ACCEPTORS_MAX 7
 #define MP_FOLLOWERS_MAX 32 /* of one process; further learners poll it */
 #define MP_RECEIVERS_MAX MP_FOLLOWERS_MAX
-#define MP_SLOT_FIRST    UINT64_C(1) /* slots are numbered from 1 */
 
 typedef enum mp_type {
     MP_NOOP = 1,
@@ -240,6 +239,5 @@ uint32_t mp_upstream(const mp *core); /* of a learner; UINT32_MAX: none */
 bool mp_is_acceptor(const mp *core, uint32_t process);
 /* For tests: every invariant holds; else *broken (if given) names the first that does not. The votes, for checking. */
 bool mp_check(const mp *core, const char **broken);
-bool mp_vote_at(const mp *core, uint64_t slot, mp_vote *vote, bool *durable);
 
 #endif

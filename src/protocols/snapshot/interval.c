@@ -5,7 +5,6 @@
 #include "foundation/base/parse.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* What is negative or no number counts as nothing. */

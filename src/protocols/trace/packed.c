@@ -2,8 +2,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
-
 #define EVENTS_FIRST 4096 /* there is room for */
 
 size_t cairn_trace_event_most(uint32_t processes, bool vectors)

@@ -14,7 +14,6 @@
 #include "protocols/trace/file.h"
 #include "protocols/trace/packed.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>

@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* The first processes of the launch by themselves; the spares get MPI_COMM_NULL. */
 static cairn_status part_spares(cairn_link *link, uint32_t spares, cairn_error *error)

@@ -11,7 +11,6 @@
 #include "rank/channel/link_parts.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define WIRE_BYTES_MIN   (sizeof(cairn_envelope) - ENVELOPE_UNSENT)
 #define SLOTS_MAX        CAIRN_LINK_RECEIVES_MAX

@@ -4,8 +4,6 @@
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
 
-#include <stdlib.h>
-
 typedef struct group_facts {
     cairn_group group;
     uint64_t status;

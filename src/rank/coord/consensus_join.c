@@ -1,7 +1,6 @@
 /* Joining the coordination service, and leaving it. */
 #include "rank/coord/consensus_parts.h"
 
-#include "foundation/os/durable.h"
 #include "foundation/os/lock.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"

@@ -3,7 +3,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define RANGE_TRIES 100

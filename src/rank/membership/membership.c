@@ -6,7 +6,6 @@
 #include "foundation/rundir/config.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* ---------------------------------------------------------------- the view */
 

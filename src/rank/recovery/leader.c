@@ -3,8 +3,6 @@
 #include "rank/recovery/recover_parts.h"
 #include "rank/runtime/tracing.h"
 
-#include <stdlib.h>
-
 #define RECOVERING_SECONDS 2.0 /* more patience while state is read back */
 #define READ_PER_SECOND    2e8 /* bytes, a careful guess */
 /* For `cairn run` to see with which status somebody has ended in the start. */

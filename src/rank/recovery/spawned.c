@@ -4,8 +4,6 @@
 #include "foundation/os/time.h"
 #include "rank/recovery/recover_parts.h"
 
-#include <string.h>
-
 static cairn_status truncated(cairn_process *p)
 {
     return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");

@@ -15,7 +15,6 @@
 #include "rank/runtime/tracing.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* For a rank to be spawned; then the anchor takes the place. `cairn run` waits 20 s for all that. */
 #define SPARE_SECONDS 7.0

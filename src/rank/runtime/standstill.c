@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define LASTING_SECONDS 0.2 /* shorter waits are not recorded */
 #define LOOK_SECONDS    0.1

@@ -9,7 +9,6 @@
 #include "rank/snapshot/captured/parts.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 

@@ -13,14 +13,12 @@
 #include "rank/runtime/standstill.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
-#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
 #include "foundation/rundir/paths.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* For the writer. */
 typedef struct state_task {

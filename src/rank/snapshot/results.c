@@ -3,8 +3,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
-
 void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done)
 {
     core_results *all = &p->checkpoint->results;

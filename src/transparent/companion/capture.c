@@ -3,7 +3,6 @@
  * image, unless the program has ended, and then the rank's slices of shared windows. */
 #include "transparent/companion/companion.h"
 
-#include "foundation/base/format.h"
 #include "foundation/base/pack.h"
 #include "rank/snapshot/captured.h"
 

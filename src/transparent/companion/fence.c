@@ -16,7 +16,6 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
-#include <unistd.h>
 
 #define LINE_BYTES    128
 #define PREFIX        "cairn-keeper 1 place "

@@ -9,7 +9,6 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
-#include <errno.h>
 #include <math.h>
 #include <signal.h>
 #include <stdlib.h>

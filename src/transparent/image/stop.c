@@ -18,9 +18,7 @@
 #include "transparent/image/tree_parts.h"
 
 #include <elf.h>
-#include <errno.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #define FIRST_ROUND_SECONDS 0.05
 #define ROUNDS              6

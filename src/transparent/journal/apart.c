@@ -1,6 +1,5 @@
 #include "transparent/journal/apart.h"
 
-#include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "transparent/journal/state.h"

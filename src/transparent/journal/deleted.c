@@ -1,7 +1,6 @@
 /* Open or mapped files whose names were removed. An image has a private copy of each, which is
  * wrong if another hard link or another host still reaches the file. */
 #include "foundation/base/array.h"
-#include "foundation/base/fail.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"

@@ -1,6 +1,5 @@
 /* Ends the earlier writers before an undo. One whose segment has not ended may be alive, and a call
  * that it has allowed may be running. */
-#include "foundation/base/fail.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"

@@ -6,8 +6,6 @@
 #include "foundation/os/thread.h"
 #include "foundation/rundir/blocked.h"
 
-#include <unistd.h>
-
 #define LOOK_SECONDS    0.1 /* a wait lasts if the front sees it twice */
 #define OBSERVE_SECONDS 0.4
 #define LOOKS_MIN       3

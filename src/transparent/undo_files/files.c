@@ -1,10 +1,15 @@
-/* Joining, and the part of --undo-files in each snapshot. */
-#include "transparent/undo_files/files.h"
-
+/* --undo-files: the files and the standard output of a program that names its state roll back with
+ * its snapshots. The journal (journal/journal.h) watches the rank's own process.
+ *
+ * A relaunched program repeats its setup, which may truncate its files and write headers. So the
+ * files are rolled back up to three times: when the rank joins, in cairn_restore, and at the first
+ * safe point if that is the snapshot's. docs/internals/undo-files.md gives the reasons. */
+#include "protocols/snapshot/store/files.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/rank/buffered.h"
-#include "protocols/snapshot/store/files.h"
+#include "foundation/rundir/config.h"
+#include "rank/runtime/modules.h"
 #include "rank/snapshot/storage/file_hooks.h"
 #include "transparent/undo_files/parts.h"
 
@@ -246,7 +251,9 @@ static void finish(cairn_process *p)
     (void)output_cut();
 }
 
-void cairn_undo_files_join(cairn_process *p)
+/* From now on the calling thread, and the threads and processes that it starts, are recorded. A
+ * failure ends the run. */
+static void join(cairn_process *p)
 {
     static const cairn_file_hooks hooks = {.load = rollback_load,
                                            .restored = rollback_restored,
@@ -271,3 +278,12 @@ void cairn_undo_files_join(cairn_process *p)
     }
     p->checkpoint->files = &hooks;
 }
+
+static void joined(cairn_process *p)
+{
+    if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
+        join(p);
+    }
+}
+
+const cairn_rank_module cairn_rank_module_undo_files = {.joined = joined};

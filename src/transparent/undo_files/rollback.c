@@ -1,8 +1,7 @@
-/* The steps by which a launch brings files and standard output to its snapshot (files.h). */
+/* The steps by which a launch brings files and standard output to its snapshot (files.c). */
 #include "transparent/undo_files/parts.h"
 
 #include "foundation/base/array.h"
-#include "foundation/os/rank/buffered.h"
 
 #include <inttypes.h>
 #include <unistd.h>

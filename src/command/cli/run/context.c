@@ -2,7 +2,6 @@
 
 #include "command/cli/run/remember.h"
 #include "command/supervisor/launcher/program.h"
-#include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"

@@ -1,5 +1,4 @@
 /* The options and the help of `cairn run` and `cairn resume`. */
-#include "command/cli/cli.h"
 #include "command/cli/run/settings.h"
 #include "protocols/trace/trace.h"
 

@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static const cairn_usage_row option_rows[] = {
     USAGE_BOOL("json", 'j', cli_snapshot, json, "print a JSON object"),

@@ -1,5 +1,4 @@
 /* cairn show DIR/deadlock: how the processes stood in a deadlock (supervisor/monitor/deadlock.h). */
-#include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/snapshots/show.h"
 #include "foundation/os/dir.h"

@@ -4,21 +4,10 @@
 
 #include <stdlib.h>
 
-void cairn_command_add_format(cairn_command *command, const char *format, ...)
-{
-    cairn_pack text = {0};
-    va_list arguments;
-
-    va_start(arguments, format);
-    cairn_pack_vprintf(&text, format, arguments);
-    va_end(arguments);
-    cairn_strings_take(&command->arguments, &text);
-}
-
 void cairn_command_add(cairn_command *command, const char *const *arguments)
 {
     for (; *arguments != NULL; arguments++) {
-        cairn_command_add_format(command, "%s", *arguments);
+        cairn_strings_add(&command->arguments, "%s", *arguments);
     }
 }
 

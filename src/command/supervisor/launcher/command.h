@@ -13,8 +13,6 @@ typedef struct cairn_command {
 
 /* Appends a list of arguments that ends with NULL, such as a CAIRN_ARGV. */
 void cairn_command_add(cairn_command *command, const char *const *arguments);
-/* Appends one argument. */
-void cairn_command_add_format(cairn_command *command, const char *format, ...) CAIRN_PRINTF(2, 3);
 
 /* A later change to a variable replaces an earlier one. */
 void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...) CAIRN_PRINTF(3, 4);

@@ -1,7 +1,6 @@
 #include "command/supervisor/launcher/inspect.h"
 
 #include "command/supervisor/launcher/program.h"
-#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/rank/other_mpi.h"

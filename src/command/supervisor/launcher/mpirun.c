@@ -335,7 +335,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
         cairn_command_add(command, CAIRN_ARGV("--allow-run-as-root"));
     }
     cairn_command_add(command, CAIRN_ARGV("-n"));
-    cairn_command_add_format(command, "%u", cairn_plan_ranks(plan));
+    cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
     if (plan->placement.hostfile[0] != '\0') {
         cairn_command_add(command, CAIRN_ARGV("--hostfile", plan->placement.hostfile));
     }
@@ -352,7 +352,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     add_binding(&b);
     if (plan->program->preload_list != NULL) { /* -x sets a variable for the ranks, and not for mpirun */
         cairn_command_add(command, CAIRN_ARGV("-x"));
-        cairn_command_add_format(command, "LD_PRELOAD=%s", plan->program->preload_list);
+        cairn_strings_add(&command->arguments, "LD_PRELOAD=%s", plan->program->preload_list);
     }
     if (plan->program->preload_list != NULL || plan->options->transparent) {
         add_default(&b, "ASAN_OPTIONS", CAIRN_ARGV("-x", "ASAN_OPTIONS"));

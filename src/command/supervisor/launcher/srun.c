@@ -83,12 +83,12 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     if (plan->program->preload_list != NULL) {
         /* srun would prefer the LD_PRELOAD of its own environment to that of --export. */
         cairn_command_unsetenv(command, "LD_PRELOAD");
-        cairn_command_add_format(command, "--export=ALL,LD_PRELOAD=%s", plan->program->preload_list);
+        cairn_strings_add(&command->arguments, "--export=ALL,LD_PRELOAD=%s", plan->program->preload_list);
     } else {
         cairn_command_add(command, CAIRN_ARGV("--export=ALL"));
     }
     cairn_command_add(command, CAIRN_ARGV("--kill-on-bad-exit=1", "--distribution=block", "--ntasks"));
-    cairn_command_add_format(command, "%u", cairn_plan_ranks(plan));
+    cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
     add_hosts(&plan->placement.hosts, command);
     if (cairn_plan_ranks(plan) > plan->placement.slots) {
         cairn_command_add(command, CAIRN_ARGV("--overcommit"));

@@ -4,7 +4,6 @@
 #include "foundation/rundir/paths.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define SETTLE_SECONDS   1.0  /* for the other ranks to reach their waits, which the report should have */
 #define SNAPSHOT_SECONDS 5.0  /* for the last snapshot */

@@ -2,14 +2,12 @@
 
 #include "command/diagnosis/diagnosis.h"
 #include "command/supervisor/modules.h"
-#include "foundation/base/fail.h"
 #include "foundation/base/json.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <unistd.h>
 

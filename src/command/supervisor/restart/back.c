@@ -2,7 +2,6 @@
 
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/parse.h"
-#include "foundation/base/text.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"

@@ -4,8 +4,6 @@
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 
-#include <math.h>
-
 enum { FIRST_SLOTS = 1024, ROOMY_SLOTS = 1 << 16 };
 /* "CGR4", and "CGR3" of version 0.1, which has no note of comments. */
 enum { MAGIC = 0x34524743, MAGIC_3 = 0x33524743 };

@@ -49,7 +49,6 @@ CAIRN_MUST_CHECK cairn_status cairn_runs_copy(cairn_runs *to, const cairn_runs *
 void cairn_runs_remove_files(const cairn_runs *runs);
 /* fsync of those that were not yet. */
 CAIRN_MUST_CHECK cairn_status cairn_runs_sync(cairn_runs *runs, cairn_error *error);
-uint64_t cairn_runs_bytes(const cairn_runs *runs);
 
 /* Names in `folder` are packed without it, so that it can be moved. unpack adds to the list:
  * CAIRN_E_CORRUPT, CAIRN_E_NOMEM. */

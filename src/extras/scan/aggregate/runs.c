@@ -89,16 +89,6 @@ cairn_status cairn_runs_sync(cairn_runs *runs, cairn_error *error)
     return status;
 }
 
-uint64_t cairn_runs_bytes(const cairn_runs *runs)
-{
-    uint64_t bytes = 0;
-
-    for (uint32_t i = 0; i < runs->count; i++) {
-        bytes += runs->run[i].bytes;
-    }
-    return bytes;
-}
-
 void cairn_runs_pack(const cairn_runs *runs, const char *folder, cairn_pack *pack)
 {
     size_t length = strlen(folder);

@@ -2,9 +2,7 @@
  *
  * A row has a rank: a whole number that most rows are told apart by without a look at them. */
 #include "extras/scan/answer/answer_parts.h"
-#include "foundation/os/durable.h"
 
-#include <math.h>
 #include <stdlib.h>
 
 static void split_key(const cairn_answer_rows *a, row *r)

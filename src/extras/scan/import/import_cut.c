@@ -6,8 +6,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
-
 typedef struct cutting {
     const import_job *job;
     import_cut *cuts;

@@ -5,7 +5,6 @@
 #include "foundation/os/path.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <strings.h>
 #include <sys/stat.h>

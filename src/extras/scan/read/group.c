@@ -3,8 +3,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
-
 /* Of a query that selects: rows are in the order of these. */
 static void make_positions(row_work *work, const row_selection *some, size_t stride)
 {

@@ -108,8 +108,3 @@ uint64_t cairn_source_taken(const cairn_source *s)
 {
     return s->compressed == NULL ? s->taken : cairn_compressed_taken(s->compressed);
 }
-
-const cairn_compressed *cairn_source_compressed(const cairn_source *s)
-{
-    return s->compressed;
-}

@@ -50,7 +50,5 @@ CAIRN_MUST_CHECK cairn_status cairn_source_read(cairn_source *source, int fd, co
 uint64_t cairn_source_at(const cairn_source *source);
 /* Bytes of the file that were read. */
 uint64_t cairn_source_taken(const cairn_source *source);
-/* NULL: it is not compressed. */
-const cairn_compressed *cairn_source_compressed(const cairn_source *source);
 
 #endif

@@ -4,7 +4,6 @@
 #include "command/cli/options.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/modules.h"
-#include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
 
 #include <errno.h>

@@ -3,7 +3,6 @@
 #include "extras/tables/history/cycles.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define STEPS (UINT64_C(100) * 1000 * 1000) /* edges looked at for a shorter cycle */
 

@@ -11,7 +11,6 @@
 #include "extras/tables/history/linear.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 typedef struct node {
     struct node *before, *after; /* in the list of what is not taken, by time */

@@ -2,8 +2,6 @@
  * they are only kept then, and the job hears of them in its next call. */
 #include "extras/tables/rank/handle.h"
 
-#include "foundation/base/registers.h"
-
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

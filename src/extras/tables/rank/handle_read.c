@@ -4,7 +4,6 @@
 #include "foundation/base/array.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define STRONG_PAUSE 1000 /* reads */

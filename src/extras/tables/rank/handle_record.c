@@ -1,8 +1,6 @@
 /* CAIRN_RECORD: what a job's handle reads and writes in its table. */
 #include "extras/tables/rank/handle.h"
 
-#include <stdlib.h>
-
 /* NULL: this process has not heard of the table yet. */
 static const tb_record *record_of(const cairn_table *t)
 {

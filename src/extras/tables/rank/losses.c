@@ -8,7 +8,6 @@
 #include "extras/tables/replication/redo/lost.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define EPOCHS_NOTED 32u
 

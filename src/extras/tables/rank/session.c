@@ -9,7 +9,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #define LEASE_SECONDS 3.0
 #define LEASE_US      UINT64_C(2900000) /* clocks may run at rates that differ by a hundredth */

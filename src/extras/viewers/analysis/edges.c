@@ -3,7 +3,6 @@
 #include "foundation/base/array.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define ROUND_BITS 20 /* of a barrier's number; the incarnation is above them */
 

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 bool cairn_export_has(const trace_export *e, uint64_t id)
 {

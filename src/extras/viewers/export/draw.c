@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define LEFT   84.0 /* names of processes */
 #define TOP    22.0

@@ -4,8 +4,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 void cairn_trace_line_name(const cairn_trace_line *l, char name[TRACE_LINE_NAME_BYTES])
 {

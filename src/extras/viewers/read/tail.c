@@ -6,7 +6,6 @@
 #include "protocols/trace/file.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 
 #define FAR_STEPS   0x1p48 /* weeks */
 #define STEP_NS_MAX 1e4

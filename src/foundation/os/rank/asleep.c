@@ -4,7 +4,6 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
-#include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
 

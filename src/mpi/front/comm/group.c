@@ -277,8 +277,16 @@ int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *
 /* ---------------------------------------------------------------- out of two */
 
 /* Those of a that b has, or has not; then, with `rest`, those of b that a has not. */
-static MPI_Group combine(group *a, group *b, bool shared, bool own, bool rest)
+static int combine(const char *call, MPI_Group first, MPI_Group second, MPI_Group *out, bool shared, bool own,
+                   bool rest)
 {
+    const int code = check(call, first, second, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    group *a = of(first);
+    group *b = of(second);
     group *g = roster_new(a->size + b->size);
 
     for (int i = 0; i < a->size; i++) {
@@ -291,43 +299,29 @@ static MPI_Group combine(group *a, group *b, bool shared, bool own, bool rest)
             g->members[g->size++] = b->members[i];
         }
     }
-    return hand_out(g);
+    *out = hand_out(g);
+    return MPI_SUCCESS;
 }
 
 int MPI_Group_union(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
-    const int code = check(__func__, a, b, out);
 
-    if (code != MPI_SUCCESS) {
-        return code;
-    }
-    *out = combine(of(a), of(b), true, true, true);
-    return MPI_SUCCESS;
+    return combine(__func__, a, b, out, true, true, true);
 }
 
 int MPI_Group_intersection(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
-    const int code = check(__func__, a, b, out);
 
-    if (code != MPI_SUCCESS) {
-        return code;
-    }
-    *out = combine(of(a), of(b), true, false, false);
-    return MPI_SUCCESS;
+    return combine(__func__, a, b, out, true, false, false);
 }
 
 int MPI_Group_difference(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
-    const int code = check(__func__, a, b, out);
 
-    if (code != MPI_SUCCESS) {
-        return code;
-    }
-    *out = combine(of(a), of(b), false, true, false);
-    return MPI_SUCCESS;
+    return combine(__func__, a, b, out, false, true, false);
 }
 
 /* All of them are in the communicator. */

@@ -7,7 +7,6 @@
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/comm/attribute.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------- messages */

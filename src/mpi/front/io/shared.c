@@ -205,13 +205,9 @@ int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype
 {
     ENTER;
     file *f = file_of(handle, __func__);
-    MPI_Offset at;
-    int code;
+    MPI_Offset at = 0;
+    const int code = f == NULL ? MPI_ERR_FILE : take_turn(f, count, type, &at);
 
-    if (f == NULL) {
-        return MPI_ERR_FILE;
-    }
-    code = take_turn(f, count, type, &at);
     return code == MPI_SUCCESS ? MPI_File_read_at_all(handle, at, buffer, count, type, status) : code;
 }
 
@@ -219,13 +215,9 @@ int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_D
 {
     ENTER;
     file *f = file_of(handle, __func__);
-    MPI_Offset at;
-    int code;
+    MPI_Offset at = 0;
+    const int code = f == NULL ? MPI_ERR_FILE : take_turn(f, count, type, &at);
 
-    if (f == NULL) {
-        return MPI_ERR_FILE;
-    }
-    code = take_turn(f, count, type, &at);
     return code == MPI_SUCCESS ? MPI_File_write_at_all(handle, at, buffer, count, type, status) : code;
 }
 

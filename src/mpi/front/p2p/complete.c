@@ -3,7 +3,6 @@
 #include "mpi/front/waits.h"
 
 #include <stdbool.h>
-#include <stdlib.h>
 
 static request *of(MPI_Request handle)
 {

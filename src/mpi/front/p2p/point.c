@@ -3,8 +3,6 @@
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/types.h"
 
-#include <stdlib.h>
-
 enum mode { PLAIN, SYNCHRONOUS, BUFFERED };
 
 /* NULL: *code is what the program gets. */

@@ -61,11 +61,10 @@ static message *find(const communicator *c, int from, int tag, bool wait)
     return m;
 }
 
-int MPI_Iprobe(int from, int tag, MPI_Comm comm, int *flag, MPI_Status *status)
+static int probe(const char *call, int from, int tag, MPI_Comm comm, bool wait, int *flag, MPI_Status *status)
 {
-    ENTER;
     int code;
-    const communicator *c = check("MPI_Iprobe", comm, from, tag, &code);
+    const communicator *c = check(call, comm, from, tag, &code);
     const message *m;
 
     if (c == NULL) {
@@ -76,7 +75,7 @@ int MPI_Iprobe(int from, int tag, MPI_Comm comm, int *flag, MPI_Status *status)
         describe_nobody(status);
         return MPI_SUCCESS;
     }
-    m = find(c, from, tag, false);
+    m = find(c, from, tag, wait);
     *flag = m != NULL;
     if (m != NULL) {
         message_describe(c, m, status);
@@ -84,21 +83,18 @@ int MPI_Iprobe(int from, int tag, MPI_Comm comm, int *flag, MPI_Status *status)
     return MPI_SUCCESS;
 }
 
+int MPI_Iprobe(int from, int tag, MPI_Comm comm, int *flag, MPI_Status *status)
+{
+    ENTER;
+
+    return probe(__func__, from, tag, comm, false, flag, status);
+}
+
 int MPI_Probe(int from, int tag, MPI_Comm comm, MPI_Status *status)
 {
     ENTER;
-    int code;
-    const communicator *c = check("MPI_Probe", comm, from, tag, &code);
 
-    if (c == NULL) {
-        return code;
-    }
-    if (from == MPI_PROC_NULL) {
-        describe_nobody(status);
-    } else {
-        message_describe(c, find(c, from, tag, true), status);
-    }
-    return MPI_SUCCESS;
+    return probe(__func__, from, tag, comm, true, &(int){0}, status);
 }
 
 static int claim(const char *call, int from, int tag, MPI_Comm comm, bool wait, int *flag, MPI_Message *out,

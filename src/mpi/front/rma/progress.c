@@ -7,7 +7,6 @@
  * back from this thread like from any other. */
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
-#include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 

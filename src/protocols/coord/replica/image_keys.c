@@ -2,8 +2,6 @@
  * never reads them. */
 #include "protocols/coord/replica/image_keys.h"
 
-#include <stdio.h>
-
 enum { AT_ONCE = 4096 };
 
 /* What is collected of the keys; texts[i] leads into `text` when all is there. */

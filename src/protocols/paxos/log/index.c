@@ -2,7 +2,6 @@
 #include "protocols/paxos/log/parts.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static size_t home(const log_index *index, uint64_t slot)
 {

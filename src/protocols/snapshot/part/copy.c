@@ -1,7 +1,6 @@
 /* Finished part files of any format as a whole: checking their seals, copying and removing them. */
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
-#include "foundation/os/file.h"
 #include "protocols/snapshot/part/stored.h"
 
 #include <errno.h>
@@ -256,13 +255,4 @@ cairn_status cairn_part_file_copy(const char *source, const char *path, const ch
     }
     cairn_index_close(&index);
     return status;
-}
-
-cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t process, const cairn_part_seal *expected,
-                             const atomic_bool *unwanted, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-    const cairn_status status = cairn_rundir_child(path, dir, RUNDIR_PART, process, error);
-
-    return status == CAIRN_OK ? cairn_part_file_copy(source, path, NULL, expected, unwanted, error) : status;
 }

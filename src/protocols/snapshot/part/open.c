@@ -93,11 +93,6 @@ cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64
     return status;
 }
 
-cairn_status cairn_part_open(cairn_part **out, const char *path, const cairn_part_seal *expected, cairn_error *error)
-{
-    return cairn_part_open_depth(out, path, expected, CAIRN_PART_ALL, error);
-}
-
 void cairn_part_close(cairn_part *part)
 {
     if (part == NULL) {

@@ -109,27 +109,20 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
                               size_t state_count, const cairn_in_flight *messages, size_t message_count,
                               cairn_part_seal *seal, cairn_error *error);
 
-/* Put a part that is under `source` under dir/process-NNNNNN.h5 as durably, byte by byte, while it is checked against the seal.
- * unwanted: as in the head, or NULL. On error nothing is left under either name there. As above, and CAIRN_E_NOT_FOUND,
- * CAIRN_E_CORRUPT: of the source. Thread-safe. */
-cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t process, const cairn_part_seal *expected,
-                             const atomic_bool *unwanted, cairn_error *error);
-
 typedef struct cairn_part cairn_part;
 #define CAIRN_WAITS_BYTES    160
 #define CAIRN_LEFT_OUT_BYTES 1024
 
-/* Open a part and check all of it: seal against `expected` (NULL: only against itself), format version, head,
- * shapes, checksums of every state and channel. Every count and size in it is checked before it is used. Damage is
- * CAIRN_E_CORRUPT, and error names file and dataset; CAIRN_E_VERSION; CAIRN_E_NOT_FOUND; CAIRN_E_IO; CAIRN_E_ACCESS;
- * CAIRN_E_NOMEM. */
-cairn_status cairn_part_open(cairn_part **out, const char *path, const cairn_part_seal *expected, cairn_error *error);
-/* How much of that. */
+/* How much of a part is checked. */
 typedef enum cairn_part_depth {
     CAIRN_PART_SEAL, /* the 512 bytes of the seal are trusted: for who has checked the part just before, or seen it written */
     CAIRN_PART_FILE, /* the checksum of the whole file: for who goes on to cairn_part_read, which checks what it reads */
     CAIRN_PART_ALL   /* and those of the states */
 } cairn_part_depth;
+/* Open a part and check it: seal against `expected` (NULL: only against itself), format version, head,
+ * shapes, checksums of every state and channel. Every count and size in it is checked before it is used. Damage is
+ * CAIRN_E_CORRUPT, and error names file and dataset; CAIRN_E_VERSION; CAIRN_E_NOT_FOUND; CAIRN_E_IO; CAIRN_E_ACCESS;
+ * CAIRN_E_NOMEM. */
 cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cairn_part_seal *expected,
                                    cairn_part_depth depth, cairn_error *error);
 /* The same for a file that may hold several parts (part_file.h), of which the functions above open
@@ -139,7 +132,7 @@ cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cai
 #define CAIRN_PART_FIRST UINT32_MAX
 cairn_status cairn_part_open_of(cairn_part **out, const char *path, uint32_t process, const cairn_part_seal *expected,
                                 cairn_part_depth depth, cairn_error *error);
-/* The same as cairn_part_open for how a process stood in a deadlock. *bytes: of the file. */
+/* Opens the file that says how a process stood in a deadlock. *bytes: of the file. */
 cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error);
 void cairn_part_close(cairn_part *part); /* NULL-safe */
 

@@ -1,4 +1,4 @@
-/* Reading a part of format 1 or 2 without trust. After cairn_part_open HDF5 is done with the file:
+/* Reading a part of format 1 or 2 without trust. Once it is open, HDF5 is done with the file:
  * heads, messages and the places of all states are in memory, and elements are read from the
  * descriptor. */
 #include "foundation/base/array.h"

@@ -31,12 +31,6 @@ const char *cairn_store_snapshot_path(char path[CAIRN_PATH_BYTES], const char *d
     return cairn_store_file_path(path, dir, number, RUNDIR_SNAPSHOT);
 }
 
-const char *cairn_store_part_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number, uint32_t process)
-{
-    (void)cairn_rundir_child(path, cairn_store_snapshot_path(path, dir, number), RUNDIR_PART, process, NULL);
-    return path;
-}
-
 cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, const cairn_part_head *head,
                                const char *path, cairn_error *error)
 {

@@ -99,7 +99,7 @@ uint64_t cairn_store_parts_digest(const cairn_commit *commit);
 
 /* Propose a commit record in place of a lost one, from the heads of the parts. CAIRN_E_NOT_FOUND: a part is missing.
  * CAIRN_E_CORRUPT: the parts do not belong together, or do not have this digest. CAIRN_E_MISMATCH: they are of another
- * run. Also the errors of cairn_part_open and cairn_store_propose. */
+ * run. Also the errors of opening a part and cairn_store_propose. */
 typedef struct cairn_rebuild {
     uint64_t number;
     const char *run;
@@ -118,9 +118,8 @@ void cairn_store_free(cairn_commit *commit); /* NULL-safe */
  * damage. */
 bool cairn_store_stands(const char *dir, uint64_t number);
 
-/* RUNDIR_SNAPSHOT and RUNDIR_PART. Both return `path`. */
+/* RUNDIR_SNAPSHOT. Returns `path`. */
 const char *cairn_store_snapshot_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number);
-const char *cairn_store_part_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number, uint32_t process);
 
 /* The file with a part, given the directory of its snapshot (which may be `path`), or the record. */
 const char *cairn_store_located_path(char path[CAIRN_PATH_BYTES], const char *snapshot, uint32_t process,

@@ -4,7 +4,6 @@
 #include "rank/recovery/partner/parts.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 static bool grow_core(copies *c, const pc_event *event)
 {

@@ -9,7 +9,6 @@
 #include "rank/snapshot/requests/requested.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 /* Like signal handlers, these belong to the operating system's process. */

@@ -17,7 +17,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 static void say(const cairn_process *p, uint64_t number, const char *why)
 {

@@ -4,7 +4,6 @@
 
 #include "foundation/rundir/config.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)

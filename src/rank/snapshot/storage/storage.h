@@ -84,7 +84,7 @@ const char *cairn_storage_directory(const cairn_process *p, cairn_level level, u
 
 /* --- local.c --- */
 /* Opens and checks this rank's part of the snapshot of that value. CAIRN_E_NOT_FOUND, CAIRN_E_CORRUPT,
- * CAIRN_E_MISMATCH (another number of processes), and the errors of cairn_part_open. */
+ * CAIRN_E_MISMATCH (another number of processes), and the errors of opening a part. */
 cairn_status cairn_local_open(cairn_process *p, const char *value, snapshot_summary *summary, needed_part *own);
 
 /* --- writing.c --- */

@@ -2,7 +2,6 @@
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
-#include "protocols/snapshot/store/cut.h"
 #include "protocols/snapshot/store/report.h"
 
 #include <inttypes.h>

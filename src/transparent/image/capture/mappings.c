@@ -10,7 +10,6 @@
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/loader/orders.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 

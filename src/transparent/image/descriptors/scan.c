@@ -1,7 +1,6 @@
 #include "transparent/image/descriptors/scan.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/pid_handle.h"

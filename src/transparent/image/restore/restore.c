@@ -1,7 +1,6 @@
 /* Makes a tree of an image. Everything is checked and opened before a process starts. Then one
  * loader forks into the shape of the tree, each copy gets its memory and descriptors, and its agent
  * does the rest. */
-#include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -9,10 +8,8 @@
 #include "transparent/image/host/cpu.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
-#include "transparent/image/system_call.h"
 
 #include <asm/prctl.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>

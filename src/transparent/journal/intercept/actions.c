@@ -2,7 +2,6 @@
 
 #include "foundation/os/host/peek.h"
 #include "foundation/os/rank/restart.h"
-#include "transparent/journal/intercept/caller.h"
 
 #include <signal.h>
 

@@ -1,12 +1,10 @@
 /* The temporary files of all ranks at a snapshot, and those that this host gets. */
 #include "foundation/base/array.h"
-#include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
 static const char *path_of_hosts(char path[static CAIRN_PATH_BYTES], const cairn_journal *journal, uint64_t generation)

@@ -1,7 +1,6 @@
 /* Writes a rank's temporary files at a cut: a JN_TEMPORARY entry for each path, and then the
  * contents as JN_BYTES, whose inode is the index of that entry. */
 #include "foundation/base/array.h"
-#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"

@@ -1,6 +1,5 @@
 /* Gives a host the temporary files of the snapshot. It runs after the undo, which has rolled back
  * those that were there all the time, and it can be repeated. */
-#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"

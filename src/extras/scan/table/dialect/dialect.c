@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 enum { ROWS_MAX = 200, TITLES_MAX = 20 };
 

@@ -9,9 +9,7 @@
 #include "foundation/os/time.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 void record_name_client(record_client *client, pid_t pid, uint64_t handle)
 {

@@ -2,7 +2,6 @@
 
 #include "foundation/base/array.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { ENCODING = 1 };

@@ -1,8 +1,6 @@
 /* What clients have seen, as they carry it from replica to replica. */
 #include "extras/tables/replication/common/table.h"
 
-#include <string.h>
-
 void tb_token_see(tb_token *token, uint32_t id, uint32_t generation, uint64_t number)
 {
     uint64_t replica = (uint64_t)generation << 32 | id;

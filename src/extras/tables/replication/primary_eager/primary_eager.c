@@ -20,8 +20,6 @@
  * list), _view.c (configurations), _copy.c (for who joins), _read.c, _disk.c. Here are the events. */
 #include "extras/tables/replication/primary_eager/primary_eager.h"
 
-#include <string.h>
-
 static pe_peer *peer_of(tb_replica *r, uint32_t id)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {

@@ -2,8 +2,6 @@
  * begins. */
 #include "extras/tables/replication/primary_eager/primary_eager.h"
 
-#include <string.h>
-
 bool pe_in_view(const tb_replica *r)
 {
     return r->viewed > 0 && r->durable >= r->viewed;

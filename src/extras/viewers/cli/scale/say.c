@@ -3,7 +3,6 @@
 #include "extras/viewers/cli/scale/scale.h"
 
 #include <math.h>
-#include <string.h>
 
 #define SMALL 0.05 /* of the time: no cause to speak of */
 #define VAGUE 0.5  /* an interval of a share that says nothing */

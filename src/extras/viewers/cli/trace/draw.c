@@ -1,6 +1,5 @@
 /* cairn trace draw and export. */
 #include "command/cli/common.h"
-#include "extras/viewers/cli/commands.h"
 #include "extras/viewers/cli/trace/parts.h"
 #include "extras/viewers/export/chrome.h"
 #include "extras/viewers/export/page.h"

@@ -1,7 +1,6 @@
 /* cairn trace list and why: events with their clocks. */
 #include "command/cli/common.h"
 #include "extras/viewers/analysis/path.h"
-#include "extras/viewers/cli/commands.h"
 #include "extras/viewers/cli/trace/parts.h"
 
 #include <inttypes.h>

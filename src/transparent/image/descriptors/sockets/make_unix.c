@@ -1,6 +1,5 @@
 /* Creates Unix sockets with their names. Each connection is made through a listener of its own,
  * which is closed at once, so it does not matter whether the program still has the original. */
-#include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/links.h"
 #include "foundation/os/proc.h"

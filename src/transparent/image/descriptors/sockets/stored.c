@@ -9,7 +9,6 @@
 
 #include <limits.h>
 #include <sys/stat.h>
-#include <sys/time.h>
 
 fd_socket *cairn_socket_new(void)
 {
