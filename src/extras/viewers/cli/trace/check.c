@@ -1,7 +1,6 @@
 /* cairn trace check. */
 #include "command/cli/common.h"
 #include "extras/viewers/analysis/gaps.h"
-#include "extras/viewers/cli/commands.h"
 #include "extras/viewers/cli/trace/parts.h"
 
 #include <inttypes.h>
@@ -208,7 +207,7 @@ int cairn_trace_cli_check(const char *dir, const cairn_trace_set *set, const cai
     tell_open(set, h, found.open);
     tell_unreceived(h, found.unreceived);
     printf("%s: %" PRIu64 " event%s of %" PRIu32 " %s\n", dir, h->events, cairn_plural(h->events), h->count,
-           cairn_plural_of(h->count, "rank", "ranks"));
+           cairn_plural_of(h->count, "process", "processes"));
     if (dropped > 0) {
         printf("older ones: %" PRIu64 " were overwritten\n", dropped);
     }
