@@ -2,7 +2,7 @@
 # timeout: 240
 # wide
 # The manual is true: README.md and the pages under docs/. Its examples run and print what the page
-# shows, its links lead somewhere, its lines fit, what it names of the code is there, and it has the
+# shows, its links work, also installed, its lines fit, what it names of the code is there, and it has the
 # same options as the help texts, which are at most 80 columns wide. api.md covers the public headers,
 # and the messages in troubleshooting.md exist.
 #
@@ -218,6 +218,13 @@ for page in "${pages[@]}"; do
         fail "$page:$line: more than 100 columns"
     done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && length > 100 { print FNR }' "$page")
 done
+install_once
+while IFS= read -r page; do
+    while read -r line target; do
+        [[ $target == http* ]] || [ -e "$(dirname "$page")/${target%%#*}" ] ||
+            fail "installed ${page#"$room/prefix/"}:$line: there is no $target"
+    done < <(links_of "$page")
+done < <(find "$room/prefix/share/doc" -name '*.md')
 # Both are read from their first to their last line.
 [ "$(wc -l <README.md)" -le 110 ] || fail "README.md: more than 110 lines"
 [ "$(wc -l <ARCHITECTURE.md)" -le 150 ] || fail "ARCHITECTURE.md: more than 150 lines"
