@@ -248,7 +248,7 @@ options_in() {
 }
 
 help_of "$cairn"
-mapfile -t commands < <(sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' "$out")
+mapfile -t commands < <(sed -n '/^Commands.*:$/,/^$/s/^  \([a-z]\+\) .*/\1/p' "$out")
 for command in "${commands[@]}"; do
     [[ $command =~ ^(help|version)$ ]] || help_of "$cairn" "$command"
 done

@@ -22,7 +22,7 @@ offered() {
 }
 
 echo "- each command and job has a page, without a fault, with the options of --help and of the completion"
-mapfile -t programs < <("$cairn" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' |
+mapfile -t programs < <("$cairn" --help | sed -n '/^Commands.*:$/,/^$/s/^  \([a-z]\+\) .*/\1/p' |
     grep -vxE 'help|version|scan') # scan is among the jobs
 [ "${#programs[@]}" -ge 8 ] || fail "only ${#programs[@]} commands"
 for file in "$jobs"/*; do
