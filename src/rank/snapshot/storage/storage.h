@@ -10,7 +10,7 @@
  *   reconcile.c  a new launch makes the commit records agree with the log
  *   open.c       finds and checks the parts that this rank needs
  *   layouts.c    their states, as the program may ask for them
- *   fit.c        makes the protected regions match these
+ *   regions.c    makes the protected regions match these
  *   restore.c    loads them into memory and channels
  *   resume.c     the same by all ranks of a new launch
  *   choose.c     chooses the snapshot that a new launch resumes from */
@@ -72,7 +72,7 @@ typedef struct storage {
     cairn_error choice;                        /* its status */
     opened chosen;                             /* its snapshot, until that is loaded; no parts: none */
     stored_layouts layouts;
-    bool is_rolling_back; /* fit.c */
+    bool is_rolling_back; /* regions.c */
 } storage;
 
 /* --- storage.c --- */
@@ -139,7 +139,7 @@ bool cairn_snapshot_inherits(const cairn_process *p, const opened *o, uint32_t p
 /* --- layouts.c --- */
 cairn_status cairn_layouts_note(cairn_process *p, const cairn_state *states, size_t count, uint32_t old_count);
 
-/* --- fit.c: these return CAIRN_E_MISMATCH, or in a rollback CAIRN_E_PEER, which relaunches --- */
+/* --- regions.c: these return CAIRN_E_MISMATCH, or in a rollback CAIRN_E_PEER to relaunch --- */
 /* Begins the loading of these states, and calls the function of cairn_on_restore. */
 cairn_status cairn_fit_prepare(cairn_process *p, const cairn_state *states, size_t count, uint32_t old_count,
                                bool is_rollback);

@@ -4,7 +4,7 @@
  *     scan.c      reads /proc, and finds the descriptors that share a description
  *     describe.c  makes the model of them        section.c  writes and reads it
  *     restore.c   opens it, and sends it         receive.c  runs in the restored process
- *     named.c, directories.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, watches.c,
+ *     named.c, directories.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, epoll.c,
  *     pidfds.c, locks.c: describe and open one kind each */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 #define CAIRN_IMAGE_DESCRIPTORS_MODEL_H
