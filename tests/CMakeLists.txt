@@ -36,7 +36,7 @@ function(cairn_labels file result)
     set(${result} mpi PARENT_SCOPE)
   endif()
 endfunction()
-foreach(directory unit lint sim fuzz mpi released cluster bench)
+foreach(directory unit lint sim fuzz mpi released cluster sites bench)
   add_subdirectory(${directory})
 endforeach()
 if(CAIRN_SANITIZE) # what takes longer to optimise than it runs

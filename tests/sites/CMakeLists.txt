@@ -1,0 +1,71 @@
+# What real sites have: separate kernels, shared file systems, power cuts (`./dev test sites`).
+#
+# Every NAME.sh but *common.sh is the test sites.NAME, and reads common.sh. Lines in its head:
+#   # timeout: SECONDS    as in tests/mpi
+#   # long                it runs in `./dev test sites long` only
+#   # long: ARGUMENT      there is also the long test sites.NAME.ARGUMENT, which passes that word
+#   # alone               no other test runs beside it; for those that boot guests
+#
+# NAME.c is a plain MPI program, and becomes build/tests/site_NAME. If it has a line
+# "#ifdef NAMED", it is also built with that macro over libcairnmpi, as site_NAME_named.
+# preload/NAME.c becomes the library build/tests/preload_NAME.so.
+if(NOT CAIRN_MPI)
+  return()
+endif()
+
+# cairn_site_test(NAME SCRIPT LABELS [ARGUMENT...])
+function(cairn_site_test name script labels)
+  cairn_timeout(${script} timeout)
+  file(STRINGS ${script} alone LIMIT_COUNT 1 REGEX "^# alone$")
+  add_test(NAME sites.${name} COMMAND bash ${script} ${ARGN})
+  set_tests_properties(sites.${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}"
+    SKIP_RETURN_CODE 77
+    ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
+  if(alone)
+    set_tests_properties(sites.${name} PROPERTIES RUN_SERIAL ON)
+  endif()
+endfunction()
+
+function(cairn_site_program target source)
+  add_executable(${target} ${source})
+  target_link_libraries(${target} PRIVATE cairn_flags ${ARGN} m)
+  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endfunction()
+
+file(GLOB programs CONFIGURE_DEPENDS *.c)
+foreach(file ${programs})
+  get_filename_component(name ${file} NAME_WE)
+  cairn_site_program(site_${name} ${file} MPI::MPI_C Threads::Threads)
+  file(STRINGS ${file} named LIMIT_COUNT 1 REGEX "^#ifdef NAMED$")
+  if(named)
+    cairn_site_program(site_${name}_named ${file} cairnmpi)
+    target_compile_definitions(site_${name}_named PRIVATE NAMED)
+  endif()
+endforeach()
+
+file(GLOB preloads CONFIGURE_DEPENDS preload/*.c)
+foreach(file ${preloads})
+  get_filename_component(name ${file} NAME_WE)
+  add_library(preload_${name} MODULE ${file})
+  target_link_libraries(preload_${name} PRIVATE cairn_flags ${CMAKE_DL_LIBS})
+  set_target_properties(preload_${name} PROPERTIES PREFIX ""
+    LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endforeach()
+
+file(GLOB scripts CONFIGURE_DEPENDS *.sh)
+list(FILTER scripts EXCLUDE REGEX "common[.]sh$")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts})
+foreach(file ${scripts})
+  get_filename_component(name ${file} NAME_WE)
+  file(STRINGS ${file} long LIMIT_COUNT 1 REGEX "^# long$")
+  if(long)
+    cairn_site_test(${name} ${file} "sites;long")
+  else()
+    cairn_site_test(${name} ${file} sites)
+  endif()
+  file(STRINGS ${file} variants REGEX "^# long: ")
+  foreach(variant ${variants})
+    string(REPLACE "# long: " "" argument "${variant}")
+    cairn_site_test(${name}.${argument} ${file} "sites;long" ${argument})
+  endforeach()
+endforeach()
