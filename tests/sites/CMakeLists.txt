@@ -1,6 +1,6 @@
 # What real sites have: separate kernels, shared file systems, power cuts (`./dev test sites`).
 #
-# Every NAME.sh but *common.sh is the test sites.NAME, and reads common.sh. Lines in its head:
+# Every NAME.sh but disk.sh and *common.sh is the test sites.NAME. Lines in its head:
 #   # timeout: SECONDS    as in tests/mpi
 #   # long                it runs in `./dev test sites long` only
 #   # long: ARGUMENT      there is also the long test sites.NAME.ARGUMENT, which passes that word
@@ -53,7 +53,7 @@ foreach(file ${preloads})
 endforeach()
 
 file(GLOB scripts CONFIGURE_DEPENDS *.sh)
-list(FILTER scripts EXCLUDE REGEX "common[.]sh$")
+list(FILTER scripts EXCLUDE REGEX "(common|/disk)[.]sh$")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts})
 foreach(file ${scripts})
   get_filename_component(name ${file} NAME_WE)
