@@ -5,6 +5,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/features.h"
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
@@ -15,7 +16,6 @@
 #include <linux/futex.h>
 #include <stdio.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -27,9 +27,7 @@
 
 bool cairn_tree_is_supported(void)
 {
-    unsigned bytes = 0;
-
-    return prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &bytes, 0, 0) == 0;
+    return cairn_feature_exists(CAIRN_FEATURE_RESTORE);
 }
 
 static void publish_journal(cairn_tree_control *control, const char *directory)

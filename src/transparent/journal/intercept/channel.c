@@ -3,6 +3,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/features.h"
 #include "foundation/os/host/passing.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/intercept/actions.h"
@@ -40,6 +41,7 @@ typedef struct greeting {
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
 {
     *channel = (jn_channel){.tools = tools, .greeting = {-1, -1}, .listener = -1, .tracer = -1, .opener = getpid()};
+    channel->may_listen = cairn_feature_exists(CAIRN_FEATURE_LISTENER);
     return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channel->greeting) == 0
                ? CAIRN_OK
                : cairn_fail_errno(error, errno, "the journal", "create a socket");
@@ -85,7 +87,7 @@ int jn_channel_attach(const jn_channel *channel)
     if (is_own) {
         jn_actions_adopt();
     }
-    const int listener = jn_filter_with_listener(is_own);
+    const int listener = channel->may_listen ? jn_filter_with_listener(is_own) : -1;
 
     if (listener >= 0) {
         const int answer = greet(socket, HAS_LISTENER, 0, listener);

@@ -10,6 +10,7 @@
 typedef struct jn_channel {
     const char *tools;
     int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
+    bool may_listen; /* the kernel has a listener that serves */
     int listener;
     int tracer; /* a socket */
     pid_t tracer_pid;

@@ -1,7 +1,6 @@
 #include "transparent/journal/intercept/filter.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +9,6 @@
 #include <linux/seccomp.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 /* Of newer kernels than the oldest headers. */
@@ -56,24 +54,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries)
     return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
 }
 
-/* Linux 5.0 to 5.4 have a listener, but it cannot let a call continue. */
-static bool can_continue(void)
-{
-    struct utsname system;
-    const char *at = system.release;
-    uint32_t major;
-    uint32_t minor;
-
-    return uname(&system) == 0 && cairn_take_u32(&at, &major) && cairn_take_text(&at, ".") &&
-           cairn_take_u32(&at, &minor) && (major > 5 || (major == 5 && minor >= 5));
-}
-
 int jn_filter_with_listener(bool stops_queries)
 {
-    if (!can_continue()) {
-        errno = ENOSYS;
-        return -1;
-    }
     const int listener =
         install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, stops_queries);
 
