@@ -43,6 +43,8 @@ foreach(file ${programs})
   endif()
 endforeach()
 
+cairn_site_program(vm_switch vm/switch.c)
+
 file(GLOB preloads CONFIGURE_DEPENDS preload/*.c)
 foreach(file ${preloads})
   get_filename_component(name ${file} NAME_WE)
