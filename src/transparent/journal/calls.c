@@ -1,8 +1,11 @@
 /* Decodes the system calls of x86-64 that the filter stops. */
-#include "foundation/os/host/peek.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/host/features.h"
 #include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <linux/audit.h>
@@ -19,7 +22,7 @@
 
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
-    return jn_succeeds(request, cairn_peek(request->call->thread, address, data, bytes));
+    return jn_succeeds(request, jn_peek(&request->journal->channel, request->call->thread, address, data, bytes));
 }
 
 static void lose_sight(const jn_request *request, const char *reason)
@@ -213,20 +216,33 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
-    jn_action handler;
+    jn_channel *channel = &journal->channel;
+    jn_action handler = {.handler = UINT64_MAX}; /* the worst case, if it cannot be read */
     char text[300];
+    const int unread = address != 0 ? jn_peek(channel, thread, address, &handler, sizeof handler) : EFAULT;
 
-    if (cairn_peek(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
+    if ((unread != 0 && unread != EPERM) || !jn_action_interrupts(signal, &handler) || channel->listener < 0) {
         return;
     }
-    const int failure = jn_channel_restart_calls(&journal->channel, thread);
+    const int failure = unread != 0 ? unread : jn_channel_restart_calls(channel, thread);
 
-    if (failure != 0 && !journal->channel.has_warned && jn_channel_is_waiting(&journal->channel, request->call)) {
-        journal->channel.has_warned = true;
+    if (failure == 0 || !jn_channel_is_waiting(channel, request->call)) {
+        return;
+    }
+    const unsigned scope = cairn_yama_scope();
+
+    if (unread == 0 && scope > 1) {
+        (void)cairn_fail(&channel->obstacle, CAIRN_E_STATE,
+                         "process %d handles signal %d without SA_RESTART, so its writes could fail, and "
+                         "kernel.yama.ptrace_scope is %u: install the handler with SA_RESTART, or use scope 1",
+                         (int)jn_process_of(thread), signal, scope);
+    } else if (!channel->has_warned && (unread == 0 || scope > 0)) {
+        channel->has_warned = true;
         (void)snprintf(text, sizeof text,
-                       "process %d handles signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
+                       "process %d %s signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
                        "comes, a write to a file may fail with EINTR: install the handler with SA_RESTART",
-                       (int)jn_process_of(thread), signal, strerror(failure));
+                       (int)jn_process_of(thread), unread == 0 ? "handles" : "may handle", signal,
+                       scope > 1 ? "Yama's ptrace_scope" : strerror(failure));
         journal->options.warn(journal->options.context, text);
     }
 }

@@ -1,14 +1,20 @@
 /* The journal's thread. It records each call that the filter stops, and then resumes it. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/host/features.h"
+#include "foundation/os/proc.h"
 #include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/intercept/forks.h"
+#include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 /* After a pause of the program, the sizes and times of its files are recorded. */
 #define FIRST_PAUSE_MS 10
@@ -65,6 +71,37 @@ static verdict commit(cairn_journal *journal, const jn_request *request)
     return written == 0 ? ALLOW : HALT;
 }
 
+/* A process whose memory the host hides would cost all snapshots with its next change, or might lose
+ * a write to a signal. The run ends before that, and can be resumed on another host. A process that
+ * has made itself undumpable hides its directory too, and would do so on any host. */
+static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
+{
+    jn_channel *channel = &journal->channel;
+    const pid_t thread = request->call->thread;
+    char link[JN_LINK_BYTES];
+    char program[CAIRN_PATH_BYTES] = "a program";
+    char setting[48] = "a security policy forbids ptrace";
+
+    if (channel->was_denied && (request->failure != 0 || (request->is_noted && channel->has_warned)) &&
+        readlink(jn_link_of(link, thread, AT_FDCWD), &(char){0}, 1) > 0) {
+        if (cairn_yama_scope() > 0) {
+            (void)snprintf(setting, sizeof setting, "kernel.yama.ptrace_scope is %u", cairn_yama_scope());
+        }
+        (void)cairn_proc_program(thread, program);
+        (void)cairn_fail(&channel->obstacle, CAIRN_E_STATE,
+                         "%.100s (process %d) is about to change a file, and its memory cannot be read: %s. The "
+                         "snapshots are intact: resume on a host that allows ptrace, or %s",
+                         cairn_path_base(program), (int)jn_process_of(thread), setting,
+                         journal->options.watches_itself ? "let the rank itself write its files"
+                                                         : "link that program dynamically");
+    }
+    if (channel->obstacle.status != CAIRN_OK && !atomic_load(&journal->is_halted)) {
+        journal->halt = channel->obstacle;
+        atomic_store(&journal->is_halted, true);
+    }
+    return channel->obstacle.status != CAIRN_OK;
+}
+
 /* Returns false if the call must wait for cairn_journal_release. */
 static bool answer(cairn_journal *journal, const jn_call *call)
 {
@@ -72,9 +109,12 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     int tries = 0;
 
     jn_thread_has_returned(journal, call->thread);
-    if (journal->options.watches_itself && jn_actions_answer(&journal->channel, call)) {
+    if (jn_memory_answer(&journal->channel, call) || jn_forks_answer(&journal->channel, call) ||
+        (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
         return true;
     }
+    journal->channel.was_denied = false;
+    journal->channel.obstacle.status = CAIRN_OK;
     const uint64_t end = journal->writer->end;
 
     do { /* another rank may be renaming or removing the file */
@@ -88,7 +128,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     if (request.must_wait) {
         return false;
     }
-    const verdict found = commit(journal, &request);
+    const verdict found = meets_obstacle(journal, &request) ? HALT : commit(journal, &request);
 
     if (found == ALLOW) {
         jn_channel_resume(&journal->channel, call);
@@ -147,7 +187,8 @@ void *jn_serve(void *argument)
     while (!journal->is_closing) {
         struct pollfd events[] = {{.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},
                                   {.fd = journal->channel.greeting[0], .events = POLLIN},
-                                  {.fd = journal->wake, .events = POLLIN}};
+                                  {.fd = journal->wake, .events = POLLIN},
+                                  {.fd = journal->channel.lending, .events = POLLIN}};
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
         eventfd_t count;
 
@@ -162,6 +203,9 @@ void *jn_serve(void *argument)
         }
         if (events[2].revents != 0) {
             (void)eventfd_read(journal->wake, &count);
+        }
+        if (events[3].revents != 0) {
+            jn_memory_receive(&journal->channel);
         }
         if (!journal->is_holding) {
             answer_held(journal);

@@ -19,7 +19,7 @@ int cairn_peek_open_own(void)
     return open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
 }
 
-static int open_memory(pid_t thread)
+int cairn_peek_open(pid_t thread)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -31,7 +31,7 @@ int cairn_peek(pid_t thread, uint64_t address, void *data, size_t bytes)
     int failure = cairn_peek_direct(thread, address, data, bytes);
 
     if (failure == ENOSYS || failure == EPERM) { /* some containers forbid only that call */
-        int fd = open_memory(thread);
+        int fd = cairn_peek_open(thread);
 
         failure = fd < 0 ? EPERM : cairn_pread_all(fd, data, bytes, address) == (ssize_t)bytes ? 0 : EFAULT;
         cairn_close(&fd);
@@ -41,7 +41,7 @@ int cairn_peek(pid_t thread, uint64_t address, void *data, size_t bytes)
 
 static bool read_by_file(pid_t thread, int *file, void *into, const struct iovec *range)
 {
-    *file = *file < 0 ? open_memory(thread) : *file;
+    *file = *file < 0 ? cairn_peek_open(thread) : *file;
     const ssize_t got = *file < 0 ? -1 : cairn_pread_all(*file, into, range->iov_len, (uintptr_t)range->iov_base);
 
     errno = got >= 0 ? ESRCH : errno;

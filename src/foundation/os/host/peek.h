@@ -13,6 +13,8 @@ int cairn_peek_direct(pid_t thread, uint64_t address, void *data, size_t bytes);
 int cairn_peek(pid_t thread, uint64_t address, void *data, size_t bytes);
 /* Opens the memory of this process as a file, where a bad address is an error and no signal. */
 int cairn_peek_open_own(void);
+/* The same for another process. Only the opening needs the permission. */
+int cairn_peek_open(pid_t thread);
 
 typedef struct cairn_peek_list {
     char *into; /* for all ranges, end to end */

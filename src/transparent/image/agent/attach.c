@@ -1,6 +1,7 @@
 /* Finds the tree that this process belongs to. No variable names it, because a restored shell would
  * pass on an old value: the keeper is an ancestor, and has the control block open. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/introduce.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -44,6 +45,21 @@ __attribute__((constructor)) static void look_up_all(void)
     }
     errno = error_number;
 }
+
+/* The constructors of the program's libraries run before the agent's, and may open files. The
+ * resolver of an indirect function runs before them all, when the agent is relocated. */
+static void do_nothing(void)
+{
+}
+
+__attribute__((used)) static void (*introduce_early(void))(void)
+{
+    cairn_introduce(true);
+    return do_nothing;
+}
+
+static void resolved_early(void) __attribute__((ifunc("introduce_early")));
+__attribute__((used)) static void (*const early)(void) = resolved_early;
 
 long cairn_agent_read(const char *path, char *text, size_t capacity)
 {

@@ -6,6 +6,7 @@
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/system_v.h"
+#include "transparent/image/introduce.h"
 #include "transparent/image/vdso.h"
 
 #include <linux/futex.h>
@@ -269,6 +270,7 @@ void cairn_cut_after_fork(void)
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_this_thread.real_id = 0;
     save_lock = 0;
+    cairn_introduce(true);
     cairn_handlers_after_fork();
     cairn_notify_after_fork();
 }

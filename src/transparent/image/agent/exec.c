@@ -2,6 +2,7 @@
  * signal is ignored from just before, until the new program's agent is ready, or for good if it has
  * none. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/introduce.h"
 
 #include <alloca.h>
 #include <fcntl.h>
@@ -12,6 +13,9 @@ static cairn_kernel_action ignore_signal(void)
 {
     cairn_kernel_action old = {0};
 
+    if (cairn_agent_pid() != cairn_self.pid) { /* a child of vfork, whose program may have no agent */
+        cairn_introduce(false);
+    }
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, &(cairn_kernel_action){.handler = (uint64_t)SIG_IGN},
                             &old, 8);
     return old;

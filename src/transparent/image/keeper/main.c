@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/control.h"
+#include "transparent/image/introduce.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/keeper/broker.h"
 #include "transparent/image/keeper/namespace.h"
@@ -74,6 +75,14 @@ static char **split_command(char *text, size_t bytes, char ***environment)
     return words;
 }
 
+/* For a program that has no agent. */
+static int before_exec(void *unused)
+{
+    (void)unused;
+    cairn_introduce(false);
+    return 0;
+}
+
 /* The program leads a process group, as under mpirun. Returns an errno, or 0. */
 static int start_program(cairn_tree_control *control)
 {
@@ -86,8 +95,11 @@ static int start_program(cairn_tree_control *control)
         return EIO;
     }
     char **argv = split_command(text, bytes, &environ);
-    const cairn_child child = {
-        .argv = (const char *const *)argv, .close_others = true, .new_group = true, .death_signal = SIGKILL};
+    const cairn_child child = {.argv = (const char *const *)argv,
+                               .close_others = true,
+                               .new_group = true,
+                               .death_signal = SIGKILL,
+                               .before_exec = before_exec};
     const int failure = argv == NULL ? ENOMEM : cairn_child_start(&child, &pid, NULL) == CAIRN_OK ? 0 : errno;
     environ = own_environment;
     free((void *)argv);
@@ -253,6 +265,7 @@ int main(void)
     }
     (void)sigfillset(&set);
     (void)sigprocmask(SIG_SETMASK, &set, NULL);
+    cairn_introduce(true);
     (void)signal(SIGCHLD, SIG_DFL);
     if (control->namespace.parent_id != 0) {
         enter_namespace(&self);

@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "transparent/image/introduce.h"
 #include "transparent/image/next_id.h"
 #include "transparent/image/tree_clocks.h"
 
@@ -130,11 +131,13 @@ static bool prepare(cairn_tree_control_namespace *request, uid_t user, gid_t gro
  * be sent shows that the outer keeper was alive when the parent-death signal was set. */
 static void be_first_process(cairn_tree_control_namespace *request, uid_t user, gid_t group, int ready)
 {
+    cairn_introduce(true);
     const bool is_prepared = prepare(request, user, group);
     const pid_t parent = is_prepared ? cairn_fork(0) : -1;
 
     (void)succeeds(request, !is_prepared || parent >= 0, "create a process");
     if (parent == 0) {
+        cairn_introduce(true);
         if (!succeeds(request, !request->has_user_namespace || lend_capability(), "keep a capability") ||
             !succeeds(request, set_next_id(request->loader_id), "choose an id") ||
             send(ready, "", 1, MSG_NOSIGNAL) != 1) {

@@ -2,6 +2,7 @@
  * (orders.h). */
 #include "foundation/os/host/passing.h"
 #include "transparent/image/descriptors/receive.h"
+#include "transparent/image/introduce.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/next_id.h"
 
@@ -103,6 +104,9 @@ static long fork_loader(uint64_t flags)
     if (pid == 0 && CAIRN_SYSTEM_CALL(SYS_dup2, fds[0], owner) < 0) {
         fail();
     }
+    if (pid == 0) {
+        cairn_introduce(true);
+    }
     return pid;
 }
 
@@ -179,6 +183,7 @@ _Noreturn void cairn_loader_main(const uint64_t *initial_stack)
     const uint64_t all = UINT64_MAX;
 
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &all, NULL, sizeof all);
+    cairn_introduce(true);
     reply((long)find_vdso(initial_stack), 0);
     for (;;) {
         const size_t count = receive();

@@ -87,7 +87,7 @@ bool jn_actions_answer(const jn_channel *channel, const jn_call *call)
     if (address != 0) {
         set(signal, action);
     }
-    if (!jn_channel_complete(channel, call)) { /* a signal has come, and the thread will call again */
+    if (!jn_channel_complete(channel, call, 0)) { /* a signal has come, and the thread will call again */
         set(signal, before);
     }
     return true;

@@ -7,9 +7,11 @@
 #include "foundation/os/host/passing.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/intercept/forks.h"
 
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
@@ -40,7 +42,13 @@ typedef struct greeting {
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
 {
-    *channel = (jn_channel){.tools = tools, .greeting = {-1, -1}, .listener = -1, .tracer = -1, .opener = getpid()};
+    *channel = (jn_channel){.tools = tools,
+                            .greeting = {-1, -1},
+                            .listener = -1,
+                            .tracer = -1,
+                            .tracer_memory = -1,
+                            .lending = -1,
+                            .opener = getpid()};
     channel->may_listen = cairn_feature_exists(CAIRN_FEATURE_LISTENER);
     return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channel->greeting) == 0
                ? CAIRN_OK
@@ -50,11 +58,12 @@ cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error
 static void end_tracer(jn_channel *channel)
 {
     cairn_close(&channel->tracer);
-    if (channel->tracer_pid > 0) {
+    cairn_close(&channel->tracer_memory);
+    if (channel->tracer_pid > 0 && channel->is_tracer_child) {
         (void)kill(channel->tracer_pid, SIGKILL);
         (void)cairn_child_wait(channel->tracer_pid);
-        channel->tracer_pid = 0;
     }
+    channel->tracer_pid = 0;
 }
 
 void jn_channel_close(jn_channel *channel)
@@ -63,6 +72,13 @@ void jn_channel_close(jn_channel *channel)
     cairn_close(&channel->greeting[1]);
     cairn_close(&channel->listener);
     end_tracer(channel);
+    cairn_close(&channel->lending);
+    while (channel->lent_count > 0) {
+        cairn_close(&channel->lent[--channel->lent_count].fd);
+    }
+    free(channel->lent);
+    channel->lent = NULL;
+    channel->lent_capacity = 0;
 }
 
 static int greet(int socket, step which, int error, int fd)
@@ -79,6 +95,13 @@ static int greet(int socket, step which, int error, int fd)
     return answer;
 }
 
+/* For Yama. Call it only after a denial: it replaces Open MPI's permission for all processes, by
+ * which ranks copy from each other. */
+static bool allow_tracer(pid_t tracer)
+{
+    return prctl(PR_SET_PTRACER, (unsigned long)tracer, 0, 0, 0) == 0;
+}
+
 int jn_channel_attach(const jn_channel *channel)
 {
     const int socket = channel->greeting[1];
@@ -87,7 +110,7 @@ int jn_channel_attach(const jn_channel *channel)
     if (is_own) {
         jn_actions_adopt();
     }
-    const int listener = channel->may_listen ? jn_filter_with_listener(is_own) : -1;
+    const int listener = channel->may_listen ? jn_filter_with_listener(is_own, is_own && jn_forks_watch()) : -1;
 
     if (listener >= 0) {
         const int answer = greet(socket, HAS_LISTENER, 0, listener);
@@ -95,9 +118,10 @@ int jn_channel_attach(const jn_channel *channel)
         (void)close(listener);
         return -answer;
     }
-    int answer = greet(socket, NEEDS_TRACER, 0, -1);
-    if (answer > 0) {
-        (void)prctl(PR_SET_PTRACER, (unsigned long)answer, 0, 0, 0); /* fails without Yama, and is not needed then */
+    const int tracer = greet(socket, NEEDS_TRACER, 0, -1);
+    int answer = tracer > 0 ? greet(socket, ALLOWS_TRACER, 0, -1) : tracer;
+
+    if (tracer > 0 && answer == -EPERM && allow_tracer(tracer)) {
         answer = greet(socket, ALLOWS_TRACER, 0, -1);
     }
     if (answer == 0 && jn_filter_with_tracer() != 0) {
@@ -106,27 +130,46 @@ int jn_channel_attach(const jn_channel *channel)
     return answer == 0 ? 0 : -greet(socket, HAS_NO_FILTER, -answer, -1);
 }
 
+/* The tracer of a process that watches itself leaves it at once, and sends its new pid. As a child
+ * it would keep the program from waiting for all children. */
+static int detach_tracer(jn_channel *channel)
+{
+    jn_call message;
+
+    (void)cairn_child_wait(channel->tracer_pid);
+    if (recv(channel->tracer, &message, sizeof message, 0) != sizeof message) {
+        return EPIPE;
+    }
+    channel->tracer_pid = message.thread;
+    return 0;
+}
+
 static int start_tracer(jn_channel *channel)
 {
     char path[CAIRN_PATH_BYTES];
-    int ends[2];
+    int calls[2] = {-1, -1};
+    int memory[2] = {-1, -1};
 
     if (channel->tracer >= 0) {
         return 0;
     }
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-        return errno;
-    }
-    const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(path, channel->tools, "cairn-tracer")),
+    channel->is_tracer_child = channel->first != channel->opener;
+    const bool has_sockets = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, calls) == 0 &&
+                             socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, memory) == 0;
+    const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(path, channel->tools, JN_TRACER_NAME),
+                                                  channel->is_tracer_child ? NULL : JN_TRACER_DETACH),
                                .env = CAIRN_ARGV("LD_PRELOAD"),
-                               .fds = {{STDIN_FILENO, ends[1]}, {STDOUT_FILENO, CAIRN_CHILD_NULL}},
+                               .fds = {{STDIN_FILENO, calls[1]}, {STDOUT_FILENO, memory[1]}},
                                .close_others = true,
                                .new_session = true,
                                .default_signals = true};
-    const int failure = cairn_child_start(&child, &channel->tracer_pid, NULL) == CAIRN_OK ? 0 : errno;
+    int failure = has_sockets && cairn_child_start(&child, &channel->tracer_pid, NULL) == CAIRN_OK ? 0 : errno;
 
-    cairn_close(&ends[1]);
-    channel->tracer = ends[0];
+    cairn_close(&calls[1]);
+    cairn_close(&memory[1]);
+    channel->tracer = calls[0];
+    channel->tracer_memory = memory[0];
+    failure = failure == 0 && !channel->is_tracer_child ? detach_tracer(channel) : failure;
     if (failure != 0) {
         end_tracer(channel);
     }
@@ -136,7 +179,7 @@ static int start_tracer(jn_channel *channel)
 /* No call comes through the tracer before its answer. Returns 0 or an errno. */
 static int ask_tracer(const jn_channel *channel, uint32_t request, pid_t process)
 {
-    jn_call message = {.thread = process, .flags = request};
+    jn_call message = {.thread = process, .flags = request, .arguments = {(uint64_t)channel->opener}};
 
     return send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) == sizeof message &&
                    recv(channel->tracer, &message, sizeof message, 0) == sizeof message
@@ -219,9 +262,9 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call)
     }
 }
 
-bool jn_channel_complete(const jn_channel *channel, const jn_call *call)
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value)
 {
-    return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id}) == 0;
+    return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .value = value}) == 0;
 }
 
 int jn_channel_restart_calls(jn_channel *channel, pid_t thread)
@@ -236,4 +279,13 @@ int jn_channel_restart_calls(jn_channel *channel, pid_t thread)
         end_tracer(channel);
     }
     return failure;
+}
+
+/* After a failure the child is treated as any that cannot be traced. */
+void jn_channel_follow_fork(jn_channel *channel, pid_t thread)
+{
+    if (start_tracer(channel) == 0 && ask_tracer(channel, JN_FOLLOW_FORK, thread) == EPERM &&
+        allow_tracer(channel->tracer_pid)) {
+        (void)ask_tracer(channel, JN_FOLLOW_FORK, thread);
+    }
 }

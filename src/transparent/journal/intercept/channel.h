@@ -7,16 +7,30 @@
 #include <cairn/status.h>
 #include <sys/types.h>
 
+typedef struct jn_lent_memory {
+    pid_t process;
+    int fd;
+} jn_lent_memory;
+
 typedef struct jn_channel {
     const char *tools;
     int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
     bool may_listen; /* the kernel has a listener that serves */
     int listener;
-    int tracer; /* a socket */
+    int tracer;        /* a socket */
+    int tracer_memory; /* another, over which it passes the memory of its tracees */
     pid_t tracer_pid;
+    bool is_tracer_child;
     pid_t opener;    /* the journal's process */
     bool has_warned; /* that a process's calls cannot be restarted */
     pid_t first;     /* the process that has attached */
+
+    /* memory.h */
+    int lending; /* a socket, once a process could not be read */
+    jn_lent_memory *lent;
+    size_t lent_count, lent_capacity;
+    bool was_denied;      /* a read, during the present call */
+    cairn_error obstacle; /* why the present call must not be made on this host */
 } jn_channel;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error);
@@ -36,11 +50,13 @@ bool jn_channel_receive(jn_channel *channel, int events, jn_call *call);
 /* False if the call was interrupted, or its thread is gone. */
 bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call);
 void jn_channel_resume(const jn_channel *channel, const jn_call *call);
-/* Lets a call that waits for the listener return 0 without being made. False if it no longer
+/* Lets a call that waits for the listener return `value` without being made. False if it no longer
  * waits. */
-bool jn_channel_complete(const jn_channel *channel, const jn_call *call);
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value);
 /* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
  * an errno. */
 int jn_channel_restart_calls(jn_channel *channel, pid_t thread);
+/* Has the next child of a thread of this process traced in that way, with its descendants. */
+void jn_channel_follow_fork(jn_channel *channel, pid_t thread);
 
 #endif

@@ -7,6 +7,7 @@
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -25,9 +26,10 @@
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
+#define IF(is_on, call) ((is_on) ? (call) : JN_X32_BIT) /* no call with that bit gets so far */
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
-static int install(uint32_t action, unsigned flags, bool stops_queries)
+static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks)
 {
     /* clang-format off */
     struct sock_filter rules[] = {
@@ -39,6 +41,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries)
         IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
         IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
+        ALWAYS(IF(stops_vforks, SYS_vfork)), ALWAYS(IF(stops_vforks, JN_SYS_CLONE3)),
+        IS(IF(stops_vforks, SYS_clone), 0, 4), LOAD(args[0]), HAS(CLONE_VFORK, 0, 1), STOP, ALLOW,
         /* A ring changes files without system calls. Libraries do without, as on an older
          * kernel. */
         IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
@@ -54,19 +58,19 @@ static int install(uint32_t action, unsigned flags, bool stops_queries)
     return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
 }
 
-int jn_filter_with_listener(bool stops_queries)
+int jn_filter_with_listener(bool stops_queries, bool stops_vforks)
 {
-    const int listener =
-        install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, stops_queries);
+    const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE,
+                                 stops_queries, stops_vforks);
 
     return listener < 0 && errno == EINVAL
-               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, stops_queries)
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, stops_queries, stops_vforks)
                : listener;
 }
 
 int jn_filter_with_tracer(void)
 {
-    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false);
+    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false, false);
 
-    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false) : result;
+    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false, false) : result;
 }

@@ -10,6 +10,7 @@
 enum {
     JN_SYS_IO_URING_SETUP = 425,
     JN_SYS_IO_URING_ENTER = 426,
+    JN_SYS_CLONE3 = 435,
     JN_SYS_OPENAT2 = 437,
     JN_SYS_FCHMODAT2 = 452,
     JN_SYS_SETXATTRAT = 463
@@ -42,19 +43,26 @@ typedef struct jn_call {
     uint64_t arguments[6];
 } jn_call;
 
-/* `flags` of a message to the tracer. It returns the last two when they are done, with an errno in
+/* `flags` of a message to the tracer. It returns all but the first when they are done, with an errno in
  * `number`. */
 enum {
-    JN_RESUME = 1,   /* let the thread make its call */
-    JN_TRACE,        /* report the calls of this process and its descendants */
-    JN_RESTART_CALLS /* keep signals from failing the calls of this process that wait for the listener */
+    JN_RESUME = 1,    /* let the thread make its call */
+    JN_TRACE,         /* report the calls of this process and its descendants */
+    JN_RESTART_CALLS, /* keep signals from failing the calls of this process that wait for the listener */
+    JN_FOLLOW_FORK    /* the same for the next child of this thread of process arguments[0], and its descendants */
 };
+
+#define JN_TRACER_NAME "cairn-tracer"
+/* Its arguments. */
+#define JN_TRACER_DETACH   "detach"   /* continue in an orphan, which first sends its pid as `thread` */
+#define JN_TRACER_FEATURES "features" /* only print cairn_features_lacking(), for a rank that must not fork */
 
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
  * set. */
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
- * `stops_queries`: also calls that only read the action of a signal (actions.h). */
-int jn_filter_with_listener(bool stops_queries);
+ * `stops_queries`: also calls that only read the action of a signal (actions.h).
+ * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h). */
+int jn_filter_with_listener(bool stops_queries, bool stops_vforks);
 /* The calls stop for the thread's tracer. */
 int jn_filter_with_tracer(void);
 

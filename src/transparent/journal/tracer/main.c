@@ -6,9 +6,14 @@
  * where Cairn cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the
  * listener with EINTR. The tracer sees the signal first, and makes the call restart.
  *
- * Its standard input is a socket to the journal, and it ends when that is closed. */
+ * Its standard input is a socket to the journal, and it ends when that is closed. On its standard
+ * output, another socket, it gets the id of a thread and returns its memory (intercept/memory.h). */
 #include "foundation/base/parse.h"
+#include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/features.h"
+#include "foundation/os/host/passing.h"
+#include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 #include "transparent/journal/intercept/filter.h"
 
@@ -34,6 +39,7 @@
 #define ERESTARTNOINTR 513 /* restart in any case */
 
 static bool is_beside_listener;
+static pid_t forking; /* the process whose threads are traced only until they fork */
 
 static void tell(const jn_call *message)
 {
@@ -97,6 +103,9 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
     case SYS_ioctl:
         return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
     case SYS_mmap:
+    case SYS_vfork:
+    case SYS_clone:
+    case JN_SYS_CLONE3:
     case SYS_rt_sigaction:
 #define CASE(call) case call:
         JN_FILE_CALLS(CASE)
@@ -124,7 +133,8 @@ static void handle_stop(pid_t thread, int status)
 
     if (event == PTRACE_EVENT_SECCOMP && !is_beside_listener) {
         report_call(thread);
-    } else if (event == PTRACE_EVENT_EXEC) { /* the new program has no handlers */
+    } else if (event == PTRACE_EVENT_EXEC || /* the new program has no handlers */
+               (event != 0 && forking > 0 && syscall(SYS_tgkill, forking, thread, 0) == 0)) {
         (void)ptrace(PTRACE_DETACH, thread, NULL, NULL);
     } else if (event == PTRACE_EVENT_STOP && signal != SIGTRAP) { /* job control */
         (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
@@ -164,6 +174,32 @@ static int restart_calls_of(pid_t process)
     return is_traced_here(process) ? 0 : EPERM;
 }
 
+/* No exec ends the tracing of these, since the tracer could not attach again. */
+static int follow_fork(pid_t process, pid_t thread)
+{
+    const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK;
+
+    is_beside_listener = true;
+    forking = process;
+    return ptrace(PTRACE_SEIZE, thread, NULL, (void *)options) == 0 || is_traced_here(thread) ? 0 : EPERM;
+}
+
+/* Returns false if the journal has closed the socket. */
+static bool pass_memory(void)
+{
+    struct msghdr message = CAIRN_PASS_MESSAGE("", 1, CAIRN_PASS_FDS(1));
+    pid_t thread = 0;
+
+    if (recv(STDOUT_FILENO, &thread, sizeof thread, 0) != sizeof thread) {
+        return false;
+    }
+    int fd = cairn_peek_open(thread);
+
+    (void)sendmsg(STDOUT_FILENO, cairn_pass_attach(&message, &fd, fd >= 0), MSG_NOSIGNAL);
+    cairn_close(&fd);
+    return true;
+}
+
 static void obey(jn_call *message)
 {
     const long everything =
@@ -175,24 +211,36 @@ static void obey(jn_call *message)
     }
     if (message->flags == JN_TRACE) {
         message->number = ptrace(PTRACE_SEIZE, message->thread, NULL, (void *)everything) == 0 ? 0 : errno;
+    } else if (message->flags == JN_FOLLOW_FORK) {
+        message->number = follow_fork((pid_t)message->arguments[0], message->thread);
     } else {
         message->number = restart_calls_of(message->thread);
     }
     tell(message);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     sigset_t signals;
 
+    if (argc > 1 && strcmp(argv[1], JN_TRACER_FEATURES) == 0) {
+        return printf("%u\n", cairn_features_lacking()) < 0;
+    }
+    if (argc > 1 && strcmp(argv[1], JN_TRACER_DETACH) == 0) {
+        if (cairn_fork(0) != 0) {
+            _exit(0);
+        }
+        tell(&(jn_call){.thread = getpid()});
+    }
     (void)sigfillset(&signals);
     (void)sigprocmask(SIG_SETMASK, &signals, NULL);
     (void)sigemptyset(&signals);
     (void)sigaddset(&signals, SIGCHLD);
     struct pollfd events[] = {{.fd = STDIN_FILENO, .events = POLLIN},
-                              {.fd = signalfd(-1, &signals, SFD_NONBLOCK), .events = POLLIN}};
+                              {.fd = signalfd(-1, &signals, SFD_NONBLOCK), .events = POLLIN},
+                              {.fd = STDOUT_FILENO, .events = POLLIN}};
 
-    while (events[1].fd >= 0 && (poll(events, 2, -1) >= 0 || errno == EINTR)) {
+    while (events[1].fd >= 0 && (poll(events, 3, -1) >= 0 || errno == EINTR)) {
         struct signalfd_siginfo signal;
         jn_call message;
         int status;
@@ -202,6 +250,9 @@ int main(void)
                 return 0;
             }
             obey(&message);
+        }
+        if (events[2].revents != 0 && !pass_memory()) {
+            events[2].fd = -1;
         }
         if (events[1].revents != 0 && read(events[1].fd, &signal, sizeof signal) > 0) {
             for (pid_t thread; (thread = waitpid(-1, &status, __WALL | WNOHANG)) > 0;) {

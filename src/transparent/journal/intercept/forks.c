@@ -1,0 +1,45 @@
+#include "transparent/journal/intercept/forks.h"
+
+#include "foundation/os/host/features.h"
+#include "foundation/os/host/peek.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <sched.h>
+#include <unistd.h>
+
+#define BEFORE_FORK (-0xca2) /* as the descriptor of fchmod */
+
+/* fork holds the locks of malloc in its system call, which therefore must not wait for a thread. */
+static void announce_fork(void)
+{
+    const int error_number = errno;
+
+    (void)syscall(SYS_fchmod, BEFORE_FORK, 0);
+    errno = error_number;
+}
+
+bool jn_forks_watch(void)
+{
+    return cairn_yama_scope() == 1 && geteuid() != 0 && pthread_atfork(announce_fork, NULL, NULL) == 0;
+}
+
+bool jn_forks_answer(jn_channel *channel, const jn_call *call)
+{
+    uint64_t flags = 0;
+
+    if (call->number != SYS_vfork && call->number != SYS_clone && call->number != JN_SYS_CLONE3 &&
+        (call->number != SYS_fchmod || (int)call->arguments[0] != BEFORE_FORK)) {
+        return false;
+    }
+    if (syscall(SYS_tgkill, channel->opener, call->thread, 0) == 0) {
+        if (call->number == JN_SYS_CLONE3) {
+            (void)cairn_peek(call->thread, call->arguments[0], &flags, sizeof flags);
+        }
+        if ((flags & CLONE_THREAD) == 0) {
+            jn_channel_follow_fork(channel, call->thread);
+        }
+    }
+    jn_channel_resume(channel, call);
+    return true;
+}

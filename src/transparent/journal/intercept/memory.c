@@ -1,0 +1,170 @@
+#include "transparent/journal/intercept/memory.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/peek.h"
+#include "transparent/image/introduce.h"
+
+#include <errno.h>
+#include <linux/kcmp.h>
+#include <poll.h>
+#include <unistd.h>
+
+#define PAGE      4096U
+#define TRACER_MS 10000
+
+/* ---------------------------------------------------------------- lent memory */
+
+/* Returns the socket's name as a number, or 0. */
+static uint64_t open_lending(jn_channel *channel)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    socklen_t bytes = sizeof address;
+    uint64_t name = 0;
+
+    if (channel->lending < 0) {
+        channel->lending = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (setsockopt(channel->lending, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)) != 0 ||
+            bind(channel->lending, (struct sockaddr *)&address, sizeof address.sun_family) != 0) {
+            cairn_close(&channel->lending);
+        }
+    }
+    if (getsockname(channel->lending, (struct sockaddr *)&address, &bytes) == 0) {
+        memcpy(&name, address.sun_path + 1, CAIRN_INTRODUCTION_NAME_BYTES);
+    }
+    return name;
+}
+
+/* ESRCH: the memory has ended, by an exit or an exec. */
+static int read_file(int fd, uint64_t address, void *data, size_t bytes)
+{
+    const ssize_t got = cairn_pread_all(fd, data, bytes, address);
+
+    return got == (ssize_t)bytes ? 0 : got == 0 ? ESRCH : EFAULT;
+}
+
+static void forget(jn_channel *channel, size_t index)
+{
+    cairn_close(&channel->lent[index].fd);
+    channel->lent[index] = channel->lent[--channel->lent_count];
+}
+
+static void add(jn_channel *channel, pid_t process, int fd)
+{
+    for (size_t i = channel->lent_count; i-- > 0;) {
+        if (channel->lent[i].process == process || read_file(channel->lent[i].fd, 0, &(char){0}, 1) == ESRCH) {
+            forget(channel, i);
+        }
+    }
+    jn_lent_memory *added = CAIRN_APPEND(channel->lent, channel->lent_count, channel->lent_capacity);
+
+    if (added != NULL) {
+        *added = (jn_lent_memory){process, fd};
+    } else {
+        cairn_close(&fd);
+    }
+}
+
+/* Any user can reach an abstract socket. */
+void jn_memory_receive(jn_channel *channel)
+{
+    while (channel->lending >= 0) {
+        struct msghdr message = CAIRN_PASS_MESSAGE(&(char){0}, 1, CAIRN_PASS_SENDER + CAIRN_PASS_FDS(1));
+        struct ucred sender = {.uid = (uid_t)-1};
+        int fd = -1;
+
+        if (recvmsg(channel->lending, &message, MSG_CMSG_CLOEXEC) < 0) {
+            return;
+        }
+        (void)cairn_pass_part(&message, SCM_CREDENTIALS, &sender, sizeof sender);
+        if (cairn_pass_take(&message, &fd, 1) == 1 && sender.uid == getuid()) {
+            add(channel, sender.pid, fd);
+        } else {
+            cairn_close(&fd);
+        }
+    }
+}
+
+/* Returns an index, or lent_count. A child of vfork uses its parent's memory. */
+static size_t find_lent(const jn_channel *channel, pid_t thread)
+{
+    size_t i = 0;
+
+    while (i < channel->lent_count && syscall(SYS_tgkill, channel->lent[i].process, thread, 0) != 0 &&
+           syscall(SYS_kcmp, channel->lent[i].process, thread, KCMP_VM, 0, 0) != 0) {
+        i++;
+    }
+    return i;
+}
+
+/* A process with another id than the journal sees is in a restore's PID namespace. It cannot name
+ * the journal's process, whose capabilities there satisfy Yama. Each denied attempt is a line in
+ * the kernel's log, so only the first process is tried. */
+bool jn_memory_answer(jn_channel *channel, const jn_call *call)
+{
+    const uint64_t address = call->arguments[2];
+
+    if (call->number != SYS_fchmod || (int)call->arguments[0] != CAIRN_INTRODUCTION || channel->listener < 0) {
+        return false;
+    }
+    const bool lends =
+        address != 0 && (channel->lending >= 0 || cairn_peek(call->thread, address, &(char){0}, 1) == EPERM);
+    const uint64_t name = lends ? open_lending(channel) : 0;
+    const uint64_t tracer = call->arguments[1] == (uint64_t)call->thread ? (uint64_t)channel->opener : 0;
+
+    (void)jn_channel_complete(channel, call, (int64_t)(name << CAIRN_INTRODUCTION_PID_BITS | tracer));
+    return true;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+/* The tracer may be waiting for the journal to take a call, so its answer is not awaited for ever.
+ * Returns a descriptor, or -1. */
+static int borrow_from_tracer(jn_channel *channel, pid_t thread)
+{
+    struct msghdr message = CAIRN_PASS_MESSAGE(&(char){0}, 1, CAIRN_PASS_FDS(1));
+    int fd = -1;
+
+    if (channel->tracer_memory < 0 || send(channel->tracer_memory, &thread, sizeof thread, MSG_NOSIGNAL) < 0 ||
+        poll(&(struct pollfd){.fd = channel->tracer_memory, .events = POLLIN}, 1, TRACER_MS) <= 0 ||
+        recvmsg(channel->tracer_memory, &message, MSG_CMSG_CLOEXEC) <= 0) {
+        cairn_close(&channel->tracer_memory);
+    } else {
+        (void)cairn_pass_take(&message, &fd, 1);
+    }
+    return fd;
+}
+
+int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes)
+{
+    jn_memory_receive(channel);
+    for (size_t i; (i = find_lent(channel, thread)) < channel->lent_count; forget(channel, i)) {
+        const int failure = read_file(channel->lent[i].fd, address, data, bytes);
+
+        if (failure != ESRCH) {
+            return failure;
+        }
+    }
+    int failure = cairn_peek(thread, address, data, bytes);
+    int fd = failure == EPERM ? borrow_from_tracer(channel, thread) : -1;
+
+    failure = fd >= 0 ? read_file(fd, address, data, bytes) : failure;
+    cairn_close(&fd);
+    channel->was_denied |= failure == EPERM;
+    return failure;
+}
+
+int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
+{
+    for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
+        const size_t in_page = PAGE - ((address + done) % PAGE);
+        const size_t bytes = in_page < CAIRN_PATH_BYTES - done ? in_page : CAIRN_PATH_BYTES - done;
+        const int failure = jn_peek(channel, thread, address + done, text + done, bytes);
+
+        if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {
+            return failure;
+        }
+        done += bytes;
+    }
+    return EFAULT; /* too long, for the kernel too */
+}

@@ -1,0 +1,19 @@
+/* Reads the memory of a calling thread, also where Yama forbids that. Under ptrace_scope 2 and 3
+ * the processes of a tree lend their memory (image/introduce.h). Under scope 1 only an orphan of a
+ * rank that watches itself is out of reach, and the tracer opens its memory. */
+#ifndef CAIRN_JOURNAL_INTERCEPT_MEMORY_H
+#define CAIRN_JOURNAL_INTERCEPT_MEMORY_H
+
+#include "foundation/base/limits.h"
+#include "transparent/journal/intercept/channel.h"
+
+/* These return 0 or an errno. With EPERM they set channel->was_denied. */
+int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes);
+int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
+
+/* Returns false if the call is no introduction. */
+bool jn_memory_answer(jn_channel *channel, const jn_call *call);
+/* Takes what has been lent, when channel->lending is readable. */
+void jn_memory_receive(jn_channel *channel);
+
+#endif
