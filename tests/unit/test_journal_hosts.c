@@ -120,7 +120,7 @@ static void full_disk(void)
 
 static cairn_status maximum_of_two(void *context, uint64_t *values, size_t count, cairn_error *error)
 {
-    uint64_t others[8];
+    uint64_t others[8192];
     const int socket = pair[bed.options.rank];
 
     (void)context, (void)error;

@@ -118,7 +118,7 @@ static cairn_status read_temporary(const char *directory, cairn_journal_position
     return status;
 }
 
-cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
+static cairn_status verify(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
     audit a = {.buffer = malloc(jn_default_limits.sample)};
@@ -139,4 +139,12 @@ cairn_status cairn_journal_verify(const char *directory, cairn_journal_position 
     free(a.suspects.cells);
     free(a.buffer);
     return status;
+}
+
+cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
+{
+    char absolute[CAIRN_PATH_BYTES]; /* jn_files takes no other path */
+    const cairn_status status = cairn_path_absolute(absolute, directory, error);
+
+    return status == CAIRN_OK ? verify(absolute, position, error) : status;
 }

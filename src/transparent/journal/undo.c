@@ -1,17 +1,22 @@
 /* The undo, on all ranks together. Rank 0 fences the earlier writers, and undoes the shared files
  * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
- * takes part, and all check before any touches a file. */
+ * takes part, and all check before any touches a file. The undo of a network file system is
+ * complete only when every host sees its result. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
-#include "transparent/journal/state.h"
+#include "foundation/os/time.h"
+#include "transparent/journal/view.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
+
+#define WORDS_PER_ROUND 4096 /* of a view that is sent to the ranks */
 
 typedef struct undo {
     cairn_journal *journal;
@@ -20,7 +25,9 @@ typedef struct undo {
     bool force;
     bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
-    jn_table mapped; /* files that a program on an absent host may still have mapped */
+    bool has_remote;      /* files on a network file system */
+    double cache_seconds; /* for which this host may miss what others have done to them */
+    jn_table mapped;      /* files that a program on an absent host may still have mapped */
     jn_sources sources;
     size_t source; /* that is being read */
     jn_plan plan;
@@ -121,6 +128,20 @@ static cairn_status check_origin(undo *u)
     return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
 }
 
+static void add_root(undo *u, const jn_entry *root, const char *payload)
+{
+    const jn_header *header = &u->sources.headers[u->source];
+    char path[CAIRN_PATH_BYTES];
+
+    (void)snprintf(path, sizeof path, "%.*s", (int)root->payload_bytes, payload);
+    u->needs_others |= reach(u, root) == JN_ELSEWHERE;
+    u->has_remote |= (root->flags & JN_REMOTE) != 0;
+    if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
+        u->journal->disk.revalidates = true;
+        u->cache_seconds = u->cache_seconds > 0 ? u->cache_seconds : cairn_fs_cache_seconds(path);
+    }
+}
+
 static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
                               cairn_error *error)
 {
@@ -133,7 +154,9 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
         u->sources.uses[u->source] == JN_USE_ALL) {
         (void)jn_table_set(&u->mapped, entry->node.volume, entry->node.inode, (uint32_t)u->source + 1);
     }
-    u->needs_others |= entry->kind == JN_ROOT && reach(u, entry) == JN_ELSEWHERE;
+    if (entry->kind == JN_ROOT) {
+        add_root(u, entry, payload);
+    }
     return (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) ||
                    jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)
                ? CAIRN_OK
@@ -219,13 +242,17 @@ static cairn_status check(undo *u)
         warn(u, u->error->text, "the program's files stay as they are, as `force` demands");
         jn_plan_free(&u->plan);
         u->plan = blank;
-        u->needs_others = false;
+        u->needs_others = u->has_remote = false;
         u->is_discarded = status == CAIRN_E_CORRUPT;
     } else if (status != CAIRN_OK) {
         return status;
     }
     journal->disk.lends = true;
-    if (!jn_plan_check(&u->plan)) {
+    cairn_sleep(u->cache_seconds);
+    const bool is_possible = jn_plan_check(&u->plan);
+
+    journal->disk.revalidates = false;
+    if (!is_possible) {
         return explain(u);
     }
     if (u->plan.fault.count > 0) {
@@ -360,9 +387,111 @@ static cairn_status supply(undo *u)
     return status == CAIRN_OK ? agree(u, &value, 1) : status;
 }
 
+/* The lowest rank that is not on the host of rank 0, or `ranks`. */
+static uint32_t second_leader(const undo *u)
+{
+    uint32_t rank = 0;
+
+    while (rank < u->ranks && u->hosts[rank] == u->hosts[0]) {
+        rank++;
+    }
+    return rank;
+}
+
+/* Gives rank 0's view to the ranks for which `keeps` is true. */
+static cairn_status send_view(undo *u, jn_view *view, bool keeps)
+{
+    uint64_t *round = calloc(1 + WORDS_PER_ROUND, sizeof *round);
+    uint64_t size[] = {0, view->count};
+
+    u->status = round == NULL ? log_failure(u, ENOMEM) : u->status;
+    cairn_status status = agree(u, size, 2);
+
+    if (status == CAIRN_OK && keeps && u->rank != 0) {
+        view->words = calloc(size[1] + 1, sizeof *view->words);
+        view->count = view->words != NULL ? size[1] : 0;
+        u->status = log_failure(u, view->words == NULL ? ENOMEM : 0);
+    }
+    for (size_t at = 0; status == CAIRN_OK && round != NULL && at < size[1]; at += WORDS_PER_ROUND) {
+        const size_t count = jn_min(size[1] - at, WORDS_PER_ROUND);
+
+        for (size_t i = 0; i < count; i++) {
+            round[1 + i] = u->rank == 0 ? view->words[at + i] : 0;
+        }
+        status = agree(u, round, 1 + count);
+        if (view->count > 0) {
+            memcpy(view->words + at, round + 1, count * sizeof *round);
+        }
+    }
+    free(round);
+    return status;
+}
+
+/* It precedes `finish`, so that the next undo begins anew if a host sees something else. */
+static cairn_status compare_views(undo *u, bool is_leader)
+{
+    const uint32_t touching[] = {0, second_leader(u)};
+    jn_disk *disk = &u->journal->disk;
+    jn_view view = {0};
+    uint64_t value = 0;
+
+    if (u->rank == 0 && !jn_view_describe(&view, &u->plan, &u->sources, disk)) {
+        u->status = log_failure(u, ENOMEM);
+    }
+    cairn_status status = send_view(u, &view, is_leader);
+
+    u->status = status == CAIRN_OK && u->status == CAIRN_OK ? jn_view_await(&view, disk, u->error) : u->status;
+    status = status == CAIRN_OK ? agree(u, &value, 1) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
+        if (u->rank == touching[i]) {
+            jn_view_touch(&view);
+        }
+        status = agree(u, &value, 1);
+    }
+    if (status == CAIRN_OK) {
+        jn_view_forget(&view, disk);
+    }
+    free(view.words);
+    return status;
+}
+
+/* The rest of an undo in which other hosts have their own files to undo, or caches to refresh. */
+static cairn_status run_together(undo *u, bool needs_others, bool has_remote)
+{
+    const bool is_leader = leader_of(u, u->hosts[u->rank]) == u->rank;
+    const bool takes_part = u->rank == 0 || (is_leader && needs_others);
+    uint64_t value = 0;
+
+    u->status = u->status == CAIRN_OK && takes_part && u->rank != 0 ? check(u) : u->status;
+    cairn_status status = agree(u, &value, 1);
+
+    u->status = status == CAIRN_OK && takes_part ? apply(u) : u->status;
+    status = status == CAIRN_OK ? agree(u, &value, 1) : status;
+    status = status == CAIRN_OK && has_remote ? compare_views(u, is_leader) : status;
+    u->status = status == CAIRN_OK && u->rank == 0 ? finish(u) : u->status;
+    return status == CAIRN_OK ? agree(u, &value, 1) : status;
+}
+
+/* A client may still hold writes of the rank's last program, which must not follow the undo. */
+static void flush_remote_files(const jn_named_list *files)
+{
+    uint64_t local = UINT64_MAX; /* a device */
+
+    for (size_t i = 0; i < files->count; i++) {
+        const jn_named *file = &files->items[i];
+
+        if (file->device != local && cairn_fs_kind_of(cairn_fs_type_at(file->path)) == CAIRN_FS_LOCAL) {
+            local = file->device;
+        }
+        if (file->device != local) {
+            (void)jn_sync_path(file->path);
+        }
+    }
+}
+
 static cairn_status run(undo *u)
 {
-    enum { STATUS, GENERATION, NEEDS_OTHERS, FORCE, HAS_TEMPORARY, VALUES };
+    enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, HAS_TEMPORARY, VALUES };
     char path[CAIRN_PATH_BYTES];
     uint64_t values[VALUES] = {0};
 
@@ -371,29 +500,25 @@ static cairn_status run(undo *u)
         u->status = fence(u, &values[GENERATION]);
         u->status = u->status == CAIRN_OK ? begin(u, values[GENERATION]) : u->status;
         u->status = u->status == CAIRN_OK ? check(u) : u->status;
-        u->status = u->status == CAIRN_OK && !u->needs_others ? apply(u) : u->status;
-        u->status = u->status == CAIRN_OK && !u->needs_others ? finish(u) : u->status;
         values[NEEDS_OTHERS] = u->needs_others;
+        values[HAS_REMOTE] = u->has_remote && second_leader(u) < u->ranks;
+        if (values[NEEDS_OTHERS] == 0 && values[HAS_REMOTE] == 0) {
+            u->status = u->status == CAIRN_OK ? apply(u) : u->status;
+            u->status = u->status == CAIRN_OK ? finish(u) : u->status;
+        }
         values[FORCE] = u->force;
         values[HAS_TEMPORARY] = u->journal->temporary.catalog.count > 0;
     }
     cairn_status status = agree(u, values, VALUES);
-    const bool takes_part = leader_of(u, u->hosts[u->rank]) == u->rank;
 
     if (status == CAIRN_OK && u->rank != 0) {
         u->force = values[FORCE] != 0;
         u->status = begin(u, values[GENERATION]);
     }
-    if (status != CAIRN_OK || values[NEEDS_OTHERS] == 0) {
-        return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
+    if (status == CAIRN_OK && (values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0)) {
+        status = run_together(u, values[NEEDS_OTHERS] != 0, values[HAS_REMOTE] != 0);
     }
-    u->status = u->status == CAIRN_OK && takes_part && u->rank != 0 ? check(u) : u->status;
-    status = agree(u, values, 1);
-    u->status = status == CAIRN_OK && takes_part ? apply(u) : u->status;
-    status = status == CAIRN_OK ? agree(u, values, 1) : status;
-    u->status = status == CAIRN_OK && u->rank == 0 ? finish(u) : u->status;
-    status = status == CAIRN_OK ? agree(u, values, 1) : status;
-    return status == CAIRN_OK && values[HAS_TEMPORARY] != 0 ? supply(u) : status;
+    return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
 }
 
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
@@ -411,6 +536,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
         return log_failure(&u, ENOMEM);
     }
     cairn_journal_unwatch(journal);
+    (void)pthread_mutex_lock(&journal->syncing);
+    flush_remote_files(&journal->unsynced);
+    (void)pthread_mutex_unlock(&journal->syncing);
     u.hosts = values + 1;
     u.boots = u.hosts + u.ranks;
     u.hosts[u.rank] = journal->disk.files.host;
@@ -420,6 +548,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
     status = status == CAIRN_OK ? run(&u) : status;
+    journal->disk.revalidates = false;
     jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);
     jn_disk_forget(&journal->disk);

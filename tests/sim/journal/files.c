@@ -437,6 +437,17 @@ static int rename_file(void *context, const char *from, const char *to)
     return !may_step() ? EIO : fs_find(to) != 0 ? EEXIST : fs_rename(from_parent, from_text, to_parent, to_text, false);
 }
 
+static int replace_file(void *context, const char *from, const char *to)
+{
+    const char *from_text;
+    const char *to_text;
+    const uint32_t from_parent = split(from, &from_text);
+    const uint32_t to_parent = split(to, &to_text);
+
+    (void)context;
+    return may_step() ? fs_rename(from_parent, from_text, to_parent, to_text, false) : EIO;
+}
+
 static int remove_file(void *context, const char *path)
 {
     const char *text;
@@ -496,5 +507,6 @@ const jn_files model_files = {.digest = digest,
                               .make = make,
                               .link = link_file,
                               .rename = rename_file,
+                              .replace = replace_file,
                               .remove = remove_file,
                               .sync = sync_file};

@@ -243,6 +243,7 @@ static void put_plan(const jn_plan *plan)
 STEP(remove, (void *c, const char *path), (c, path), "%s\n", path)
 STEP(link, (void *c, const char *from, const char *to), (c, from, to), "%s %s\n", from, to)
 STEP(rename, (void *c, const char *from, const char *to), (c, from, to), "%s %s\n", from, to)
+STEP(replace, (void *c, const char *from, const char *to), (c, from, to), "%s %s\n", from, to)
 STEP(make, (void *c, const char *path, uint32_t mode, const char *to), (c, path, mode, to), "%s\n", path)
 STEP(resize, (void *c, const char *path, uint64_t size), (c, path, size), "%s %" PRIu64 "\n", path, size)
 STEP(set_mode, (void *c, const char *path, uint32_t mode), (c, path, mode), "%s %o\n", path, mode)
@@ -291,6 +292,7 @@ static bool has_example(const char *page)
     files.remove = step_remove;
     files.link = step_link;
     files.rename = step_rename;
+    files.replace = step_replace;
     files.make = step_make;
     files.resize = step_resize;
     files.set_mode = step_set_mode;

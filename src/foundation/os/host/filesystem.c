@@ -3,6 +3,7 @@
 #include "foundation/os/file.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 
 uint32_t cairn_fs_type(int fd)
@@ -62,4 +63,27 @@ void cairn_fs_refresh(int base, const char *directory)
     int fd = openat(base, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     cairn_close(&fd);
+}
+
+/* Opening is not enough for NFS with `nocto`, and statx is not for sshfs. */
+void cairn_fs_revalidate(int base, const char *path)
+{
+    const int flags = AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC;
+    struct statx about;
+
+    if (statx(base, path, flags, STATX_BASIC_STATS, &about) != 0 || !S_ISREG(about.stx_mode)) {
+        return;
+    }
+    int fd = openat(base, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+    (void)statx(base, path, flags, STATX_BASIC_STATS, &about);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    cairn_close(&fd);
+}
+
+/* The daemon of a FUSE file system has caches of its own. Those of GlusterFS and MooseFS last for
+ * a second, as the kernel's do by default. */
+double cairn_fs_cache_seconds(const char *path)
+{
+    return cairn_fs_type_at(path) == CAIRN_FS_FUSE ? 1.1 : 0;
 }

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 /* The types that callers single out. */
+#define CAIRN_FS_FUSE   0x65735546U
 #define CAIRN_FS_LUSTRE 0x0bd00bd0U
 #define CAIRN_FS_MQUEUE 0x19800202U
 #define CAIRN_FS_NFS    0x6969U
@@ -25,5 +26,11 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type);
 /* Makes a client of NFS see the names that other hosts have changed in a directory. `base` is as
  * for openat(2). */
 void cairn_fs_refresh(int base, const char *directory);
+/* Does all that a user can to make this host see a file or directory as its server has it: its
+ * attributes and pages, or the names in it. It follows no symbolic link at the end of the path. */
+void cairn_fs_revalidate(int base, const char *path);
+/* How long the client of a path's file system usually answers from a cache that
+ * cairn_fs_revalidate does not reach. */
+double cairn_fs_cache_seconds(const char *path);
 
 #endif

@@ -30,13 +30,19 @@ static void put_slot(const jn_plan *plan, uint32_t at, uint32_t kind, uint32_t f
               slot->name, 0);
 }
 
+/* The spare slots beside a wrong one. */
+typedef struct spares {
+    uint32_t aside;   /* its occupant moves there */
+    uint32_t staging; /* its target is linked there first */
+} spares;
+
 /* Adds an empty slot beside another one, with a name that no other undo uses. Returns it, or 0. */
 static uint32_t add_slot_beside(jn_plan *plan, uint32_t at, bool is_foreign)
 {
     const char *middle = is_foreign ? ".cairn-aside-" : ".cairn-undo-";
     const size_t kept = is_foreign ? jn_min(strlen(plan->slots[at].name), 200) : 0;
     char *name = calloc(1, kept + strlen(middle) + 42);
-    const uint64_t numbers[] = {plan->generation, at};
+    const uint64_t numbers[] = {plan->generation, plan->slot_count};
 
     if (name == NULL) {
         return jn_no_memory(plan);
@@ -118,9 +124,17 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
     }
 }
 
-/* Writes the steps that only a durable entry makes recognisable. `asides` gets, for each slot, the
- * one to which its occupant moves. */
-static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
+/* Whether a wrong slot gets its target by a rename that can replace a file in it. */
+static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
+{
+    const jn_node *target = &plan->nodes[slot->target];
+
+    return slot->target != 0 && target->survives && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
+           plan->nodes[slot->parent].survives;
+}
+
+/* Writes the steps that only a durable entry makes recognisable. */
+static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
 {
     for (size_t i = 0; i < plan->adoption_count; i++) {
         (void)put(plan, plan->adoptions[i], NULL, 0);
@@ -142,7 +156,11 @@ static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
 
         if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 &&
             (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
-            (asides[at] = add_slot_beside(plan, at, is_foreign)) == 0) {
+            (beside[at].aside = add_slot_beside(plan, at, is_foreign)) == 0) {
+            return false;
+        }
+        if (is_wrong(&plan->slots[at]) && is_replaceable(plan, &plan->slots[at]) &&
+            (beside[at].staging = add_slot_beside(plan, at, false)) == 0) {
             return false;
         }
     }
@@ -156,8 +174,7 @@ static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
     return ok;
 }
 
-/* Gives a node the name of an empty slot: by a rename from the slot `from`, or else by a hard
- * link. */
+/* Gives a node the name of a slot: by a rename from the slot `from`, or else by a hard link. */
 static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
 {
     const jn_files *files = plan->files;
@@ -166,7 +183,9 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
     const bool may = commit(plan, false);
     int failure = source == NULL || goal == NULL ? ENOMEM : 0;
 
-    if (may && failure == 0) {
+    if (may && failure == 0 && plan->slots[to].occupant != 0) {
+        failure = files->replace(files->context, source, goal);
+    } else if (may && failure == 0) {
         failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
     }
     if (from != 0) {
@@ -221,7 +240,9 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     return jn_swap_ids(plan, node->id, id) && commit(plan, true);
 }
 
-static bool fill(jn_plan *plan, uint32_t at)
+/* A link is made under a spare name and then renamed. So the name is never missing, also if the
+ * link fails. And GlusterFS refuses to link a file to a name from which a rename has removed it. */
+static bool fill(jn_plan *plan, uint32_t at, uint32_t staging)
 {
     const jn_slot *slot = &plan->slots[at];
     const uint32_t index = slot->is_changed ? slot->target : slot->occupant;
@@ -237,7 +258,10 @@ static bool fill(jn_plan *plan, uint32_t at)
     if (node->state.mode == 0) {
         return recreate(plan, index, at);
     }
-    return move(plan, index, node->slot != 0 && plan->slots[node->slot].is_aside ? node->slot : 0, at);
+    if (node->slot != 0 && plan->slots[node->slot].is_aside) {
+        return move(plan, index, node->slot, at);
+    }
+    return (staging == 0 || move(plan, index, 0, staging)) && move(plan, index, staging, at);
 }
 
 static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
@@ -288,18 +312,19 @@ static bool has_stale_socket(jn_plan *plan, uint32_t at)
 static bool restore_names(jn_plan *plan)
 {
     const uint32_t slots = plan->slot_count;
-    uint32_t *asides = calloc((size_t)slots + 1, sizeof *asides);
+    spares *beside = calloc((size_t)slots + 1, sizeof *beside);
 
-    if (asides == NULL) {
+    if (beside == NULL) {
         return jn_no_memory(plan);
     }
-    bool ok = announce(plan, slots, asides);
+    bool ok = announce(plan, slots, beside);
 
     for (uint32_t at = 1; ok && at <= slots; at++) {
         const uint32_t occupant = plan->slots[at].occupant;
 
         if (is_wrong(&plan->slots[at]) && occupant != 0) {
-            ok = asides[at] != 0 ? move(plan, occupant, at, asides[at]) : empty(plan, at);
+            ok = beside[at].aside != 0 ? move(plan, occupant, at, beside[at].aside)
+                                       : beside[at].staging != 0 || empty(plan, at);
             plan->nodes[occupant].slot = plan->nodes[occupant].slot == at ? 0 : plan->nodes[occupant].slot;
         } else if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
             ok = empty(plan, at);
@@ -307,10 +332,10 @@ static bool restore_names(jn_plan *plan)
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
-            ok = fill(plan, at);
+            ok = at > slots || fill(plan, at, beside[at].staging);
         }
     }
-    free(asides);
+    free(beside);
     return ok && clean(plan, slots + 1);
 }
 

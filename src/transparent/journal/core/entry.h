@@ -125,6 +125,8 @@ typedef struct jn_files {
     int (*make)(void *context, const char *path, uint32_t mode, const char *target);
     int (*link)(void *context, const char *from, const char *to);
     int (*rename)(void *context, const char *from, const char *to);
+    /* A rename over what has the name `to`. */
+    int (*replace)(void *context, const char *from, const char *to);
     int (*remove)(void *context, const char *path);
     int (*sync)(void *context, const char *path);
 } jn_files;

@@ -16,7 +16,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#define NS INT64_C(1000000000)
+#define NS            INT64_C(1000000000)
+#define STALE_SECONDS 90 /* by default, NFS caches attributes for up to 60 s */
 
 /* A path as a directory and a rest that the kernel accepts. */
 typedef struct spot {
@@ -63,6 +64,13 @@ int jn_open(const char *path, int flags)
     SPOT(at, path);
 
     return at.directory == -1 ? -1 : openat(at.directory, at.rest, flags | O_CLOEXEC, 0600);
+}
+
+void jn_revalidate(const char *path)
+{
+    SPOT(at, path);
+
+    cairn_fs_revalidate(at.directory, at.rest);
 }
 
 static cairn_fs_kind kind_of(const char *directory)
@@ -135,6 +143,9 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
         char parent[CAIRN_PATH_BYTES];
 
         cairn_fs_refresh(at.directory, cairn_path_parent(parent, at.rest));
+        if (context != NULL && ((const jn_disk *)context)->revalidates) {
+            cairn_fs_revalidate(at.directory, at.rest);
+        }
     }
     int failure = examine(at.directory, at.rest, flags, fresh, state);
 
@@ -350,6 +361,15 @@ static int rename_file(void *context, const char *from, const char *to)
                : failure;
 }
 
+static int replace_file(void *context, const char *from, const char *to)
+{
+    jn_disk_forget(context);
+    SPOT(source, from);
+    SPOT(goal, to);
+
+    return result_of(renameat(source.directory, source.rest, goal.directory, goal.rest));
+}
+
 /* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
 static bool is_litter(const cairn_dir *dir)
 {
@@ -444,7 +464,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
     char host[CAIRN_HOST_NAME_BYTES];
 
     cairn_host_name(host);
-    *disk = (jn_disk){.shared_device = shared_device, .fd = -1};
+    *disk = (jn_disk){.shared_device = shared_device, .fd = -1, .stale_seconds = STALE_SECONDS};
     disk->files = (jn_files){.context = disk,
                              .host = digest(host, strlen(host)),
                              .digest = digest,
@@ -462,6 +482,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .make = make,
                              .link = link_file,
                              .rename = rename_file,
+                             .replace = replace_file,
                              .remove = remove_file,
                              .sync = sync_file};
 }

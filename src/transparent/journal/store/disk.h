@@ -20,7 +20,9 @@ typedef struct jn_disk {
     char *path;
     int fd;
     bool is_writable;
-    bool lends; /* until jn_return_permissions */
+    double stale_seconds; /* how long a host may take to see the result of an undo */
+    bool revalidates;     /* a fresh look empties the caches, as other hosts have changed files */
+    bool lends;           /* until jn_return_permissions */
     jn_lent *lent;
     size_t lent_count, lent_capacity;
 } jn_disk;
@@ -37,6 +39,8 @@ void jn_return_permissions(jn_disk *disk);
 
 /* open(2) for a path of any length. */
 int jn_open(const char *path, int flags);
+/* cairn_fs_revalidate for a path of any length. */
+void jn_revalidate(const char *path);
 /* Follows a link of /proc. Without `with_time` it does not make NFS flush the file. Returns 0 or an
  * errno. */
 int jn_look_through(const char *link, bool with_time, jn_state *state);
