@@ -236,7 +236,8 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
                          "process %d handles signal %d without SA_RESTART, so its writes could fail, and "
                          "kernel.yama.ptrace_scope is %u: install the handler with SA_RESTART, or use scope 1",
                          (int)jn_process_of(thread), signal, scope);
-    } else if (!channel->has_warned && (unread == 0 || scope > 0)) {
+    }
+    if (!channel->has_warned && (unread == 0 || scope > 0)) {
         channel->has_warned = true;
         (void)snprintf(text, sizeof text,
                        "process %d %s signal %d without SA_RESTART, and cannot be traced (%s). If that signal "

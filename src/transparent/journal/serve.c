@@ -5,6 +5,7 @@
 #include "foundation/os/proc.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/forks.h"
+#include "transparent/journal/intercept/host.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -95,11 +96,14 @@ static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
                          journal->options.watches_itself ? "let the rank itself write its files"
                                                          : "link that program dynamically");
     }
-    if (channel->obstacle.status != CAIRN_OK && !atomic_load(&journal->is_halted)) {
+    if (channel->obstacle.status == CAIRN_OK || (request->failure == 0 && !request->is_noted)) {
+        return false;
+    }
+    if (!atomic_load(&journal->is_halted)) {
         journal->halt = channel->obstacle;
         atomic_store(&journal->is_halted, true);
     }
-    return channel->obstacle.status != CAIRN_OK;
+    return true;
 }
 
 /* Returns false if the call must wait for cairn_journal_release. */
@@ -114,7 +118,6 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         return true;
     }
     journal->channel.was_denied = false;
-    journal->channel.obstacle.status = CAIRN_OK;
     const uint64_t end = journal->writer->end;
 
     do { /* another rank may be renaming or removing the file */
@@ -183,6 +186,7 @@ void *jn_serve(void *argument)
     cairn_journal *journal = argument;
     int pause = FIRST_PAUSE_MS;
 
+    jn_warn_of_host(&journal->options, journal->tools);
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
         struct pollfd events[] = {{.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},

@@ -30,7 +30,7 @@ typedef struct jn_channel {
     jn_lent_memory *lent;
     size_t lent_count, lent_capacity;
     bool was_denied;      /* a read, during the present call */
-    cairn_error obstacle; /* why the present call must not be made on this host */
+    cairn_error obstacle; /* why no further change of a file may be made on this host */
 } jn_channel;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error);

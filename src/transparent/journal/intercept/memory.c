@@ -85,13 +85,18 @@ void jn_memory_receive(jn_channel *channel)
     }
 }
 
-/* Returns an index, or lent_count. A child of vfork uses its parent's memory. */
+/* Also a child of vfork does, which is no thread of the process. */
+static bool shares_memory(pid_t process, pid_t thread)
+{
+    return syscall(SYS_tgkill, process, thread, 0) == 0 || syscall(SYS_kcmp, process, thread, KCMP_VM, 0, 0) == 0;
+}
+
+/* Returns an index, or lent_count. */
 static size_t find_lent(const jn_channel *channel, pid_t thread)
 {
     size_t i = 0;
 
-    while (i < channel->lent_count && syscall(SYS_tgkill, channel->lent[i].process, thread, 0) != 0 &&
-           syscall(SYS_kcmp, channel->lent[i].process, thread, KCMP_VM, 0, 0) != 0) {
+    while (i < channel->lent_count && !shares_memory(channel->lent[i].process, thread)) {
         i++;
     }
     return i;
@@ -146,8 +151,11 @@ int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, siz
         }
     }
     int failure = cairn_peek(thread, address, data, bytes);
-    int fd = failure == EPERM ? borrow_from_tracer(channel, thread) : -1;
+    int fd = -1;
 
+    if (failure == EPERM) { /* the child of vfork that attaches has this process's memory */
+        fd = shares_memory(channel->opener, thread) ? cairn_peek_open_own() : borrow_from_tracer(channel, thread);
+    }
     failure = fd >= 0 ? read_file(fd, address, data, bytes) : failure;
     cairn_close(&fd);
     channel->was_denied |= failure == EPERM;
