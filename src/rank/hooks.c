@@ -125,6 +125,12 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
     case CONTROL_FLUSHED:
         cairn_flush_reported(p, frame);
         break;
+    case CONTROL_SPACE_NEED:
+        cairn_space_need_told(p, frame);
+        break;
+    case CONTROL_SPACE_VERDICT:
+        cairn_space_verdict_told(p, frame);
+        break;
     case CONTROL_HOST_FILE:
         cairn_host_file_frame(p, frame);
         break;

@@ -20,7 +20,7 @@
 
 typedef struct stop_settings {
     double timeout;
-    bool withdraw;
+    bool withdraw, strict;
     const char *url;
 } stop_settings;
 
@@ -28,6 +28,7 @@ static const cairn_usage_row rows[] = {
     USAGE_TIME("timeout", 't', stop_settings, timeout, 0, DBL_MAX,
                "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
     USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
+    USAGE_BOOL("strict", 0, stop_settings, strict, "exit with status 73 if the run ends without a last snapshot"),
     USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
                  "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
     USAGE_HELP('h'),
@@ -38,7 +39,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
     {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written; with --strict, the run has ended without a last snapshot"},
     {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
     {0, NULL},
 };
@@ -79,7 +80,7 @@ static bool is_requested(const char *dir)
     return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_FOR_GOOD;
 }
 
-static int report_end(const char *dir, double seconds)
+static int report_end(const char *dir, double seconds, bool is_strict)
 {
     cairn_run_status status;
     cairn_error error;
@@ -102,11 +103,14 @@ static int report_end(const char *dir, double seconds)
     } else {
         printf("%s: stopped after %.1f s; no snapshot was committed\n", dir, seconds);
     }
+    const bool has_lost_work =
+        status.state != RUN_FINISHED && (status.state == RUN_FAILED || status.warning[0] != '\0');
+
     cairn_run_status_free(&status);
-    return CAIRN_EXIT_OK;
+    return is_strict && has_lost_work ? CAIRN_EXIT_CANNOT_WRITE : CAIRN_EXIT_OK;
 }
 
-static int await_end(const char *dir, double timeout)
+static int await_end(const char *dir, double timeout, bool is_strict)
 {
     const double started = cairn_monotonic();
     cairn_rundir_holder holder;
@@ -124,7 +128,7 @@ static int await_end(const char *dir, double timeout)
         }
         cairn_sleep(POLL_SECONDS);
     }
-    return report_end(dir, cairn_monotonic() - started);
+    return report_end(dir, cairn_monotonic() - started, is_strict);
 }
 
 static void report_idle(const char *dir)
@@ -143,7 +147,7 @@ static void report_idle(const char *dir)
     cairn_run_record_free(record);
 }
 
-static int stop(const char *dir, double timeout)
+static int stop(const char *dir, double timeout, bool is_strict)
 {
     cairn_rundir_holder holder;
     cairn_error error;
@@ -156,7 +160,7 @@ static int stop(const char *dir, double timeout)
     } else if (timeout <= 0) {
         printf("%s: stop requested (%s)\n", dir, holder.text);
     } else {
-        return await_end(dir, timeout);
+        return await_end(dir, timeout, is_strict);
     }
     return CAIRN_EXIT_OK;
 }
@@ -182,6 +186,9 @@ int cairn_cli_stop(int argc, char **argv)
     if (status >= 0) {
         return status;
     }
+    if (settings.strict && (settings.url != NULL || settings.withdraw || settings.timeout <= 0)) {
+        return cairn_cli_usage_error("stop", "--strict waits for a run in DIR: omit --url, --withdraw and --timeout 0");
+    }
     if (settings.url != NULL && argc == optind && !settings.withdraw) {
         return cairn_cli_stop_remote(settings.url, settings.timeout);
     }
@@ -197,5 +204,5 @@ int cairn_cli_stop(int argc, char **argv)
         fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
         return CAIRN_EXIT_FAILURE;
     }
-    return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout);
+    return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout, settings.strict);
 }

@@ -16,6 +16,7 @@
 #define CHUNK_BYTES_MAX ((uint64_t)1 << 30)
 #define CHUNKS_WANTED   1024 /* HDF5 walks its whole index to find a chunk's address */
 #define COMPARED_BYTES  64
+#define ENTRY_BYTES     64 /* of a chunk, in HDF5's index and in the table */
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
@@ -196,6 +197,29 @@ cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t 
     free(c.plain);
     free(table);
     return status;
+}
+
+uint64_t cairn_chunked_measure(const void *data, uint64_t bytes, const atomic_bool *unwanted)
+{
+    const size_t chunk_bytes = choose_chunk_bytes(bytes);
+    const size_t capacity = ZSTD_compressBound(chunk_bytes);
+    char *plain = malloc(chunk_bytes + capacity);
+    ZSTD_CCtx *zstd = ZSTD_createCCtx();
+    uint64_t total = 0;
+
+    for (uint64_t at = 0; at < bytes; at += chunk_bytes) {
+        const size_t length = (size_t)smaller(chunk_bytes, bytes - at);
+        size_t stored = length;
+
+        if (plain != NULL && zstd != NULL && (unwanted == NULL || !atomic_load(unwanted))) {
+            memcpy(plain, (const char *)data + at, length); /* as in compress_chunk */
+            stored = ZSTD_compressCCtx(zstd, plain + chunk_bytes, capacity, plain, length, LEVEL);
+        }
+        total += (ZSTD_isError(stored) ? length : stored) + ENTRY_BYTES;
+    }
+    (void)ZSTD_freeCCtx(zstd);
+    free(plain);
+    return total;
 }
 
 /* ---------------------------------------------------------------- reading */

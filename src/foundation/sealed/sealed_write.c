@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/host/reserve.h"
 #include "foundation/os/time.h"
 #include "foundation/sealed/sealed.h"
 
@@ -148,8 +149,10 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
 
 /* Let the kernel begin with what is written so far, while we go on. A writer that may have to rest
  * gives it two pieces at a time. The consensus log waits on the same disk, and a killed process
- * ends when the disk has all that was given to it. */
-static void begin_writeback(cairn_sealed_writer *writer, size_t bytes, uint64_t end)
+ * ends when the disk has all that was given to it.
+ *
+ * Returns 0 or an errno. An error that the wait has reported is not reported by fsync again. */
+static int begin_writeback(cairn_sealed_writer *writer, size_t bytes, uint64_t end)
 {
     const bool may_rest = writer->rests_until != NULL;
 
@@ -158,12 +161,15 @@ static void begin_writeback(cairn_sealed_writer *writer, size_t bytes, uint64_t 
         const off_t first = (off_t)writer->first;
 
         (void)sync_file_range(writer->fd, first, first > 0 ? (off_t)end - first : 0, SYNC_FILE_RANGE_WRITE);
-        if (may_rest && writer->begun > 0) {
-            (void)sync_file_range(writer->fd, first, (off_t)writer->begun - first, SYNC_FILE_RANGE_WAIT_BEFORE);
+        if (may_rest && writer->begun > 0 &&
+            sync_file_range(writer->fd, first, (off_t)writer->begun - first, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
+            errno != ENOSYS && errno != EPERM && errno != EINVAL && errno != ENOTSUP) {
+            return errno;
         }
         writer->begun = end;
         writer->unsent = 0;
     }
+    return 0;
 }
 
 static bool is_unwanted(const cairn_sealed_writer *writer)
@@ -193,11 +199,17 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
         if (is_unwanted(writer)) {
             return cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary);
         }
-        status = cairn_write_at(writer->fd, at, piece, output->offset + output->at, writer->temporary, error);
+        status = cairn_reserve_take(writer->fd, writer->temporary, piece, error);
+        if (status == CAIRN_OK) {
+            status = cairn_write_at(writer->fd, at, piece, output->offset + output->at, writer->temporary, error);
+        }
         if (output->state != NULL) {
             (void)XXH3_128bits_update(output->state, at, piece);
         }
-        begin_writeback(writer, piece, output->offset + output->at + piece);
+        const int failure = begin_writeback(writer, piece, output->offset + output->at + piece);
+        if (status == CAIRN_OK && failure != 0) {
+            status = cairn_fail_errno(error, failure, writer->temporary, "sync");
+        }
         output->at += piece;
         at += piece;
         bytes -= piece;

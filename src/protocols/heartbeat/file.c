@@ -13,11 +13,13 @@
 
 typedef struct stored_publication {
     char magic[sizeof MAGIC - 1];
-    beat_publication publication;
+    char publication[offsetof(beat_publication, shortage)];
     uint64_t checksum;
+    beat_shortage shortage;
+    uint64_t whole_checksum;
 } stored_publication;
 
-_Static_assert(sizeof(stored_publication) == 1144, "another layout needs another MAGIC");
+_Static_assert(offsetof(stored_publication, shortage) == 1144, "another layout needs another MAGIC");
 
 static const char *path_of(char path[CAIRN_PATH_BYTES], const char *dir, uint32_t rank)
 {
@@ -31,6 +33,11 @@ static uint64_t checksum_of(const stored_publication *stored)
     return cairn_digest_of(stored, offsetof(stored_publication, checksum)).low;
 }
 
+static uint64_t whole_checksum_of(const stored_publication *stored)
+{
+    return cairn_digest_of(stored, offsetof(stored_publication, whole_checksum)).low;
+}
+
 void beat_file_prepare(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
@@ -42,11 +49,13 @@ void beat_file_prepare(const char *dir)
 void beat_file_write(const char *dir, uint32_t rank, const beat_publication *publication)
 {
     char path[CAIRN_PATH_BYTES];
-    stored_publication stored = {.publication = *publication};
+    stored_publication stored = {.shortage = publication->shortage};
     int fd = open(path_of(path, dir, rank), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
     memcpy(stored.magic, MAGIC, sizeof stored.magic);
+    memcpy(stored.publication, publication, sizeof stored.publication);
     stored.checksum = checksum_of(&stored);
+    stored.whole_checksum = whole_checksum_of(&stored);
     if (fd >= 0) {
         (void)cairn_write_at(fd, &stored, sizeof stored, 0, path, NULL);
     }
@@ -78,17 +87,23 @@ static bool is_summary(const beat_summary *summary)
 bool beat_file_read(const char *dir, uint32_t rank, uint32_t launch, beat_publication *publication)
 {
     char path[CAIRN_PATH_BYTES];
-    stored_publication stored;
+    stored_publication stored = {0};
+    beat_publication found = {0};
     int fd = open(path_of(path, dir, rank), O_RDONLY | O_CLOEXEC);
-    const bool is_read = fd >= 0 && cairn_read_at(fd, &stored, sizeof stored, 0, path, NULL) == CAIRN_OK;
+    const bool is_read =
+        fd >= 0 && cairn_read_all(fd, &stored, sizeof stored) >= (ssize_t)offsetof(stored_publication, shortage);
 
     cairn_close(&fd);
+    memcpy(&found, stored.publication, sizeof stored.publication);
     if (!is_read || memcmp(stored.magic, MAGIC, sizeof stored.magic) != 0 || stored.checksum != checksum_of(&stored) ||
-        stored.publication.launch != launch || !is_summary(&stored.publication.report.own) ||
-        !is_summary(&stored.publication.report.all)) {
+        found.launch != launch || !is_summary(&found.report.own) || !is_summary(&found.report.all)) {
         return false;
     }
-    *publication = stored.publication;
+    if (stored.whole_checksum == whole_checksum_of(&stored)) {
+        found.shortage = stored.shortage;
+        found.shortage.text[sizeof found.shortage.text - 1] = '\0';
+    }
+    *publication = found;
     return true;
 }
 

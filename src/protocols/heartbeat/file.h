@@ -1,8 +1,9 @@
 /* The reports that ranks publish in DIR (beat_relay.h): RUNDIR_SUMMARY is the root's, and a
  * detached rank has a RUNDIR_DETACHED until it hears from its parent again.
  *
- * A file is "CAIRNHB3", a beat_publication and a checksum. Like a heartbeat it is opened,
- * overwritten and closed, which NFS shows to the next reader. */
+ * A file is "CAIRNHB3", a beat_publication up to its shortage, and a checksum. Release 0.2.0 reads
+ * and writes only that; the shortage and a checksum of all follow. Like a heartbeat the file is
+ * opened, overwritten and closed, which NFS shows to the next reader. */
 #ifndef CAIRN_HEARTBEAT_FILE_H
 #define CAIRN_HEARTBEAT_FILE_H
 
@@ -17,6 +18,7 @@ typedef struct beat_publication {
     uint64_t round;
     beat_report report;
     launch_history history;
+    beat_shortage shortage;
 } beat_publication;
 
 /* Creates the root's file if it is missing, since a client of NFS would remember its absence. */

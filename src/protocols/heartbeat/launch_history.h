@@ -34,6 +34,12 @@ typedef struct beat_misses {
     uint32_t is_full; /* the newest has found no space */
 } beat_misses;
 
+/* The newest snapshot that was not written because it would not have fitted. */
+typedef struct beat_shortage {
+    uint64_t number;
+    char text[128]; /* continues "it ": what it needs, and what is free */
+} beat_shortage;
+
 typedef struct launch_history {
     double now;
     beat_start first, latest; /* that this process has seen */

@@ -3,10 +3,12 @@
 #include "foundation/os/time.h"
 
 #include <math.h>
+#include <stdio.h>
 
 /* Like the heartbeat, it belongs to the one process that a program carries. */
 static struct {
     launch_history history;
+    beat_shortage shortage;
     double failed_at;
     double longest_pause;
     double blocked_total; /* at the last commit */
@@ -78,6 +80,17 @@ void cairn_launch_history_saved(uint32_t level)
     if (level <= state.history.misses.level) {
         state.history.misses = (beat_misses){0};
     }
+}
+
+void cairn_launch_history_short(uint64_t number, const char *text)
+{
+    state.shortage = (beat_shortage){.number = number};
+    (void)snprintf(state.shortage.text, sizeof state.shortage.text, "%s", text);
+}
+
+beat_shortage cairn_launch_history_shortage(void)
+{
+    return state.shortage;
 }
 
 void cairn_launch_history_scheduled(double period)

@@ -21,6 +21,9 @@ void cairn_launch_history_committed(beat_commits one, double blocked_total);
 /* A snapshot has failed; or one is safe on this level, which a commit implies. */
 void cairn_launch_history_missed(uint64_t number, uint32_t level, bool is_full);
 void cairn_launch_history_saved(uint32_t level);
+/* This snapshot does not fit; `text` as in beat_shortage. */
+void cairn_launch_history_short(uint64_t number, const char *text);
+beat_shortage cairn_launch_history_shortage(void);
 /* A snapshot in DIR is due this often. A negative value changes nothing. */
 void cairn_launch_history_scheduled(double period);
 

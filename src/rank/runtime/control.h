@@ -39,7 +39,9 @@ enum control {
     CONTROL_TAKEN,     /* the answer: the sender knows that it carries this process */
     /* Before the first message after a tentative cut. sequence: its id; payload: the Lamport clock. */
     CONTROL_TENTATIVE,
-    CONTROL_FAR_FROM_END /* from the coordinator. sequence: the job does not end before this step */
+    CONTROL_FAR_FROM_END, /* from the coordinator. sequence: the job does not end before this step */
+    CONTROL_SPACE_NEED,   /* to the parent in the tree: the sizes of parts (storage/space.c) */
+    CONTROL_SPACE_VERDICT /* from the coordinator: whether they fit */
 };
 
 #endif

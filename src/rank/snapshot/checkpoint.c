@@ -105,6 +105,7 @@ void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
     end_cut(p, snapshot);
     cl_restart(own->core);
     cairn_gather_clear(&own->parts);
+    cairn_storage_forget_attempt(p);
     cairn_tentative_reset(p);
     cairn_set_active(p, false);
     own->at_safepoint = false;
@@ -192,6 +193,7 @@ void cairn_checkpoint_free(cairn_process *p)
     cairn_layouts_forget(p);
     cairn_restore_forget_choice(p);
     cairn_gather_clear(&own->parts);
+    cairn_storage_forget_attempt(p);
     cairn_commit_forget_chosen(p);
     free(own->results.items);
     free(own->core);

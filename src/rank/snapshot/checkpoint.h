@@ -117,6 +117,10 @@ void cairn_levels_void_told(cairn_process *p, const cairn_frame *frame);
 /* Somebody cannot. */
 bool cairn_levels_voided(const cairn_process *p, uint64_t view, uint64_t snapshot);
 
+/* --- space.c --- */
+void cairn_space_need_told(cairn_process *p, const cairn_frame *frame);    /* CONTROL_SPACE_NEED came */
+void cairn_space_verdict_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_SPACE_VERDICT came */
+
 /* --- host_file.c --- */
 /* CONTROL_HOST_FILE came. */
 void cairn_host_file_frame(cairn_process *p, const cairn_frame *frame);

@@ -339,9 +339,11 @@ cairn_status cairn_no_copy_start(cairn_process *p, cairn_error *error);
 cairn_status cairn_await_written(cairn_process *p);
 
 /* --- storage/ --- */
-/* Reads CAIRN_FILES and CAIRN_INCREMENTAL. */
+/* Reads CAIRN_FILES, CAIRN_INCREMENTAL and CAIRN_DISK_RESERVE. */
 cairn_status cairn_storage_start(cairn_process *p, cairn_error *error);
 void cairn_storage_committed(cairn_process *p, uint64_t number);
+/* The user wants a snapshot, and may have freed space: ends the pause after a hidden limit. */
+void cairn_storage_try_again(cairn_process *p);
 
 /* --- part.c --- */
 /* A cut of which all messages are here goes to where it belongs. */

@@ -44,6 +44,7 @@ static bool claim(gathering *g, uint64_t number, uint32_t slot, gather_totals to
     }
     g->present |= 1U << slot;
     g->totals.checksum += totals.checksum;
+    g->totals.bytes += totals.bytes;
     g->totals.cost = totals.cost > g->totals.cost ? totals.cost : g->totals.cost;
     g->totals.blocked = totals.blocked > g->totals.blocked ? totals.blocked : g->totals.blocked;
     return true;

@@ -11,6 +11,7 @@
 
 typedef struct gather_totals {
     uint64_t checksum;    /* the sum, modulo 2^64 */
+    uint64_t bytes;       /* the sum */
     double cost, blocked; /* the maxima */
 } gather_totals;
 

@@ -18,7 +18,10 @@ void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t
                        double writer_seconds)
 {
     const double cost = c->borrows ? cairn_monotonic() - c->recorded_at : c->blocked + writer_seconds;
-    const gather_totals totals = {.checksum = checksum, .cost = cost, .blocked = c->borrows ? cost : c->blocked};
+    const gather_totals totals = {.checksum = checksum,
+                                  .bytes = p->checkpoint->stats.bytes,
+                                  .cost = cost,
+                                  .blocked = c->borrows ? cost : c->blocked};
 
     cairn_gather_own(p, &p->checkpoint->parts, c->head.number, entry, bytes, totals);
     cairn_result_put(p, RESULT_PART, c->head.number, true);

@@ -53,7 +53,7 @@ expect_text "$dir/run.json" '"finished": true' "$what"
 
 what="a stop with a last snapshot"
 start
-"$cairn" stop "$dir" >"$room/stop" 2>&1
+"$cairn" stop --strict "$dir" >"$room/stop" 2>&1 || fail "$what: exit status $?"
 finish
 expect_no_text "$room/stop" WARNING "$what"
 expect_status "$dir" '"state":"stopped"' '"warning":null'
@@ -64,10 +64,18 @@ until_true 10 is_unprotected || show=$room/json fail "$what: no warning"
 "$cairn" stop "$dir" >"$room/stop" 2>&1 || fail "$what: exit status $?"
 finish
 expect_code 85 "$what"
-loss='no last snapshot was taken: .*the disk is full; '
+loss='no last snapshot was taken: .*the disk is full.*; '
 loss+='the work since snapshot [0-9]+ is lost: .*s, steps [0-9]+ to [0-9]+'
 show=$room/stop expect_text "$room/stop" "WARNING: $loss" "$what"
 expect_text "$err" "WARNING: $loss" "$what"
 expect_report "$dir" "WARNING +$loss"
+
+what="a strict stop without one"
+start --grace 1
+until_true 10 is_unprotected || show=$room/json fail "$what: no warning"
+"$cairn" stop --strict "$dir" >"$room/stop" 2>&1
+code=$?
+expect_code 73 "$what"
+finish
 
 report

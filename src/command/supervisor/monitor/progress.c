@@ -15,6 +15,7 @@
 #define JOIN_SECONDS        3.0  /* for a script to start a job of Cairn's */
 #define SETUP_SECONDS       10.0 /* for a job to call cairn_restore, or to take a snapshot that is due */
 #define OBSTACLE_SECONDS    1.0
+#define SHORTAGE_SECONDS    3600.0
 #define PRINT_SECONDS_MAX   1800.0
 #define PUBLISH_SECONDS_MAX 300.0
 
@@ -164,6 +165,22 @@ static void read_obstacle(cairn_progress_display *display, const cairn_launch_pl
     }
 }
 
+/* The warning disappears when space returns, so the record of events gets it too. */
+static void note_shortage(cairn_progress_display *display, const cairn_ranks *ranks, bool has_ended, double now)
+{
+    const beat_shortage *const shortage = &ranks->published.shortage;
+
+    if (shortage->number == ranks->published.history.misses.number) {
+        (void)cairn_text_append(display->warning, sizeof display->warning, " (the last one %s: free some space)",
+                                shortage->text);
+    }
+    if (!has_ended && (display->shortage_at <= 0 || now - display->shortage_at >= SHORTAGE_SECONDS)) {
+        display->shortage_at = now;
+        measure(display, ranks, now);
+        cairn_event_log_add(&display->console->record, &display->latest);
+    }
+}
+
 void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence *evidence, bool has_ended)
 {
     const cairn_ranks *const ranks = &evidence->ranks;
@@ -196,13 +213,17 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
         (void)snprintf(text, sizeof display->warning, "%llu snapshot%s in a row failed%s",
                        (unsigned long long)misses->count, cairn_plural(misses->count),
                        misses->is_full ? ", since the disk is full" : " (see log/mpirun.log in DIR)");
+        if (misses->is_full) {
+            note_shortage(display, ranks, has_ended, now);
+        }
     }
 }
 
 void cairn_progress_record(cairn_progress_display *display, const cairn_ranks *ranks, double now)
 {
     measure(display, ranks, now);
-    if (display->latest.total > 0 || display->latest.steps > 0 || display->latest.warning != NULL) {
+    if (display->latest.total > 0 || display->latest.steps > 0 || display->latest.warning != NULL ||
+        display->shortage_at > 0) {
         display->latest.ranks = 0;
         cairn_event_log_add(&display->console->record, &display->latest);
     }

@@ -24,6 +24,7 @@ typedef struct cairn_progress_display {
     char warning[540];      /* why work is not saved; "": it is */
     char obstacle[540];     /* of a transparent program, when it was last read */
     double obstacle_read_at;
+    double shortage_at; /* when a full disk was last recorded as an event; 0: never */
     cairn_backoff printed, published;
     char last_line[160];
     /* The time left is estimated from the speed since `base_time`; 0: there is no base yet. */

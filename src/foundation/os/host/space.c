@@ -149,7 +149,8 @@ bool cairn_space_read(const char *directory, cairn_disk_space *space)
     if (about.f_blocks != 0) {
         space->bytes = (cairn_space_amount){about.f_bavail * block, about.f_blocks * block, limit};
     }
-    if (about.f_files != 0) {
+    /* Some file systems without a limit report their files as the total, and none as free. */
+    if (about.f_files != 0 && (about.f_ffree != 0 || cairn_fs_kind_of(type) == CAIRN_FS_LOCAL)) {
         space->files = (cairn_space_amount){about.f_ffree, about.f_files, limit};
     }
     space->may_hide_quotas =

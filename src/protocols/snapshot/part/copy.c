@@ -1,6 +1,7 @@
 /* Finished part files of any format as a whole: checking their seals, copying and removing them. */
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/host/reserve.h"
 #include "protocols/snapshot/part/stored.h"
 
 #include <errno.h>
@@ -89,6 +90,7 @@ static cairn_status copy_range(copier *copy, uint64_t at, uint64_t end, XXH3_sta
             return cairn_fail(copy->error, CAIRN_E_STOPPED, "%s: not wanted any more", copy->temporary);
         }
         status = cairn_read_at(copy->source->fd, copy->piece, bytes, at, copy->source->path, copy->error);
+        status = status == CAIRN_OK ? cairn_reserve_take(copy->fd, copy->temporary, bytes, copy->error) : status;
         if (status == CAIRN_OK) {
             status = cairn_write_at(copy->fd, copy->piece, bytes, at, copy->temporary, copy->error);
         }

@@ -1,6 +1,8 @@
 /* The first step of writing a part of format 3: which blocks have changed, and how much they take. */
 #include "protocols/snapshot/part/draft.h"
 
+#include "foundation/sealed/chunked.h"
+
 #include <inttypes.h>
 #include <zstd.h>
 
@@ -196,6 +198,56 @@ cairn_status cairn_part_describe(cairn_part_draft **draft, const cairn_part_cont
     }
     *draft = made;
     *description = (cairn_part_description){made->description.data, made->description.bytes};
+    return CAIRN_OK;
+}
+
+uint64_t cairn_part_measure_captured(const cairn_state *state, const atomic_bool *unwanted)
+{
+    return cairn_chunked_measure(state->data, state->bytes, unwanted);
+}
+
+/* Replaces the worst case of each block that will be written by its compressed size. */
+static uint64_t measure_image(const cairn_described *described, const cairn_state *state, const cairn_blocks *blocks,
+                              const atomic_bool *unwanted, uint64_t total)
+{
+    const char *data = state->data;
+
+    for (size_t i = 0; i < blocks->count; i++) {
+        const cairn_block *block = &blocks->items[i];
+
+        if (block->older == 0 || described->older[block->older - 1].file.age > CAIRN_OLDER_MAX) {
+            total = total - ZSTD_compressBound(block->bytes) + cairn_chunked_measure(data, block->bytes, unwanted);
+        }
+        data += block->bytes;
+    }
+    return total;
+}
+
+cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *bytes, cairn_error *error)
+{
+    cairn_part_draft *draft = NULL;
+    cairn_part_description description = {0};
+    cairn_described described = {0};
+    const cairn_status status = cairn_part_describe(&draft, contents, &description, error);
+
+    if (draft == NULL) {
+        return status;
+    }
+    (void)cairn_described_read(&described, description);
+    uint64_t total = described.head.capacity;
+
+    for (uint32_t i = 0; i < described.head.older_count; i++) {
+        total += described.older[i].file.age > CAIRN_OLDER_MAX ? described.older[i].rewrite_bytes : 0;
+    }
+    for (size_t i = 0; i < draft->part.manifest.state_count; i++) {
+        const cairn_state *state = &draft->part.manifest.states[i];
+
+        if (state->kind == CAIRN_STATE_CAPTURED) {
+            total = measure_image(&described, state, &draft->part.blocks[i], contents->head->unwanted, total);
+        }
+    }
+    cairn_part_draft_free(draft);
+    *bytes = total;
     return CAIRN_OK;
 }
 

@@ -71,6 +71,11 @@ typedef struct cairn_part_outcome {
  * valid until the draft is freed, and takes about 50 bytes, the base's path and 60 an older file. */
 cairn_status cairn_part_describe(cairn_part_draft **draft, const cairn_part_contents *contents,
                                  cairn_part_description *description, cairn_error *error);
+/* The bytes that the part will take if its older files can be linked. It hashes and compresses as
+ * writing does. */
+cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *bytes, cairn_error *error);
+/* The bytes that a captured state takes in a part of format 2. */
+uint64_t cairn_part_measure_captured(const cairn_state *state, const atomic_bool *unwanted);
 /* The descriptions are of different processes, in any order; places[i] answers descriptions[i].
  * The directory is created if it is missing. After an error nothing is left in it. */
 cairn_status cairn_part_lay_out(cairn_part_file **file, const char *path, const cairn_part_description *descriptions,

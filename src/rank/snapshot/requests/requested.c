@@ -2,6 +2,7 @@
 
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
+#include "rank/membership/launch_history.h"
 
 #include <inttypes.h>
 
@@ -83,6 +84,8 @@ bool cairn_requested_is_due(cairn_process *p, uint32_t requests, double now)
 
 void cairn_requested_ended(cairn_process *p, uint64_t attempt, bool is_shared, bool committed, bool failed)
 {
+    const beat_shortage shortage = cairn_launch_history_shortage();
+
     if (state.served <= state.replied) {
         return;
     }
@@ -92,6 +95,9 @@ void cairn_requested_ended(cairn_process *p, uint64_t attempt, bool is_shared, b
         state.is_due = true;
     } else if (committed) {
         reply(p, state.served, CAIRN_REPLY_COMMITTED, attempt, "committed");
+    } else if (failed && shortage.number == attempt) {
+        reply(p, state.served, CAIRN_REPLY_FAILED, attempt, "snapshot %" PRIu64 " could not be written: it %s", attempt,
+              shortage.text);
     } else if (failed) {
         reply(p, state.served, CAIRN_REPLY_FAILED, attempt, "snapshot %" PRIu64 " could not be written", attempt);
     }

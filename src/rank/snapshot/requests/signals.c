@@ -33,6 +33,7 @@ static void request_snapshot(cairn_process *p)
     if (p->self != COORDINATOR) {
         cairn_snapshot_requested(p);
     } else if (own->can_snapshot && !p->finishing) {
+        cairn_storage_try_again(p);
         own->level.wanted = CAIRN_LEVEL_SHARED;
         cairn_snapshot_begin(p);
     }

@@ -300,7 +300,9 @@ static void fill(cairn_process *p, cairn_task *base)
     host_writing *h = ((step_task *)base)->host;
 
     cairn_end_if_superseded(p);
+    cairn_reserve_guard(&h->writing.reserve);
     base->status = cairn_part_fill(h->draft, h->writing.path, &h->place, &h->receipt, &base->error);
+    cairn_reserve_guard(NULL);
 }
 
 static void filled(cairn_process *p, host_writing *h)

@@ -24,13 +24,12 @@ typedef struct part_task {
     part_writing writing;
 } part_task;
 
-/* Small jobs keep formats 1 and 2, which users' scripts read. Those have counters for all peers. */
-static cairn_status write_file(part_writing *w, cairn_error *error)
+static cairn_status write_file(const cairn_process *p, part_writing *w, cairn_error *error)
 {
     const cairn_part_contents *c = &w->contents;
     char directory[CAIRN_PATH_BYTES];
 
-    if (c->incremental || c->head->count > CAIRN_SMALL_JOB_MAX) {
+    if (cairn_writing_is_indexed(p, w)) {
         return cairn_part_write_alone(w->path, c, &w->outcome, error);
     }
     const cairn_status status =
@@ -45,9 +44,15 @@ static void write_part(cairn_process *p, cairn_task *base)
 {
     part_writing *w = &((part_task *)base)->writing;
 
+    if (w->part.level == CAIRN_LEVEL_MEMORY) {
+        base->status = cairn_writing_sync(p, w, &base->error);
+        return;
+    }
     base->status = cairn_writing_prepare(p, w, &base->error);
-    if (base->status == CAIRN_OK && w->part.level != CAIRN_LEVEL_MEMORY) {
-        base->status = write_file(w, &base->error);
+    if (base->status == CAIRN_OK) {
+        cairn_reserve_guard(&w->reserve);
+        base->status = write_file(p, w, &base->error);
+        cairn_reserve_guard(NULL);
     }
 }
 
@@ -64,7 +69,7 @@ static void part_written(cairn_process *p, cairn_task *base)
     const bool is_synced =
         w->part.level == CAIRN_LEVEL_MEMORY && base->status == CAIRN_OK && cairn_writing_is_wanted(p, w);
 
-    w->writer_seconds = base->cpu;
+    w->writer_seconds += base->cpu;
     cairn_writing_end(p, w, base->status, &base->error);
     if (is_synced) {
         keep_in_memory(p, w->cut);
@@ -112,7 +117,11 @@ void cairn_part_drive(cairn_process *p)
     if (p->checkpoint->storage->group != NULL) {
         cairn_host_file_drive(p);
     }
-    if (c != NULL && c->complete && !c->writing && (c->dead || cut_is_whole(c))) {
+    if (c == NULL || !c->complete || c->writing) {
+        return;
+    }
+    if (c->dead ||
+        (cut_is_whole(c) && (cairn_level_of(p, c->head.number) == CAIRN_LEVEL_MEMORY || cairn_space_admits(p, c)))) {
         begin_writing(p, c);
     }
 }

@@ -10,18 +10,42 @@ cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)
 {
     const char *files = cairn_config_text(CONFIG_FILES);
     const bool is_auto = files == NULL || strcmp(files, "auto") == 0;
+    space_check *space = &p->checkpoint->storage->space;
     double incremental = 0.0;
 
     if (!is_auto && strcmp(files, "rank") != 0 && strcmp(files, "host") != 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: auto, rank or host, not %s", cairn_config_name(CONFIG_FILES),
                           files);
     }
-    if (cairn_config_read(CONFIG_INCREMENTAL, &incremental, error) != CAIRN_OK) {
+    space->setting = CAIRN_RESERVE_DEFAULT;
+    if (cairn_config_read(CONFIG_INCREMENTAL, &incremental, error) != CAIRN_OK ||
+        cairn_config_read(CONFIG_DISK_RESERVE, &space->setting, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
+    space->is_off = !cairn_reserve_is_on(&(cairn_reserve){.setting = space->setting});
     p->checkpoint->storage->has_host_files = is_auto ? p->count > CAIRN_SMALL_JOB_MAX : strcmp(files, "host") == 0;
     p->checkpoint->storage->is_incremental = incremental > 0.0;
     return CAIRN_OK;
+}
+
+cairn_reserve cairn_storage_reserve(const cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+
+    return (cairn_reserve){.setting = own->stop_requested ? 0.0 : own->storage->space.setting, .writers = p->count};
+}
+
+void cairn_storage_forget_attempt(cairn_process *p)
+{
+    space_check *space = &p->checkpoint->storage->space;
+
+    space->attempt = 0;
+    cairn_gather_clear(&space->needs);
+}
+
+void cairn_storage_try_again(cairn_process *p)
+{
+    p->checkpoint->storage->space.paused_until = 0.0;
 }
 
 void cairn_storage_committed(cairn_process *p, uint64_t number)

@@ -3,6 +3,7 @@
  *   storage.c    the options, and where this rank's newest parts are
  *   local.c      parts in a directory of this host
  *   writing.c    what each way of writing a part begins and ends with
+ *   space.c      lets the ranks write only a snapshot that fits
  *   host_file.c  the ranks of a host write one file together
  *   part.c       sends a complete cut on its way, and removes abandoned parts
  *   commit.c     commits snapshots in DIR, and prunes them
@@ -17,6 +18,7 @@
 #ifndef CAIRN_PROCESS_SNAPSHOT_STORAGE_H
 #define CAIRN_PROCESS_SNAPSHOT_STORAGE_H
 
+#include "foundation/os/host/reserve.h"
 #include "protocols/snapshot/part/part_file.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
@@ -62,7 +64,24 @@ typedef struct stored_layouts {
     size_t count;
 } stored_layouts;
 
+/* space.c */
+typedef struct space_check {
+    double setting; /* of the reserve */
+    bool is_off;    /* every snapshot is tried */
+    uint64_t attempt;
+    bool is_admitted;
+    cairn_reserve reserve; /* for the next write of this attempt */
+    double seconds;        /* of the writer, for this attempt so far */
+    gathering needs;
+    /* The coordinator's. */
+    cairn_disk_space dir;       /* as it was last read */
+    uint64_t refused;           /* the newest snapshot that was known not to fit */
+    double pause, paused_until; /* after a write has met a limit that cannot be read */
+    uint64_t paused_after;      /* the newest snapshot in DIR at that time */
+} space_check;
+
 typedef struct storage {
+    space_check space;
     bool has_host_files, is_incremental;
     bool has_warned;                           /* that unchanged blocks were written again */
     stored_part written;                       /* the newest one, which may not be committed yet */
@@ -78,6 +97,10 @@ typedef struct storage {
 /* --- storage.c --- */
 /* This rank's own part was loaded. */
 void cairn_storage_restored(cairn_process *p, const opened *o);
+/* The reserve before a snapshot's size is known. The last one before a stop has none. */
+cairn_reserve cairn_storage_reserve(const cairn_process *p);
+/* In a recovery, and at the end. */
+void cairn_storage_forget_attempt(cairn_process *p);
 /* The directory of a snapshot on a level that has files. Returns `path`. */
 const char *cairn_storage_directory(const cairn_process *p, cairn_level level, uint64_t number,
                                     char path[CAIRN_PATH_BYTES]);
@@ -98,18 +121,33 @@ typedef struct part_writing {
     cairn_part_contents contents;
     cairn_part_outcome outcome;
     cairn_error damage; /* that was found in the base */
+    cairn_reserve reserve;
     double writer_seconds;
 } part_writing;
 
 /* `host` as in cairn_location. The cut counts as being written until cairn_writing_end. */
 void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t host);
-/* In the writer's thread, before anything is written. On the level of memory nothing else is to do. */
+/* In the writer's thread, once for a cut: makes the files durable that its part refers to, and removes
+ * outdated local parts. On the level of memory nothing else is to do. */
+cairn_status cairn_writing_sync(cairn_process *p, const part_writing *w, cairn_error *error);
+/* Whether the part has format 3. */
+bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w);
+/* In the writer's thread: completes `contents`. */
 cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error);
 /* False once the attempt has ended. */
 bool cairn_writing_is_wanted(const cairn_process *p, const part_writing *w);
 /* Reports the result to the snapshot protocol if that still wants it, and gives the cut back. With
  * CAIRN_OK, `outcome` describes this rank's durable part. */
 void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, const cairn_error *error);
+
+/* --- space.c --- */
+/* Whether this complete cut may be written now. The first call begins to find that out; without
+ * memory it leaves the cut dead. */
+bool cairn_space_admits(cairn_process *p, const cut *c);
+/* Coordinator: whether this local snapshot, whose parts are written, fits into DIR. Prints why not. */
+bool cairn_space_admits_flush(cairn_process *p, uint64_t attempt);
+/* Coordinator: this snapshot has found DIR full, and nothing could be removed. */
+void cairn_space_not_freed(cairn_process *p, uint64_t failed);
 
 /* --- host_file.c --- */
 /* Begins to write the cut. False: no memory. */

@@ -52,7 +52,10 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
                                      .message_count = c->node_count,
                                      .incremental = own->storage->is_incremental}};
     memcpy(w->part.run, p->run, sizeof w->part.run);
+    w->reserve = cairn_storage_reserve(p);
     if (w->part.level != CAIRN_LEVEL_MEMORY) {
+        w->reserve = own->storage->space.reserve;
+        w->writer_seconds = own->storage->space.seconds;
         path_of(p, &w->part, w->path);
         w->contents.base = choose_base(p, w) ? w->base : NULL;
     }
@@ -74,22 +77,32 @@ static cairn_status sync_captured(const cairn_process *p, const cut *c, cairn_er
     return captured != NULL ? captured->hooks->sync(captured->context, error) : files->sync(error);
 }
 
-cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error)
+/* The first sync of a transparent program copies its libraries to DIR. */
+cairn_status cairn_writing_sync(cairn_process *p, const part_writing *w, cairn_error *error)
 {
-    if (w->part.level == CAIRN_LEVEL_MEMORY) {
-        return sync_captured(p, w->cut, error);
-    }
-    cairn_end_if_superseded(p);
-    w->contents.messages = w->messages = cairn_cut_messages(w->cut);
-    if (w->messages == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%zu messages in flight", w->cut->node_count);
-    }
+    cairn_reserve_guard(&w->reserve);
     const cairn_status status = sync_captured(p, w->cut, error);
 
+    cairn_reserve_guard(NULL);
     if (status == CAIRN_OK && w->part.level == CAIRN_LEVEL_LOCAL) {
         cairn_local_sweep(p, w->part.number, w->kept_local[0], w->kept_local[1]);
     }
     return status;
+}
+
+/* Small jobs keep formats 1 and 2, which users' scripts read. Those have counters for all peers. */
+bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w)
+{
+    return p->checkpoint->storage->has_host_files || w->contents.incremental ||
+           w->cut->head.count > CAIRN_SMALL_JOB_MAX;
+}
+
+cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error)
+{
+    cairn_end_if_superseded(p);
+    w->contents.messages = w->messages = cairn_cut_messages(w->cut);
+    return w->messages != NULL ? CAIRN_OK
+                               : cairn_fail(error, CAIRN_E_NOMEM, "%zu messages in flight", w->cut->node_count);
 }
 
 bool cairn_writing_is_wanted(const cairn_process *p, const part_writing *w)
