@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/reserve.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
@@ -45,17 +46,27 @@ bool cairn_copy_exists(const char *directory, cairn_digest digest, uint64_t size
     return stat(cairn_copy_path(path, directory, digest), &about) == 0 && (uint64_t)about.st_size == size;
 }
 
-bool cairn_copy_contents(int from, int to)
+/* With the `path` of `to` it leaves the reserve free, also while other ranks copy other files. */
+static bool copy_pieces(int from, int to, const char *path)
 {
     char *piece = malloc(PIECE_BYTES);
     ssize_t got = piece == NULL ? -1 : 1;
 
     for (uint64_t done = 0; got > 0; done += (uint64_t)got) {
         got = cairn_pread_all(from, piece, PIECE_BYTES, done);
+        if (got > 0 && path != NULL && cairn_reserve_take(to, path, (uint64_t)got, NULL) != CAIRN_OK) {
+            errno = ENOSPC;
+            got = -1;
+        }
         got = got > 0 && !cairn_write_all(to, piece, (size_t)got) ? -1 : got;
     }
     free(piece);
     return got == 0;
+}
+
+bool cairn_copy_contents(int from, int to)
+{
+    return copy_pieces(from, to, NULL);
 }
 
 /* "PLACE-PID-NUMBER.part", which no other writer uses. */
@@ -91,9 +102,12 @@ static cairn_status copy(int from, const struct stat *about, const char *part, c
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
-    cairn_status status = cairn_copy_contents(from, fd) && futimens(fd, times) == 0
-                              ? cairn_digest_fd(fd, 0, &found, NULL, path, error)
-                              : cairn_fail_errno(error, errno, path, "write");
+    cairn_status status = cairn_reserve_take(fd, path, (uint64_t)about->st_size, error);
+    if (status == CAIRN_OK) {
+        status = copy_pieces(from, fd, path) && futimens(fd, times) == 0
+                     ? cairn_digest_fd(fd, 0, &found, NULL, path, error)
+                     : cairn_fail_errno(error, errno, path, "write");
+    }
     if (status == CAIRN_OK && !cairn_digest_equal(found, digest)) {
         status = cairn_fail(error, CAIRN_E_MISMATCH, "it has changed while it was copied");
     }
