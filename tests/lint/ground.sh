@@ -49,6 +49,7 @@ clocks src/transparent/image/agent/deadlines.c wraps the C library's clocks
 clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
 memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_readv
 memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
+memory src/transparent/image/introduce.h opens its own memory in the agent and the loader, without the library
 memory src/transparent/journal/tracer/main.c reads one instruction of a thread that it traces
 variables src/command/cli/run/usage.c names them in its help
 variables src/extras/tables/cli/kv/kv.c names them in its man page

@@ -79,8 +79,10 @@ static bool try_on_child(bool (*access_to)(pid_t))
 {
     const pid_t child = cairn_fork(SIGKILL);
 
-    while (child == 0) {
-        (void)pause();
+    if (child == 0) {
+        for (;;) {
+            (void)pause();
+        }
     }
     const bool result = child > 0 && access_to(child);
 
