@@ -166,7 +166,8 @@ static void publish(const cairn_process *p)
                                           .count = p->count,
                                           .round = state.relay.round,
                                           .report = report_now(p),
-                                          .history = cairn_launch_history_now()};
+                                          .history = cairn_launch_history_now(),
+                                          .shortage = cairn_launch_history_shortage()};
     const bool is_root = state.relay.parent == SPANNING_NONE;
 
     beat_file_write(p->dir, is_root ? BEAT_ROOT : p->self, &publication);
