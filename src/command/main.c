@@ -1,6 +1,7 @@
 /* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/modules.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -169,6 +170,9 @@ int main(int argc, char **argv)
         }
         fprintf(stderr, " (see %s --help)\n", cairn_program_name());
         return CAIRN_EXIT_USAGE;
+    }
+    if (strcmp(argv[1], CAIRN_NO_SIGTERM_OPTION) == 0) {
+        return cairn_no_sigterm_run(argv);
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
         printf("cairn %s\n", cairn_version());

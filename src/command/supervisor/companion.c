@@ -69,6 +69,18 @@ static cairn_inspection inspect(const char *executable, const char *library_path
     return found;
 }
 
+bool cairn_is_container_runtime(const char *name)
+{
+    static const char *const runtimes[] = {"apptainer", "singularity", "bwrap",  "ch-run",
+                                           "enroot",    "shifter",     "podman", "docker"};
+    bool found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(runtimes); i++) {
+        found = found || strcmp(name, runtimes[i]) == 0;
+    }
+    return found;
+}
+
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                     cairn_error *error)
 {
@@ -78,6 +90,12 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     char library[CAIRN_PATH_BYTES];
     char gap[300];
 
+    if (cairn_is_container_runtime(name)) { /* the companion must be in the program's namespaces */
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--transparent: a program behind %s cannot be saved. Give the container's command as an "
+                          "option: --container '%s ...' -- PROGRAM",
+                          name, name);
+    }
     (void)cairn_path_join(library, cairn_path_parent(tools, program->companion), MPI_LIBRARY);
     const cairn_inspection found = inspect(executable, library);
     program->may_be_serial = !found.uses_mpi;

@@ -70,6 +70,7 @@ typedef struct cairn_run_options {
     /* Launching. */
     const struct cairn_launcher *launcher;
     const char *launcher_arguments; /* quoted as in a shell */
+    const char *container;          /* the command that precedes the companion, quoted likewise; or NULL */
     const char *hostfile;
     cairn_allocation allocation; /* empty outside Slurm, and with a hostfile */
     uint32_t cores;              /* of this host */

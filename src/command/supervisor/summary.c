@@ -1,6 +1,7 @@
 #include "command/supervisor/summary.h"
 
 #include "command/client/run_account.h"
+#include "command/supervisor/companion.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -216,6 +217,10 @@ static void suggest_without(const cairn_run *run)
 {
     const cairn_run_options *const options = run->options;
 
+    if (options->container != NULL || cairn_is_container_runtime(cairn_path_base(options->job[0]))) {
+        cairn_console_print(run->console, "a rank's container must see Cairn and DIR at the host's paths, have the "
+                                          "same Open MPI, and share the host's process ids and network");
+    }
     if (options->launcher_arguments != NULL) {
         cairn_console_print(
             run->console, "--%s-args '%s' is remembered; if it is the cause, give it anew, or: %s --without %s-args",

@@ -77,10 +77,14 @@ static int examine(supervisor *s)
         s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
         (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
         cairn_companion_recall(&s->program, options);
+    } else if (options->container != NULL) { /* only the container has the program */
+        s->program.name = options->job[0];
+        s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
+        (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
     } else if (!cairn_program_find(&s->program, options, &s->console)) {
         return CAIRN_EXIT_USAGE;
     }
-    if (!resumes_images &&
+    if (!resumes_images && options->container == NULL &&
         (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
                               : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);

@@ -266,6 +266,9 @@ static int check_transparent(command_line *line)
     const cairn_run_options *const options = &line->settings.run;
     bool kills_by_progress = false;
 
+    if (options->container != NULL && !options->transparent) {
+        return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
+    }
     if (!options->transparent) {
         return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
     }

@@ -129,6 +129,9 @@ static const cairn_usage_row rows[] = {
     USAGE_STRING("mpirun-args", 0, run_settings, mpirun_args, "ARGS", USAGE_TEXT,
                  "additional arguments for mpirun, quoted as in a shell: --mpirun-args '--map-by node'"),
     USAGE_STRING("srun-args", 0, run_settings, srun_args, "ARGS", USAGE_TEXT, "the same for --launcher srun"),
+    STRING("container", container, "COMMAND", USAGE_TEXT,
+           "with --transparent: start each rank in a container that has Cairn and DIR at the same paths: "
+           "--container 'apptainer exec IMAGE'"),
     USAGE_PARAGRAPH(
         "In a Slurm allocation the hosts and the number of ranks are the allocation's, unless --hostfile is "
         "given."),

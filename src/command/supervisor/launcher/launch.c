@@ -14,6 +14,25 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+/* Adds what the launcher starts for each rank. */
+static void add_rank_command(const cairn_launch_plan *plan, cairn_command *command)
+{
+    const cairn_run_options *const options = plan->options;
+
+    if (options->container != NULL) {
+        char **const words = cairn_shell_split_leniently(options->container);
+
+        command->arguments.has_failed |= words == NULL;
+        cairn_command_add(command, words != NULL ? (const char *const *)words : CAIRN_ARGV(NULL));
+        free(words);
+    }
+    if (options->transparent) {
+        cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
+    }
+    cairn_command_add(command, CAIRN_ARGV(plan->program->path));
+    cairn_command_add(command, plan->arguments);
+}
+
 static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
     const cairn_run_options *const options = plan->options;
@@ -27,11 +46,7 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     cairn_command_add(command, CAIRN_ARGV(options->launcher->name));
     options->launcher->build(plan, scratch, command);
     cairn_command_add(command, (const char *const *)user_arguments);
-    if (options->transparent) {
-        cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
-    }
-    cairn_command_add(command, CAIRN_ARGV(plan->program->path));
-    cairn_command_add(command, plan->arguments);
+    add_rank_command(plan, command);
     free(user_arguments);
     return !command->arguments.has_failed && !command->environment.has_failed;
 }
@@ -41,18 +56,18 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
 static void write_spawn_command(const cairn_launch_plan *plan)
 {
     char path[CAIRN_PATH_BYTES];
+    cairn_command command = {0};
     cairn_pack words = {0};
 
-    if (plan->options->transparent) {
-        cairn_pack_bytes(&words, plan->program->companion, strlen(plan->program->companion) + 1);
+    add_rank_command(plan, &command);
+    for (size_t i = 0; i < command.arguments.count; i++) {
+        cairn_pack_bytes(&words, command.arguments.items[i], strlen(command.arguments.items[i]) + 1);
     }
-    cairn_pack_bytes(&words, plan->program->path, strlen(plan->program->path) + 1);
-    for (const char *const *argument = plan->arguments; *argument != NULL; argument++) {
-        cairn_pack_bytes(&words, *argument, strlen(*argument) + 1);
-    }
-    if (cairn_pack_ok(&words) && cairn_rundir_path(path, plan->options->dir, RUNDIR_COMMAND, NULL) == CAIRN_OK) {
+    if (!command.arguments.has_failed && cairn_pack_ok(&words) &&
+        cairn_rundir_path(path, plan->options->dir, RUNDIR_COMMAND, NULL) == CAIRN_OK) {
         (void)cairn_replace_file(path, words.data, words.bytes, NULL);
     }
+    cairn_command_free(&command);
     free(words.data);
 }
 

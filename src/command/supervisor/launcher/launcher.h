@@ -16,9 +16,10 @@ typedef struct cairn_launcher_traits {
     /* One more rank is launched, which only waits: mpirun ends a job when the last rank that it
      * launched has ended, even if ranks that were spawned later still run. */
     bool has_anchor;
-    bool blocks_sigterm;    /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
-    bool reports_rank_ends; /* it prints how each rank ends while failures are tolerated */
-    bool follows_hostfile;  /* it has no other list of hosts, so it numbers its daemons in that order */
+    bool blocks_sigterm;               /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
+    bool reports_rank_ends;            /* it prints how each rank ends while failures are tolerated */
+    bool follows_hostfile;             /* it has no other list of hosts, so it numbers its daemons in that order */
+    char no_sigterm[CAIRN_PATH_BYTES]; /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
 } cairn_launcher_traits;
 
 /* All that is needed to start one launch. */

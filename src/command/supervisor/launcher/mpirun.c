@@ -1,5 +1,6 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
+#include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/launcher/openmpi.h"
@@ -112,14 +113,6 @@ static cairn_status find_mpirun(const cairn_program *program, cairn_launcher_tra
     return status;
 }
 
-/* GNU env has this option since coreutils 8.31. */
-static bool can_block_sigterm(void)
-{
-    const cairn_child env = {.argv = CAIRN_ARGV("env", "--block-signal=TERM", "true")};
-
-    return cairn_child_run(&env, false, 0, NULL, NULL) == 0;
-}
-
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error)
 {
@@ -140,7 +133,7 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
         options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
     /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
      * The ranks need mpirun and its daemons for a last snapshot in between. */
-    traits->blocks_sigterm = options->allocation.nodes.count > 0 && can_block_sigterm();
+    traits->blocks_sigterm = options->allocation.nodes.count > 0 && cairn_no_sigterm_prefix(traits->no_sigterm);
     /* A user who sets the verbosity may have turned the reports off. */
     traits->reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports);
     return CAIRN_OK;
@@ -317,7 +310,7 @@ static void set_environment(const builder *b)
     }
     if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
         (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
-        cairn_command_setenv(b->command, variable, "%s", agent);
+        cairn_command_setenv(b->command, variable, "%s%s", traits->blocks_sigterm ? traits->no_sigterm : "", agent);
     }
     /* Otherwise Slurm ends all daemons when one host is lost, and mpirun cannot tell which. */
     if (b->plan->options->allocation.nodes.count > 0) {

@@ -22,7 +22,7 @@ static const cairn_openmpi version_4 = {
     .local_btl = "self,vader,tcp",
     .local_plm = "isolated",
     .agent_without_epoll = "env EVENT_NOEPOLL=1 orted",
-    .agent_without_sigterm = "env --block-signal=TERM EVENT_NOEPOLL=1 orted",
+    .agent_without_sigterm = " EVENT_NOEPOLL=1 orted",
 };
 
 static const cairn_openmpi version_5 = {
@@ -47,7 +47,7 @@ static const cairn_openmpi version_5 = {
     .launch_agent = "prte_launch_agent",
     .bind_to_core = "core:overload-allowed:if-supported",
     .local_btl = "self,sm",
-    .agent_without_sigterm = "env --block-signal=TERM prted",
+    .agent_without_sigterm = " prted",
 };
 
 /* "mpirun (Open MPI) 4.1.4". An unknown version is treated like the nearest known one. */

@@ -29,7 +29,7 @@ typedef struct cairn_openmpi {
     const char *bind_to_core;          /* also with more processes than cores */
     const char *local_btl, *local_plm; /* the transports and the starter for one host */
     const char *agent_without_epoll;   /* NULL: this version cannot spawn ranks that all can reach */
-    const char *agent_without_sigterm;
+    const char *agent_without_sigterm; /* follows cairn_no_sigterm_prefix */
 } cairn_openmpi;
 
 /* Chooses by the output of `mpirun --version`. Returns NULL if that is not Open MPI's. */

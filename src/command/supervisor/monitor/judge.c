@@ -293,6 +293,15 @@ static bool is_own_status(const cairn_evidence *e, int32_t rank)
            e->ranks.of[rank].phase == CAIRN_PHASE_FINISHED;
 }
 
+/* A container's runtime, like a script, turns the signal that ends its child into an exit status. */
+static bool has_died_behind_wrapper(const cairn_evidence *e, int32_t rank)
+{
+    const cairn_heartbeat *const own = rank >= 0 && (uint32_t)rank < e->ranks.count ? &e->ranks.of[rank] : NULL;
+
+    return own != NULL && cairn_rank_has_joined(own) && own->exit < 0 && own->phase != CAIRN_PHASE_FINISHED &&
+           (own->wrapper != 0 || e->plan->options->container != NULL);
+}
+
 /* The launch has failed after ranks had joined. */
 static cairn_verdict judge_failure(const cairn_evidence *e)
 {
@@ -310,6 +319,9 @@ static cairn_verdict judge_failure(const cairn_evidence *e)
     /* That rank had done its work when it saw another one fail. */
     if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e) && !is_own_status(e, rank)) {
         return weigh_loss(e, cairn_verdict_restart("a rank was lost"), 0);
+    }
+    if (status == SIGNAL_STATUS + SIGKILL && has_died_behind_wrapper(e, rank)) {
+        return weigh_loss(e, killed(rank, SIGKILL), SIGKILL);
     }
     if (status > 0) {
         return exited(e, rank, status);
