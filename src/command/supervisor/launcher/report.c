@@ -419,4 +419,5 @@ void cairn_report_parse_line(cairn_report *report, const char *line)
     parse_prte_state(report, line);
     parse_srun_error(report, line);
     parse_start_failure(report, line);
+    report->lock_failures += strstr(line, "Please set max locked memory") != NULL;
 }

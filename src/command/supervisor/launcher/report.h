@@ -51,8 +51,9 @@ typedef struct cairn_report {
     bool start_failed; /* Slurm or a daemon failed before the job could run */
     bool host_lost;
     char lost_host[CAIRN_HOST_NAME_BYTES];
-    char load_error[200]; /* why the loader of some host cannot load a library */
-    bool preload_ignored; /* that library is libcairnmpi, and the program runs without it there */
+    char load_error[200];   /* why the loader of some host cannot load a library */
+    bool preload_ignored;   /* that library is libcairnmpi, and the program runs without it there */
+    uint64_t lock_failures; /* UCX has failed to register memory, because of RLIMIT_MEMLOCK */
 } cairn_report;
 
 /* Returns false if there is no memory. */
