@@ -416,10 +416,10 @@ static cairn_status send_view(undo *u, jn_view *view, bool keeps)
         const size_t count = jn_min(size[1] - at, WORDS_PER_ROUND);
 
         for (size_t i = 0; i < count; i++) {
-            round[1 + i] = u->rank == 0 ? view->words[at + i] : 0;
+            round[1 + i] = u->rank == 0 && view->words != NULL ? view->words[at + i] : 0;
         }
         status = agree(u, round, 1 + count);
-        if (view->count > 0) {
+        if (view->words != NULL) {
             memcpy(view->words + at, round + 1, count * sizeof *round);
         }
     }
