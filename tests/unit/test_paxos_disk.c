@@ -57,7 +57,7 @@ static void disk_contract(void)
 
     open_disk(&disk);
     CU_ASSERT(cairn_disk_open(&other, inner, &error) == CAIRN_E_BUSY);
-    CU_ASSERT(strstr(error.text, "in use by another process") != NULL);
+    CU_ASSERT(strstr(error.text, "lock: held by process ") != NULL);
     CU_ASSERT(disk.list(disk.context, count, &sum, &error) == CAIRN_OK && sum == 0);
     CU_ASSERT(disk.create(disk.context, "a", (1 << 20) + 1234, &error) == CAIRN_OK);
     (void)snprintf(path, sizeof path, "%s/a", inner);

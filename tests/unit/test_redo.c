@@ -179,7 +179,7 @@ static void late_records_keep_their_order(void)
     add_to_image(&image, &table, "all of it", 9);
     append_late(log, 11, 3002);
     write_all(log);
-    CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(redo_image_write(log, &image, &error) == CAIRN_OK);
     free(image.pack.data);
     append_late(log, 11, 3003); /* it is not written, and not there */
     redo_close(log);
@@ -242,7 +242,7 @@ static void image_comes_first(void)
     add_to_image(&image, &table, "all of it", 9);
     append(log, 11, 3001, 50); /* while the image is written */
     write_all(log);
-    CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(redo_image_write(log, &image, &error) == CAIRN_OK);
     free(image.pack.data);
     redo_trim(log, &image);
     append(log, 11, 3002, 50);
@@ -278,7 +278,7 @@ static void damage_is_set_aside(void)
     write_all(log);
     redo_image_begin(log, &image);
     add_to_image(&image, &table, "all of it", 9);
-    CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(redo_image_write(log, &image, &error) == CAIRN_OK);
     free(image.pack.data);
     redo_close(log);
     (void)snprintf(path, sizeof path, "%s/image", folder);

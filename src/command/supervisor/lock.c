@@ -2,16 +2,14 @@
 
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <math.h>
 #include <signal.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define PROBE_SECONDS  0.3 /* for a process that only tests the lock */
@@ -25,12 +23,11 @@ typedef struct holder {
     char text[CAIRN_LOCK_TEXT_BYTES + JOB_BYTES + 2]; /* both, for messages */
 } holder;
 
-static holder read_holder(int file)
+static holder read_holder(const char *path)
 {
     char contents[CAIRN_LOCK_TEXT_BYTES + JOB_BYTES + 2];
-    const ssize_t bytes = pread(file, contents, sizeof contents - 1, 0);
 
-    contents[bytes > 0 ? bytes : 0] = '\0';
+    (void)cairn_file_read_start(path, contents, sizeof contents);
     holder found = {.process = cairn_rundir_holder_of(contents)};
     const char *const newline = strchr(contents, '\n');
     if (newline != NULL) {
@@ -53,17 +50,6 @@ static const char *describe_own_job(char job[JOB_BYTES])
                        cluster != NULL ? cluster : "");
     }
     return job;
-}
-
-/* Returns false with errno set. */
-static bool write_holder(int file)
-{
-    char host[CAIRN_HOST_NAME_BYTES];
-    char job[JOB_BYTES];
-
-    (void)describe_own_job(job);
-    return ftruncate(file, 0) == 0 && dprintf(file, "process %ld on %s\n%s%s", (long)getpid(), cairn_host_name(host),
-                                              job, job[0] != '\0' ? "\n" : "") > 0;
 }
 
 /* A run is not stopped for the sake of a command that could not resume it. */
@@ -108,30 +94,37 @@ static void ask_to_yield(const holder *other, const cairn_run_options *options, 
     }
 }
 
-/* CAIRN_E_BUSY: it is held. CAIRN_E_AGAIN: it was held on another host, and may still be. */
-static cairn_status try_lock(cairn_dir_lock *lock, const char *path, cairn_error *error)
+/* `error` has the lock's own account, which ends with the cure. */
+static cairn_status refuse(const holder *other, const cairn_run_options *options, cairn_error *error)
 {
-    if (cairn_flock(lock->file, LOCK_EX | LOCK_NB)) {
-        return cairn_lock_join(&lock->lease, lock->file, path, CAIRN_LOCK_DIR_TIMEOUT, error);
-    }
-    return errno == EWOULDBLOCK ? CAIRN_E_BUSY
-                                : cairn_fail(error, CAIRN_E_IO, "%s: cannot lock: %s", path, strerror(errno));
+    const cairn_error why = *error;
+    const char *const cure = strrchr(why.text, ';');
+
+    return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another `cairn run` (%s): use another --dir, or%s",
+                      options->dir, other->text, cure != NULL ? cure + 1 : " end that");
 }
 
 static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
                                const cairn_identity *identity, cairn_console *console, cairn_error *error)
 {
+    char job[JOB_BYTES];
+    const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT, .note = describe_own_job(job)};
     const double started = cairn_monotonic();
+    holder other = read_holder(path);
     bool has_asked = false;
     bool has_explained = false;
+    double busy_since = started;
     cairn_status status;
 
-    while ((status = try_lock(lock, path, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
-        const holder other = read_holder(lock->file);
+    while ((status = cairn_lock_take_with(&lock->lease, path, &request, error)) == CAIRN_E_BUSY ||
+           status == CAIRN_E_AGAIN) {
+        other = read_holder(path);
         const bool is_orphaned = other.process.is_local && kill(other.process.pid, 0) != 0 && errno == ESRCH;
-        const double waited = cairn_monotonic() - started;
+        const double now = cairn_monotonic();
+        const double waited = now - started;
 
-        if (status == CAIRN_E_AGAIN && !has_explained) {
+        busy_since = status == CAIRN_E_BUSY ? busy_since : now;
+        if (status == CAIRN_E_AGAIN && waited > PROBE_SECONDS && !has_explained) {
             has_explained = true;
             cairn_console_print(console, "%s was in use by %s: checking for up to %.0f s whether it still is",
                                 options->dir, other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
@@ -143,33 +136,43 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
             has_asked = true;
             ask_to_yield(&other, options, console);
         }
-        if (status == CAIRN_E_BUSY && waited > fmax(is_orphaned ? ORPHAN_SECONDS : PROBE_SECONDS, options->take_over)) {
-            return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another `cairn run` (%s)", options->dir,
-                              other.text);
+        if (now - busy_since > (is_orphaned ? ORPHAN_SECONDS : PROBE_SECONDS) && waited > options->take_over) {
+            return refuse(&other, options, error);
         }
         cairn_sleep(POLL_SECONDS);
     }
+    (void)snprintf(lock->previous_holder, sizeof lock->previous_holder, "%s", other.text);
     return status;
+}
+
+/* DIR belongs to another run now, so nothing is recorded there and nothing is cleaned up. The main
+ * thread is held meanwhile, at any point of its work. */
+static void end_at_once(void *context)
+{
+    const cairn_dir_lock *const lock = context;
+    const holder other = read_holder(lock->path);
+    size_t count = 0;
+    const pid_t *const job = cairn_descendants(getpid(), &count);
+
+    for (size_t i = 0; i < count; i++) {
+        (void)kill(job[i], SIGKILL);
+    }
+    (void)dprintf(STDERR_FILENO,
+                  "cairn: run: another `cairn run` (%s) has taken over %s while this one was unresponsive: "
+                  "the job is killed here, and continues there\n",
+                  other.text, lock->path);
+    _exit(CAIRN_EXIT_STOPPED);
 }
 
 cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
                                  cairn_console *console, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
-    cairn_status status = cairn_rundir_path(path, options->dir, RUNDIR_LOCK, error);
+    cairn_status status = cairn_rundir_path(lock->path, options->dir, RUNDIR_LOCK, error);
 
+    status = status == CAIRN_OK ? await_lock(lock, lock->path, options, identity, console, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    lock->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
-    if (lock->file < 0) {
-        return cairn_fail(error, CAIRN_E_ACCESS, "%s: %s", path, strerror(errno));
-    }
-    status = await_lock(lock, path, options, identity, console, error);
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    const holder previous = read_holder(lock->file);
-    (void)snprintf(lock->previous_holder, sizeof lock->previous_holder, "%s", previous.text);
-    return write_holder(lock->file) ? CAIRN_OK : cairn_fail(error, CAIRN_E_FULL, "%s: %s", path, strerror(errno));
+    lock->file = cairn_lock_file(lock->lease);
+    return cairn_lock_guard(lock->lease, end_at_once, lock, error);
 }

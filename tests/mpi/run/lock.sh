@@ -31,7 +31,7 @@ expect_code 2 "cairn run beside it"
 expect_text "$err" 'is in use by another .cairn run.' "cairn run beside it"
 
 echo "- clients on the second host see that the job is alive"
-mkdir "$room/view" && ln -s "$dir/lock" "$dir/lock.lease" "$room/view" # its sockets are out of reach
+mkdir "$room/view" && ln -s "$dir/lock" "$dir/lock.holder" "$room/view" # its sockets are out of reach
 # shellcheck disable=SC2046
 run $(on_host second) "$cairn" kv --dir "$room/view" --timeout 0.2 get key
 expect_code 75 "cairn kv"

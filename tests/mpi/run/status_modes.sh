@@ -85,7 +85,7 @@ echo first >first
 begin env CLUSTER_BOOT_ID="$room/first" LD_PRELOAD="$tools/preload_cluster.so" \
     "$cairn" run --dir leased -n 1 -- sleep 1000
 until_true 30 grep -q '"launch"' leased/log/events.jsonl || give_up "$what: it does not run"
-[ -e leased/lock.lease ] || fail "$what: there is no lease"
+[ -e leased/lock.holder ] || fail "$what: there is no lease"
 expect_text <(on_host second "$cairn" status leased) '^leased: running' "$what"
 must_kill "$pid"
 sed -Ei 's/"time":[0-9]{3}/"time":170/' leased/log/{events.jsonl,alive} # long ago

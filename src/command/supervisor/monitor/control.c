@@ -113,12 +113,6 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
     cairn_shutdown *const shutdown = &control->shutdown;
     char by[REQUESTER_BYTES];
 
-    if (shutdown->phase != CAIRN_SHUTDOWN_FORCED && cairn_lock_is_lost(control->lease)) {
-        cairn_console_print(control->console,
-                            "another `cairn run` has taken over %s while this host was unresponsive: killing the job",
-                            control->options->dir);
-        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
-    }
     if (shutdown->phase != CAIRN_SHUTDOWN_NONE) {
         return false;
     }

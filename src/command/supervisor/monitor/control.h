@@ -50,7 +50,7 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 
 /* These two return true if a shutdown has just been requested. The caller then announces it. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
-/* Checks DIR/stop, and forces a shutdown if the lease is lost. */
+/* Checks DIR/stop. */
 bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);

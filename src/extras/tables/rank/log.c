@@ -148,7 +148,7 @@ static void write_image(cairn_process *p, cairn_task *task)
 {
     redo_image *image = &((image_task *)(void *)task)->image;
 
-    task->status = redo_image_write(p->tables->log.folder, image, &task->error);
+    task->status = redo_image_write(p->tables->log.redo, image, &task->error);
 }
 
 static void image_written(cairn_process *p, cairn_task *task)

@@ -29,16 +29,20 @@ typedef struct cairn_disk {
     /* Makes these bytes durable, but not the rest of the file. By one thread at a time. */
     cairn_status (*persist)(void *context, const char *name, uint64_t offset, const void *data, size_t bytes,
                             cairn_error *error);
-    /* Durable when they return. rename replaces `to`. */
+    /* Durable when they return. rename replaces `to`; a crash during it may lose `from`. */
     cairn_status (*rename)(void *context, const char *from, const char *to, cairn_error *error);
     cairn_status (*remove)(void *context, const char *name, cairn_error *error);
 } cairn_disk;
 
-/* The real one: files in `folder`, which is made if missing, and locked: CAIRN_E_BUSY if another process has it open
- * ("FOLDER: in use by another process"), or may have: where flock does not exclude other hosts,
- * that is known when this was tried for CAIRN_LOCK_LOG_TIMEOUT seconds. Keeps files open between
- * calls. */
+/* The real one: files in `folder`, which is made if missing, and locked. CAIRN_E_BUSY: another
+ * process has it open, or may have; of one on another host, that is known when this was tried for
+ * CAIRN_LOCK_LOG_TIMEOUT seconds. Keeps files open between calls. Once another process has taken the
+ * folder over, no call changes it, and all that promise durability fail. */
 cairn_status cairn_disk_open(cairn_disk *disk, const char *folder, cairn_error *error);
+/* Replaces an image, a file whose name begins with "image", atomically and durably. Any thread may
+ * call this on a real disk. */
+cairn_status cairn_disk_replace(const cairn_disk *disk, const char *name, const void *data, size_t bytes,
+                                cairn_error *error);
 void cairn_disk_close(cairn_disk *disk);
 
 #endif

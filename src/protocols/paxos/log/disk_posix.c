@@ -1,6 +1,10 @@
 /* The real disk: files in one folder, locked by the file "lock" in it (os/lock.h). Open files are
  * kept; the table of them has a mutex, since two threads may call.
  *
+ * A process that was taken for dead must change nothing, and report nothing as durable. So a taker
+ * replaces the files with copies, every change of a name passes through the lock's stage, and the
+ * lock is verified after each open and each sync.
+ *
  * What is persisted goes past the page cache (O_DIRECT), from an aligned buffer, where the file
  * system allows it. Writing a page back takes as long as a third of a put. One system call writes
  * and syncs (RWF_DSYNC), and a disk that can write through its cache needs no flush for it. Reading
@@ -8,8 +12,10 @@
 #include "protocols/paxos/log/disk.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/file.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/path.h"
 
@@ -27,7 +33,7 @@
 #define NAME_BYTES  64
 #define ZERO_BYTES  ((size_t)1 << 20)
 #define LOCK_NAME   "lock"
-#define LEASE_NAME  "lock.lease"
+#define IMAGE_NAME  "image" /* begins the names of files that are never written in place */
 #define MAKING_NAME "making.tmp" /* a file before it is whole; one at a time is made */
 
 #define NOT_OPEN     (-1)
@@ -58,7 +64,7 @@ static cairn_status path_of(const posix_disk *disk, char path[CAIRN_PATH_BYTES],
     size_t folder_bytes = strlen(disk->folder);
 
     if (length == 0 || length >= NAME_BYTES || name[0] == '.' || strchr(name, '/') != NULL ||
-        strcmp(name, LOCK_NAME) == 0 || strcmp(name, LEASE_NAME) == 0 || strcmp(name, MAKING_NAME) == 0) {
+        cairn_starts_with(name, LOCK_NAME) || strcmp(name, MAKING_NAME) == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: \"%.80s\": not a name for a file here", disk->folder, name);
     }
     if (folder_bytes + 1 + length >= CAIRN_PATH_BYTES) {
@@ -111,16 +117,32 @@ static void forget(posix_disk *disk, const char *name)
     }
 }
 
+/* NFS fails on a file that a taker has replaced; the loss of the lock explains that better. */
+static cairn_status conclude(const posix_disk *disk, cairn_status status, cairn_error *error)
+{
+    cairn_error why;
+    const cairn_status held = cairn_lock_verify(disk->lock, &why);
+
+    if (held == CAIRN_OK || (status != CAIRN_OK && held != CAIRN_E_STATE)) {
+        return status;
+    }
+    return cairn_fail(error, held, "%s", why.text);
+}
+
+static cairn_status sync_file(const posix_disk *disk, int fd, const char *path, cairn_error *error)
+{
+    return conclude(disk, fdatasync(fd) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "sync"), error);
+}
+
 /* After a failed write-back the kernel calls the pages clean, and a later reader would see what is not on the disk. So
  * what a process finds at its first opening is made durable, and then read from the disk itself. */
-static int open_fresh(const char *path, cairn_error *error)
+static int open_fresh(const posix_disk *disk, const char *path, cairn_error *error)
 {
     int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
 
     if (fd < 0) {
         (void)cairn_fail_errno(error, errno, path, "open");
-    } else if (fdatasync(fd) != 0) {
-        (void)cairn_fail_errno(error, errno, path, "sync");
+    } else if (sync_file(disk, fd, path, error) != CAIRN_OK) {
         (void)close(fd);
         fd = -1;
     } else {
@@ -142,7 +164,7 @@ static cairn_status open_file(posix_disk *disk, const char *name, int *fd, char 
     }
     (void)pthread_mutex_lock(&disk->mutex);
     file = find(disk, name);
-    *fd = file != NULL ? file->fd : open_fresh(path, &why);
+    *fd = file != NULL ? file->fd : open_fresh(disk, path, &why);
     if (*fd >= 0 && file == NULL && !keep(disk, name, *fd)) {
         (void)close(*fd);
         (void)cairn_fail(&why, CAIRN_E_NOMEM, "%s: no memory to open it", path);
@@ -226,11 +248,11 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
     cairn_status status = path_of(disk, path, name, error);
     int fd;
 
+    status = status == CAIRN_OK ? cairn_lock_stage(disk->lock, MAKING_NAME, making, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    fd = open(cairn_path_join(making, disk->folder, MAKING_NAME), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
-              0666);
+    fd = open(making, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
@@ -245,7 +267,7 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
     if (status != CAIRN_OK) {
         (void)close(fd);
         (void)unlink(making);
-        return status;
+        return conclude(disk, status, error);
     }
     (void)pthread_mutex_lock(&disk->mutex);
     forget(disk, name);
@@ -282,10 +304,7 @@ static cairn_status posix_sync(void *context, const char *name, cairn_error *err
     int fd = -1;
     cairn_status status = open_file(context, name, &fd, path, error);
 
-    if (status == CAIRN_OK && fdatasync(fd) != 0) {
-        status = cairn_fail_errno(error, errno, path, "sync");
-    }
-    return status;
+    return status == CAIRN_OK ? sync_file(context, fd, path, error) : status;
 }
 
 /* The file for direct writing, or -1. It is open already for reading. */
@@ -298,6 +317,9 @@ static int open_direct(posix_disk *disk, const char *name, const char *path)
     file = find(disk, name);
     if (file != NULL && file->direct == NOT_OPEN) {
         fd = open(path, O_WRONLY | O_DIRECT | O_CLOEXEC | O_NOFOLLOW);
+        if (fd >= 0 && cairn_lock_verify(disk->lock, NULL) != CAIRN_OK) {
+            cairn_close(&fd); /* it may be a taker's copy */
+        }
         file->direct = fd >= 0 ? fd : REFUSED;
     }
     fd = file != NULL && file->direct >= 0 ? file->direct : -1;
@@ -359,18 +381,12 @@ static cairn_status posix_persist(void *context, const char *name, uint64_t offs
     if (status != CAIRN_OK) {
         return status;
     }
-    if (cairn_lock_is_lost(((posix_disk *)context)->lock)) {
-        return cairn_fail(error, CAIRN_E_STATE, "%s: another process has taken this log over", path);
-    }
     failed = persist_direct(context, name, path, offset, data, bytes);
     if (failed != ENOTSUP) {
-        return failed == 0 ? CAIRN_OK : cairn_fail_errno(error, failed, path, "write");
+        return conclude(context, failed == 0 ? CAIRN_OK : cairn_fail_errno(error, failed, path, "write"), error);
     }
     status = cairn_write_at(fd, data, bytes, offset, path, error);
-    if (status == CAIRN_OK && fdatasync(fd) != 0) {
-        status = cairn_fail_errno(error, errno, path, "sync");
-    }
-    return status;
+    return status == CAIRN_OK ? sync_file(context, fd, path, error) : conclude(context, status, error);
 }
 
 static cairn_status posix_rename(void *context, const char *from, const char *to, cairn_error *error)
@@ -378,17 +394,21 @@ static cairn_status posix_rename(void *context, const char *from, const char *to
     posix_disk *disk = context;
     char old[CAIRN_PATH_BYTES];
     char new[CAIRN_PATH_BYTES];
+    char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, old, from, error);
     kept *file;
 
     if (status == CAIRN_OK) {
         status = path_of(disk, new, to, error);
     }
+    status = status == CAIRN_OK ? cairn_lock_stage(disk->lock, from, staged, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    if (rename(old, new) != 0) {
-        return cairn_fail_errno(error, errno, old, "rename");
+    if (rename(old, staged) != 0 || rename(staged, new) != 0) {
+        status = cairn_fail_errno(error, errno, old, "rename");
+        (void)rename(staged, old);
+        return conclude(disk, status, error);
     }
     (void)pthread_mutex_lock(&disk->mutex);
     if (strcmp(from, to) != 0) {
@@ -406,33 +426,71 @@ static cairn_status posix_remove(void *context, const char *name, cairn_error *e
 {
     posix_disk *disk = context;
     char path[CAIRN_PATH_BYTES];
+    char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, path, name, error);
 
+    status = status == CAIRN_OK ? cairn_lock_stage(disk->lock, name, staged, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
     (void)pthread_mutex_lock(&disk->mutex);
     forget(disk, name);
     (void)pthread_mutex_unlock(&disk->mutex);
-    if (unlink(path) != 0) {
-        return cairn_fail_errno(error, errno, path, "remove");
+    if (rename(path, staged) != 0 || unlink(staged) != 0) {
+        return conclude(disk, cairn_fail_errno(error, errno, path, "remove"), error);
     }
     return cairn_sync_directory(disk->folder, error);
 }
 
-static cairn_status take_lock(posix_disk *disk, cairn_error *error)
+cairn_status cairn_disk_replace(const cairn_disk *disk, const char *name, const void *data, size_t bytes,
+                                cairn_error *error)
 {
+    const posix_disk *real = disk->context;
     char path[CAIRN_PATH_BYTES];
-    const cairn_status status =
-        cairn_lock_take(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), CAIRN_LOCK_LOG_TIMEOUT, error);
+    char staged[CAIRN_PATH_BYTES];
+    cairn_status status = path_of(real, path, name, error);
 
-    if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
-        return cairn_fail(error, CAIRN_E_BUSY, "%s: in use by another process", disk->folder);
-    }
+    status = status == CAIRN_OK ? cairn_lock_stage(real->lock, name, staged, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)unlink(cairn_path_join(path, disk->folder, MAKING_NAME)); /* left by a crash */
+    const int fd = open(staged, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
+    status = fd < 0 ? cairn_fail_errno(error, errno, path, "create")
+                    : cairn_publish_file(fd, staged, path, cairn_write_at(fd, data, bytes, 0, path, error), error);
+    return status == CAIRN_OK ? cairn_sync_directory(real->folder, error) : conclude(real, status, error);
+}
+
+static bool is_written_in_place(const char *name)
+{
+    return name[0] != '.' && !cairn_starts_with(name, LOCK_NAME) && !cairn_starts_with(name, IMAGE_NAME);
+}
+
+static cairn_status detach_files(cairn_lock *lock, void *context, cairn_error *error)
+{
+    const posix_disk *disk = context;
+    cairn_names files;
+    cairn_status status = cairn_dir_list(disk->folder, is_written_in_place, &files, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < files.count; i++) {
+        char path[CAIRN_PATH_BYTES];
+
+        status = cairn_lock_detach_file(lock, cairn_path_join(path, disk->folder, files.names[i]), error);
+    }
+    cairn_names_free(&files);
+    return status == CAIRN_OK ? cairn_sync_directory(disk->folder, error) : status;
+}
+
+static cairn_status take_lock(posix_disk *disk, cairn_error *error)
+{
+    const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT, .fence = detach_files, .context = disk};
+    char path[CAIRN_PATH_BYTES];
+    cairn_error why;
+    const cairn_status status = cairn_lock_take_with(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), &options, &why);
+
+    if (status != CAIRN_OK) {
+        return cairn_fail(error, status == CAIRN_E_AGAIN ? CAIRN_E_BUSY : status, "%s", why.text);
+    }
+    (void)unlink(cairn_path_join(path, disk->folder, MAKING_NAME)); /* left by a crash of an earlier release */
     return CAIRN_OK;
 }
 

@@ -17,9 +17,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOGS_MAX      4096u
-#define LOG_BYTES     (TXN_ORIGIN_BYTES + 128)
-#define LEASE_SECONDS 4.0 /* for which the lock's lease is watched if another host has it */
+#define LOGS_MAX  4096u
+#define LOG_BYTES (TXN_ORIGIN_BYTES + 128)
 
 static const cairn_directory_format FORMAT = {"transactions", 1};
 
@@ -103,6 +102,16 @@ static off_t size_of(const char *dir, uint32_t number)
     return stat(path, &file) == 0 ? file.st_size : -1;
 }
 
+/* A coordinator that was taken for dead must not commit what its heir has found uncommitted. */
+static cairn_status detach_log(cairn_lock *lock, void *context, cairn_error *error)
+{
+    const txn_log *log = context;
+    char directory[CAIRN_PATH_BYTES];
+    const cairn_status status = cairn_lock_detach_file(lock, log->path, error);
+
+    return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(directory, log->path), error) : status;
+}
+
 static cairn_status lock_and_open(txn_log **out, const char *dir, uint32_t number, int flags, cairn_error *error)
 {
     char lock[CAIRN_PATH_BYTES];
@@ -115,15 +124,17 @@ static cairn_status lock_and_open(txn_log **out, const char *dir, uint32_t numbe
         return CAIRN_E_NOMEM;
     }
     log->fd = -1;
+    const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT, .fence = detach_log, .context = log};
     cairn_status status = cairn_rundir_numbered(lock, dir, RUNDIR_TRANSACTION_LOCK, number, error);
 
     (void)cairn_rundir_numbered(log->path, dir, RUNDIR_TRANSACTION_LOG, number, NULL); /* it is shorter */
     status =
         status == CAIRN_OK ? cairn_format_check_directory(cairn_path_parent(directory, lock), FORMAT, error) : status;
-    status = status == CAIRN_OK ? cairn_lock_take(&log->lock, lock, LEASE_SECONDS, error) : status;
+    status = status == CAIRN_OK ? cairn_lock_take_with(&log->lock, lock, &options, error) : status;
     if (status == CAIRN_OK && (log->fd = open(log->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, 0666)) < 0) {
         status = cairn_fail_errno(error, errno, log->path, "open");
     }
+    status = status == CAIRN_OK ? cairn_lock_verify(log->lock, error) : status; /* or it may be a taker's copy */
     if (status != CAIRN_OK) {
         txn_log_close(log);
         return status;
@@ -183,7 +194,10 @@ cairn_status txn_log_commit(txn_log *log, const char *id, cairn_error *error)
     (void)snprintf(line, sizeof line, "commit %s\n", id);
     const cairn_status status = append(log, line, error);
 
-    return status == CAIRN_OK && fdatasync(log->fd) != 0 ? cairn_fail_errno(error, errno, log->path, "sync") : status;
+    if (status == CAIRN_OK && fdatasync(log->fd) != 0) {
+        return cairn_fail_errno(error, errno, log->path, "sync");
+    }
+    return status == CAIRN_OK ? cairn_lock_verify(log->lock, error) : status;
 }
 
 void txn_log_end(txn_log *log)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define MAGIC_PREFIX "CAIRNTB"
+#define IMAGE_NAME   "image"
 #define VERSION      1
 
 static const char MAGIC[] = MAGIC_PREFIX "1";
@@ -21,7 +22,7 @@ enum { MAGIC_BYTES = 8, DIGEST_BYTES = 16, HEAD_BYTES = MAGIC_BYTES + DIGEST_BYT
 
 static void path_of(char path[CAIRN_PATH_BYTES], const char *folder)
 {
-    (void)cairn_path_join(path, folder, "image");
+    (void)cairn_path_join(path, folder, IMAGE_NAME);
 }
 
 void redo_image_begin(redo *log, redo_image *image)
@@ -64,18 +65,16 @@ static void put_digest(uint8_t *at, const void *data, size_t bytes)
     memcpy(at + sizeof digest.high, &digest.low, sizeof digest.low);
 }
 
-cairn_status redo_image_write(const char *folder, redo_image *image, cairn_error *error)
+cairn_status redo_image_write(const redo *log, redo_image *image, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
     cairn_pack *pack = &image->pack;
 
-    path_of(path, folder);
     if (!cairn_pack_ok(pack)) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s", path);
+        return cairn_fail(error, CAIRN_E_NOMEM, "the image of the tables");
     }
     memcpy(pack->data + COUNT_AT, &image->count, sizeof image->count);
     put_digest(pack->data + MAGIC_BYTES, pack->data + HEAD_BYTES, pack->bytes - HEAD_BYTES);
-    return cairn_replace_file(path, pack->data, pack->bytes, error);
+    return cairn_disk_replace(&log->disk, IMAGE_NAME, pack->data, pack->bytes, error);
 }
 
 /* ---------------------------------------------------------------- reading */

@@ -87,7 +87,7 @@ void redo_image_begin(redo *log, redo_image *image);
 /* Between these two the image of its core is appended to the pack. */
 cairn_pack *redo_image_open_table(redo_image *image, const redo_table *table);
 void redo_image_close_table(redo_image *image);
-cairn_status redo_image_write(const char *folder, redo_image *image, cairn_error *error);
+cairn_status redo_image_write(const redo *log, redo_image *image, cairn_error *error);
 void redo_trim(redo *log, const redo_image *image); /* it is durable */
 
 #endif

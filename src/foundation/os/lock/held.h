@@ -1,0 +1,45 @@
+/* A lock that this process holds. lock.c takes and releases it, renew.c keeps it, and fence.c has what
+ * its holder does so as not to write after a takeover. */
+#ifndef CAIRN_OS_LOCK_HELD_H
+#define CAIRN_OS_LOCK_HELD_H
+
+#include "foundation/os/lock.h"
+#include "foundation/os/lock/lease.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+struct cairn_lock {
+    char path[CAIRN_PATH_BYTES];      /* absolute, since a program may change its directory */
+    char directory[CAIRN_PATH_BYTES]; /* of the lease */
+    double timeout;
+    int file;
+    bool has_flock;
+    bool bars_old_releases; /* PATH.lease is a directory */
+    atomic_bool is_lost;
+    pthread_t thread;
+    bool has_thread;
+
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t wake;
+    bool is_ending;
+    cairn_lease_name lease; /* as it is named now; id 0: there is none */
+    double renewed;         /* when the last successful renewal began */
+    bool has_stage;
+    void (*on_loss)(void *context); /* NULL: the lock is not guarded */
+    void *context;
+};
+
+/* These two need the mutex once the thread runs. */
+
+/* Renames the lease to `next` with a higher count. Returns 0 or an errno, and notes a loss. */
+int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next);
+bool cairn_lock_is_overdue(const cairn_lock *lock);
+
+cairn_status cairn_lock_start_renewing(cairn_lock *lock, cairn_error *error);
+void cairn_lock_stop_renewing(cairn_lock *lock);
+/* Fails with CAIRN_E_STATE, naming the new holder. */
+cairn_status cairn_lock_fail_lost(const cairn_lock *lock, cairn_error *error);
+void cairn_lock_remove_stage(cairn_lock *lock);
+
+#endif

@@ -1,0 +1,185 @@
+/* The thread that renews a lease, and the guard that holds a command back until it has. */
+#include "foundation/os/lock/held.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/path.h"
+#include "foundation/os/thread.h"
+#include "foundation/os/time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#define RENEWALS     4   /* of a lease within one timeout, at least */
+#define PERIOD_MAX   2.0 /* seconds; `cairn status` watches a lease for 3 */
+#define HOLD_SECONDS 0.005
+#define GUARD_SIGNAL (SIGRTMAX - 1)
+
+/* The guard's timer expires if the lease is not renewed in time. The kernel then runs the handler
+ * before any other code of the guarded thread, whatever has paused the process. */
+static int guard_timer;
+static _Atomic double guard_deadline;
+
+/* CLOCK_BOOTTIME also counts while the host is suspended. */
+static double now(void)
+{
+    return cairn_clock_seconds(CLOCK_BOOTTIME);
+}
+
+bool cairn_lock_is_overdue(const cairn_lock *lock)
+{
+    return now() - lock->renewed > lock->timeout / 2;
+}
+
+/* A taker leaves PATH in place. Without PATH, the user has removed the files that the lock guards. */
+static bool is_removed(const cairn_lock *lock)
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, lock->path));
+    return access(lock->path, F_OK) != 0 && (errno == ENOENT || errno == ESTALE);
+}
+
+/* A server that has crashed may have forgotten the last renewals. */
+static bool find_own_lease(const cairn_lock *lock, char name[static LEASE_NAME_BYTES])
+{
+    cairn_lease_name found;
+
+    return cairn_lease_find(lock->directory, name) == 0 && cairn_lease_parse(name, &found) &&
+           found.id == lock->lease.id;
+}
+
+int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next)
+{
+    const double began = now();
+    char from[LEASE_NAME_BYTES];
+    char to[LEASE_NAME_BYTES];
+
+    next.count++;
+    int failure =
+        cairn_lease_move(lock->directory, cairn_lease_format(from, &lock->lease), cairn_lease_format(to, &next));
+    if (failure == ENOENT && find_own_lease(lock, from)) {
+        failure = cairn_lease_move(lock->directory, from, to);
+    }
+    if (failure == 0) {
+        lock->lease = next;
+        lock->renewed = began;
+    } else if (failure == ENOENT && !is_removed(lock)) {
+        lock->is_lost = true;
+    }
+    return failure;
+}
+
+/* ---------------------------------------------------------------- the guard */
+
+static void hold_thread(int signal)
+{
+    const int saved = errno;
+
+    (void)signal;
+    while (now() >= guard_deadline) {
+        cairn_sleep(HOLD_SECONDS);
+    }
+    errno = saved;
+}
+
+/* The system calls are made directly, since glibc before 2.34 has these functions in librt. */
+static void set_guard(double deadline)
+{
+    const struct itimerspec at = {.it_value = cairn_timespec(deadline)};
+
+    guard_deadline = deadline;
+    (void)syscall(SYS_timer_settime, guard_timer, TIMER_ABSTIME, &at, NULL);
+}
+
+cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error)
+{
+    struct sigaction action = {.sa_handler = hold_thread, .sa_flags = SA_RESTART};
+    struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = GUARD_SIGNAL};
+    sigset_t signals;
+
+    event._sigev_un._tid = cairn_thread_id();
+    if (sigaction(GUARD_SIGNAL, &action, NULL) != 0 ||
+        syscall(SYS_timer_create, CLOCK_BOOTTIME, &event, &guard_timer) != 0) {
+        return cairn_fail_errno(error, errno, lock->path, "create a timer for its lease");
+    }
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, GUARD_SIGNAL);
+    (void)pthread_sigmask(SIG_BLOCK, &signals, NULL); /* the handler must not run with the mutex */
+    (void)pthread_mutex_lock(&lock->mutex);
+    const bool is_lost = lock->is_lost;
+    if (!is_lost) {
+        lock->on_loss = on_loss;
+        lock->context = context;
+        set_guard(lock->renewed + (lock->timeout / 2));
+    }
+    (void)pthread_mutex_unlock(&lock->mutex);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    return is_lost ? cairn_lock_fail_lost(lock, error) : CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- the thread */
+
+/* An I/O error does not lose the lock, and the guarded thread continues so that it can report its own. */
+static void renew(cairn_lock *lock, double period)
+{
+    if (cairn_lock_renew_as(lock, lock->lease) == 0 && cairn_lock_is_overdue(lock)) {
+        (void)cairn_lock_renew_as(lock, lock->lease); /* a pause may have followed the rename */
+    }
+    if (lock->on_loss != NULL && lock->is_lost) {
+        set_guard(now());
+        lock->on_loss(lock->context);
+    } else if (lock->on_loss != NULL) {
+        set_guard(cairn_lock_is_overdue(lock) ? now() + (2 * period) : lock->renewed + (lock->timeout / 2));
+    }
+}
+
+static void *keep_renewing(void *argument)
+{
+    cairn_lock *const lock = argument;
+    const double period = lock->timeout / RENEWALS < PERIOD_MAX ? lock->timeout / RENEWALS : PERIOD_MAX;
+
+    (void)pthread_mutex_lock(&lock->mutex);
+    while (!lock->is_ending && !lock->is_lost) {
+        const struct timespec at = cairn_timespec(cairn_monotonic() + period);
+
+        if (pthread_cond_timedwait(&lock->wake, &lock->mutex, &at) == ETIMEDOUT && !lock->is_ending) {
+            renew(lock, period);
+        }
+    }
+    (void)pthread_mutex_unlock(&lock->mutex);
+    return NULL;
+}
+
+cairn_status cairn_lock_start_renewing(cairn_lock *lock, cairn_error *error)
+{
+    const int failure = cairn_thread_start(&lock->thread, keep_renewing, lock);
+
+    lock->has_thread = failure == 0;
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, lock->path, "start a thread for its lease");
+}
+
+void cairn_lock_stop_renewing(cairn_lock *lock)
+{
+    if (!lock->has_thread) {
+        return;
+    }
+    if (lock->on_loss != NULL) {
+        (void)signal(GUARD_SIGNAL, SIG_IGN);
+    }
+    (void)pthread_mutex_lock(&lock->mutex);
+    lock->is_ending = true;
+    (void)pthread_cond_signal(&lock->wake);
+    (void)pthread_mutex_unlock(&lock->mutex);
+    (void)pthread_join(lock->thread, NULL);
+    if (lock->on_loss != NULL) {
+        (void)syscall(SYS_timer_delete, guard_timer);
+    }
+}
+
+bool cairn_lock_is_lost(cairn_lock *lock)
+{
+    return lock != NULL && lock->is_lost;
+}
