@@ -165,6 +165,16 @@ static void detach(cairn_windows *windows)
 
 /* ---------------------------------------------------------------- a start or a restore */
 
+/* Ranks in different user namespaces, as in rootless containers, cannot open each other's memory.
+ * For windows they are on different hosts. */
+static uint64_t own_place(void)
+{
+    struct stat users = {0};
+
+    (void)stat("/proc/self/ns/user", &users);
+    return cairn_place() ^ users.st_ino;
+}
+
 /* Every rank creates a memfd, and that of a host's lowest rank is used. A failure leaves fd at
  * -1. */
 static window_address own_address(cairn_windows *windows)
@@ -175,7 +185,7 @@ static window_address own_address(cairn_windows *windows)
     windows->fd = memfd_create("cairn-windows", MFD_CLOEXEC);
     (void)fstat(windows->fd, &status);
     (void)getrlimit(RLIMIT_FSIZE, &limit);
-    return (window_address){.place = cairn_place(),
+    return (window_address){.place = own_place(),
                             .pid = (uint64_t)getpid(),
                             .fd = (uint64_t)windows->fd,
                             .inode = status.st_ino,
