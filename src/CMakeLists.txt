@@ -53,7 +53,6 @@ cairn_module(rank LIBCAIRN MPI WITHOUT ${rank_parts})
 
 # mpi. The front needs only the foundation, mpi/match and some back that implements mpi/back.h.
 cairn_module(mpi/match PURE .)
-cairn_module(mpi WITHOUT match front back)
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)
 cairn_module(mpi/front MPI EXCEPTIONS)

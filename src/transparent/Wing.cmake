@@ -58,8 +58,7 @@ cairn_tool(cairn_tracer cairn-tracer)
 
 if(CAIRN_MPI)
   # The same front over the back of a transparent run. Of cairn_serial it takes only base, os and the port.
-  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi>
-              $<TARGET_OBJECTS:cairn_transparent_remote>)
+  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_transparent_remote>)
   target_link_libraries(cairn_remote PRIVATE cairn_serial cairn_agent MPI::MPI_C rt)
   target_link_options(cairn_remote PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL LINKER:-z,defs)
   cairn_tool(cairn_remote cairn-remote)

@@ -11,8 +11,8 @@
  * Before glibc 2.34 a namespace would load a second libpthread, which corrupts the first one's list
  * of threads. There they are loaded with RTLD_LOCAL, and bound to their own symbols. The loader
  * then still offers them to a later dlopen that asks for the same soname. */
+#include "foundation/os/rank/relocations.h"
 #include "mpi/back/parts.h"
-#include "mpi/relocations.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -124,7 +124,7 @@ static bool load(private_library *library, Lmid_t *space)
     }
     const struct dl_phdr_info loaded = library_at(map->l_ld);
 
-    relocations_rebind(&loaded, choose_for_library, &(binding){.base = map->l_addr, .libc = libc});
+    cairn_relocations_rebind(&loaded, choose_for_library, &(binding){.base = map->l_addr, .libc = libc});
     return true;
 }
 
@@ -155,7 +155,7 @@ __attribute__((constructor)) void libraries_load(void)
     if (!is_apart && !load_all(LM_ID_BASE)) {
         fail("", dlerror());
     }
-    relocations_rebind(&self, choose_for_cairn, NULL);
+    cairn_relocations_rebind(&self, choose_for_cairn, NULL);
     (void)dlerror(); /* failed searches are not the program's errors */
     errno = saved_errno;
 }

@@ -5,7 +5,7 @@
  * left to it. */
 #include "mpi/front/fortran/fortran.h"
 
-#include "mpi/relocations.h"
+#include "foundation/os/rank/relocations.h"
 
 #include <dlfcn.h>
 #include <stdbool.h>
@@ -63,7 +63,8 @@ static int look_at(struct dl_phdr_info *info, size_t size, void *layer)
 
     (void)size;
     if (!is_below(info, name)) {
-        relocations_rebind(info, instead_of, &(redirection){.layer = layer, .is_binding = begins(name, "libmpi_")});
+        cairn_relocations_rebind(info, instead_of,
+                                 &(redirection){.layer = layer, .is_binding = begins(name, "libmpi_")});
     }
     return 0;
 }

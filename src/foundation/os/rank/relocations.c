@@ -1,4 +1,4 @@
-#include "mpi/relocations.h"
+#include "foundation/os/rank/relocations.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -93,7 +93,7 @@ static void set_entry(const struct dl_phdr_info *library, uintptr_t at, uintptr_
 }
 
 static void rebind_table(const struct dl_phdr_info *library, const tables *all, const table *relocations,
-                         relocations_choice *choose, void *context)
+                         cairn_relocations_choice *choose, void *context)
 {
     for (size_t i = 0; relocations->entry > 0 && i < relocations->bytes / relocations->entry; i++) {
         const ElfW(Rela) *one = (const void *)(relocations->at + i * relocations->entry);
@@ -111,7 +111,7 @@ static void rebind_table(const struct dl_phdr_info *library, const tables *all, 
     }
 }
 
-void relocations_rebind(const struct dl_phdr_info *library, relocations_choice *choose, void *context)
+void cairn_relocations_rebind(const struct dl_phdr_info *library, cairn_relocations_choice *choose, void *context)
 {
     const segment *dynamic = segment_of(library, PT_DYNAMIC);
 

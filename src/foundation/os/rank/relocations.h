@@ -2,15 +2,15 @@
  *
  * A library reaches functions and variables through tables of addresses that the dynamic loader has
  * filled. Its relocations say which entry belongs to which symbol. */
-#ifndef CAIRN_MPI_RELOCATIONS_H
-#define CAIRN_MPI_RELOCATIONS_H
+#ifndef CAIRN_OS_RELOCATIONS_H
+#define CAIRN_OS_RELOCATIONS_H
 
 #include <link.h>
 
 /* The new address of a symbol, or NULL to keep the present one. */
-typedef void *relocations_choice(const char *name, const ElfW(Sym) * symbol, void *context);
+typedef void *cairn_relocations_choice(const char *name, const ElfW(Sym) * symbol, void *context);
 
 /* Calls `choose` for each reference of the library to a symbol, except for thread-local ones. */
-void relocations_rebind(const struct dl_phdr_info *library, relocations_choice *choose, void *context);
+void cairn_relocations_rebind(const struct dl_phdr_info *library, cairn_relocations_choice *choose, void *context);
 
 #endif
