@@ -63,6 +63,25 @@ static void groups_of_version_1(void)
     CU_ASSERT(cairn_memory_available(root) == 6300000);
 }
 
+static void kills(void)
+{
+    put("proc/self/cgroup", "0::/all/job/step\n");
+    put("sys/fs/cgroup/all/memory.events", "oom 9\noom_kill 9\n"); /* of other jobs */
+    put("sys/fs/cgroup/all/job/memory.max", "5000000\n");
+    put("sys/fs/cgroup/all/job/step/memory.events", "oom 1\noom_kill 0\noom_group_kill 0\n");
+    CU_ASSERT(cairn_memory_kills_read(root).count == 0);
+    put("sys/fs/cgroup/all/job/memory.events", "oom 3\noom_kill 2\n"); /* in an earlier step */
+    const cairn_memory_kills of_job = cairn_memory_kills_read(root);
+    CU_ASSERT(of_job.count == 2 && of_job.limit == 5000000);
+    put("sys/fs/cgroup/all/job/step/memory.events", "oom_kill 2\n");
+    CU_ASSERT(cairn_memory_kills_read(root).group == of_job.group); /* the same for all steps */
+
+    put("proc/self/cgroup", "4:memory:/job\n");
+    put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    put("sys/fs/cgroup/memory/job/memory.oom_control", "oom_kill_disable 0\nunder_oom 0\noom_kill 1\n");
+    CU_ASSERT(cairn_memory_kills_read(root).count == 1 && cairn_memory_kills_read(root).limit == 0);
+}
+
 static int remove_one(const char *path, const struct stat *about, int type, struct FTW *where)
 {
     (void)about;
@@ -83,4 +102,4 @@ static void end(void)
 }
 
 UNIT_MAIN("memory", {"a folder", begin}, {"a bare host", a_bare_host}, {"groups of version 2", groups_of_version_2},
-          {"groups of version 1", groups_of_version_1}, {"this host, and the end", end})
+          {"groups of version 1", groups_of_version_1}, {"kills", kills}, {"this host, and the end", end})

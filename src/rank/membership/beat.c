@@ -8,6 +8,7 @@
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/notices/memory_kill.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/heartbeat/file.h"
 #include "rank/coord/consensus.h"
@@ -346,6 +347,15 @@ static void identify(cairn_process *p)
     }
 }
 
+void cairn_report_memory_kill(const cairn_process *p)
+{
+    char text[CAIRN_MEMORY_KILL_BYTES];
+
+    if (cairn_memory_kill_claim(p->dir, text)) {
+        fprintf(stderr, "cairn: %s\n", text);
+    }
+}
+
 cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -379,6 +389,11 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     }
     if (publishes()) {
         publish(p);
+    }
+    if (p->incarnation > 0) {
+        cairn_report_memory_kill(p);
+    } else { /* a kill from before the first launch is not this run's */
+        (void)cairn_memory_kill_claim(p->dir, (char[CAIRN_MEMORY_KILL_BYTES]){0});
     }
     state.process = p;
     cairn_beat_at_exit();

@@ -93,6 +93,8 @@ void cairn_detector_moved(cairn_process *p, uint32_t peer, uint32_t from);
 /* --- beat.c --- */
 /* This process shows signs of life from now on, in DIR; the last one at its exit. */
 cairn_status cairn_beat_start(cairn_process *p, cairn_error *error);
+/* Says so if the kernel has killed a process on this host for lack of memory. */
+void cairn_report_memory_kill(const cairn_process *p);
 void cairn_beat_drive(cairn_process *p, double now);              /* one, if it is time */
 void cairn_beat_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_SUMMARY, CONTROL_ROUND */
 /* What `cairn run` has requested so far, as the root of the tree has read it. */

@@ -107,6 +107,7 @@ void ending_die(companion *c)
 
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
     obstacles_flush_warning(c);
+    cairn_report_memory_kill(c->process);
     if (!crash_is_signal(signal) && c->process->recover && c->program.state == PROGRAM_KILLED &&
         crash_count(c) >= CRASH_KILLS_MAX) {
         ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP};

@@ -15,6 +15,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
+#include "foundation/rundir/notices/memory_kill.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -50,7 +51,7 @@ struct cairn_monitor {
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
     double guard_read_at;
-    bool output_has_failed, has_warned_of_watch;
+    bool output_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
 
@@ -81,6 +82,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     }
     m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
     beat_file_prepare(options->dir);
+    (void)cairn_memory_kill_claim(options->dir, (char[CAIRN_MEMORY_KILL_BYTES]){0}); /* not this launch's */
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
     return m;
 }
@@ -387,6 +389,12 @@ static void pass_output(cairn_monitor *m, double now)
     while ((bytes = read_pipe(&m->launch->err, data)) > 0) {
         cairn_filter_feed(&m->filter, data, bytes, now);
     }
+    /* The filter hides UCX's own message. */
+    if (m->evidence.report.lock_failures > 0 && !m->has_warned_of_locking) {
+        m->has_warned_of_locking = true;
+        cairn_console_print(m->console, "warning: UCX cannot register memory for RDMA, so the job may fail or use a "
+                                        "slower network: `ulimit -l` should be unlimited on all hosts");
+    }
     while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
         bytes = cairn_filter_output(&m->filter, data, bytes);
         if (output != NULL) {
@@ -490,6 +498,7 @@ static cairn_verdict final_verdict(cairn_monitor *monitor)
 cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
 {
     double next_tick = launch->started + CAIRN_TICK_SECONDS;
+    char memory_kill[CAIRN_MEMORY_KILL_BYTES];
 
     monitor->launch = launch;
     monitor->evidence.launcher = launch->pid;
@@ -508,6 +517,9 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
+    if (cairn_memory_kill_claim(monitor->requests.dir, memory_kill)) {
+        cairn_console_print(monitor->console, "%s", memory_kill);
+    }
 
     const cairn_verdict verdict = final_verdict(monitor);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);

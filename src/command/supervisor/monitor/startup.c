@@ -16,6 +16,7 @@
 #define JOIN_RANKS              64.0 /* each doubling of this number adds as much time again */
 #define SURVEY_SECONDS          1.0
 #define SURVEYS_TO_BELIEVE      3
+#define LOCK_FAILURES_MAX       200 /* of each rank */
 
 cairn_verdict cairn_startup_early_end(int32_t rank)
 {
@@ -130,6 +131,12 @@ cairn_verdict cairn_startup_check(cairn_startup_watch *watch, const cairn_eviden
     if (!is_stopping && evidence->report.preload_ignored &&
         cairn_evidence_load_error(evidence, verdict.text, sizeof verdict.text)) {
         return verdict;
+    }
+    /* UCX tries for ever to register its first buffers. After a few failures, Open MPI may still
+     * choose another transport. */
+    if (!is_stopping && evidence->ranks.joined == 0 &&
+        evidence->report.lock_failures > (uint64_t)LOCK_FAILURES_MAX * cairn_plan_ranks(plan)) {
+        return cairn_verdict_failed(CAIRN_EXIT_USAGE, "the ranks cannot start with so little locked memory");
     }
     /* Its MPI_COMM_WORLD includes the spares, so it would compute another job's answer. */
     if (!is_stopping && plan->options->in_place && evidence->ranks.joined == 0 &&
