@@ -109,6 +109,11 @@ bool cairn_link_takes(const cairn_link *link, uint32_t peer); /* there is one, a
 /* A process for which MPI has reported an error at least `seconds` ago, and that has not been muted
  * or lost by the caller since. UINT32_MAX: none. */
 uint32_t cairn_link_failed(cairn_link *link, double seconds);
+/* From now on an RDMA connection that breaks does not abort this rank. Its peer is unknown, so the
+ * caller must poll cairn_link_is_broken. */
+void cairn_link_tolerate_breaks(void);
+/* Whether, for `seconds`, more of those have been broken than the caller has muted or lost peers. */
+bool cairn_link_is_broken(const cairn_link *link, double seconds);
 uint32_t cairn_link_self(const cairn_link *link);
 uint32_t cairn_link_count(const cairn_link *link); /* of peers */
 uint32_t cairn_link_processes(const cairn_link *link);

@@ -1,6 +1,7 @@
 /* The insides of links, shared by the files link*.c. A file calls only those above it.
  *
  *   link_openmpi.c   what MPI has no call for, and Open MPI's quirks
+ *   link_ucx.c       keeping UCX from aborting when a peer has died
  *   link_near.c      the memory of the ranks of one host
  *   link_peers.c     the link to each peer, made at its first use
  *   link_send.c      sending frames

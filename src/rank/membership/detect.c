@@ -118,6 +118,7 @@ static void ended(void *context, uint32_t peer)
     cairn_process *p = ((cairn_detector *)context)->process;
 
     cairn_link_mute(p->link, peer);
+    cairn_report_memory_kill(p);
     cairn_consensus_ended(p, peer);
     CAIRN_FOR_MODULES_WITH(rank_ended) {
         module->rank_ended(p, peer);
@@ -223,6 +224,7 @@ void cairn_detector_start(cairn_process *p)
 
     if (d != NULL) {
         d->has_started = true;
+        cairn_link_tolerate_breaks();
         announce(p, d, CAIRN_SPREAD_ALL);
     }
 }

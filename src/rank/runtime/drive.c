@@ -1,4 +1,5 @@
 /* Driving: taking in what has come, and letting the modules do what is due. Waiting is driving. */
+#include "foundation/rundir/config.h"
 #include "rank/channel/launched.h"
 #include "rank/runtime/runtime_parts.h"
 #include "rank/runtime/tracing.h"
@@ -22,11 +23,19 @@
  * decides. A peer that it does not declare lost misses frames, so the launch has to end all the same. */
 static void heed_failed_links(cairn_process *p)
 {
-    const uint32_t peer = cairn_link_failed(p->link, p->survive ? p->deadline * FAILED_SHARE : 0.0);
+    /* The waits of an unmodified program have no timeout. */
+    const double timeout = p->deadline < CAIRN_WAIT_TIMEOUT_DEFAULT ? p->deadline : CAIRN_WAIT_TIMEOUT_DEFAULT;
+    const double seconds = p->survive ? timeout * FAILED_SHARE : 0.0;
+    const uint32_t peer = cairn_link_failed(p->link, seconds);
 
-    if (peer != UINT32_MAX && !p->finishing && !p->stopped) {
+    if (p->finishing || p->stopped) {
+        return;
+    }
+    if (peer != UINT32_MAX) {
         cairn_set_fatal(p, CAIRN_E_PEER, "MPI cannot reach rank %u%s", peer,
                         p->survive ? ", which has not been declared lost" : "");
+    } else if (cairn_link_is_broken(p->link, seconds)) {
+        cairn_set_fatal(p, CAIRN_E_PEER, "an RDMA connection has failed, although its peer has not been declared lost");
     }
 }
 

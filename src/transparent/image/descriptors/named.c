@@ -44,6 +44,10 @@ static cairn_status refuse_device(const fd_entry *entry, cairn_error *error)
             return cairn_fd_refuse(entry, error, "the GPU %s (%s)", entry->link, CAIRN_GPU_CURE);
         }
     }
+    if (cairn_starts_with(entry->link, "/dev/infiniband/")) {
+        return cairn_fd_refuse(entry, error, "the RDMA device %s (let the program communicate through MPI only)",
+                               entry->link);
+    }
     return cairn_fd_refuse(entry, error, "the device %s", entry->link);
 }
 
