@@ -6,9 +6,18 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* EROFS is a failure: ext4 returns it when an error has made it read-only. */
+int cairn_sync_descriptor(int fd)
+{
+    const int failure = TEMP_FAILURE_RETRY(fsync(fd)) == 0 ? 0 : errno;
+
+    return failure == EINVAL || failure == ENOTSUP || failure == ENOSYS ? 0 : failure;
+}
 
 cairn_status cairn_sync_directory(const char *path, cairn_error *error)
 {
@@ -18,11 +27,29 @@ cairn_status cairn_sync_directory(const char *path, cairn_error *error)
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open the directory to sync it");
     }
-    /* EINVAL: a file system that cannot sync directories. */
-    if (fsync(fd) != 0 && errno != EINVAL) {
-        status = cairn_fail_errno(error, errno, path, "sync the directory");
+    const int failure = cairn_sync_descriptor(fd);
+
+    if (failure != 0) {
+        status = cairn_fail_errno(error, failure, path, "sync the directory");
     }
     (void)close(fd);
+    return status;
+}
+
+cairn_status cairn_sync_ancestors(const char *path, cairn_error *error)
+{
+    char above[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+    struct stat own;
+    struct stat parent;
+
+    if (realpath(path, above) == NULL || stat(above, &own) != 0) {
+        return cairn_fail_errno(error, errno, path, "examine");
+    }
+    while (status == CAIRN_OK && above[1] != '\0' && stat(cairn_path_parent(above, above), &parent) == 0 &&
+           parent.st_dev == own.st_dev && access(above, R_OK | W_OK) == 0) {
+        status = cairn_sync_directory(above, error);
+    }
     return status;
 }
 

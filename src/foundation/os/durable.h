@@ -17,6 +17,12 @@ cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *erro
 /* Syncs a directory: the entries that were created, renamed and removed in it are durable. */
 cairn_status cairn_sync_directory(const char *path, cairn_error *error);
 
+/* Syncs the entries that lead to a path, as far up as this user can have made them. */
+cairn_status cairn_sync_ancestors(const char *path, cairn_error *error);
+/* Returns 0 or an errno. What cannot be synced at all, such as a directory on some shared file
+ * systems, gives 0. The kernel reports lost data only once, so a failure must not be retried. */
+int cairn_sync_descriptor(int fd);
+
 /* Transfer all bytes or fail; `path` is for the message. Reading past the end is CAIRN_E_CORRUPT. */
 cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t offset, const char *path,
                             cairn_error *error);
