@@ -47,7 +47,7 @@ static bool may_note(jn_request *request, const char *path)
         jn_writer_add_process(journal->writer, jn_process_of(thread));
         request->failure = jn_table_set(&journal->threads, (uint64_t)thread, 0, 1) ? 0 : ENOMEM;
     }
-    request->is_noted = true;
+    request->is_noted = journal->has_new_calls = true;
     return is_active(request);
 }
 
@@ -311,7 +311,23 @@ void jn_remove_place(jn_request *request, const jn_place *place)
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, place->path);
+        if (request->failure == 0) {
+            jn_follow_removal(request->journal, &place->state);
+        }
     }
+}
+
+static void follow_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges)
+{
+    if (to->state.mode != 0 && (to->state.device != from->state.device || to->state.inode == from->state.inode)) {
+        return; /* the call fails, or does nothing */
+    }
+    if (to->state.mode != 0 && exchanges) {
+        jn_follow_name(journal, &to->state, NULL, from->path);
+    } else if (to->state.mode != 0) {
+        jn_follow_removal(journal, &to->state);
+    }
+    jn_follow_name(journal, &from->state, from->path, to->path);
 }
 
 void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags)
@@ -332,6 +348,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
         }
         request->failure =
             jn_note_rename(&request->journal->recorder, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
+        if (request->failure == 0) {
+            follow_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
+        }
     }
 }
 
@@ -347,6 +366,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
                 (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
             }
             request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
+            jn_follow_name(request->journal, &state, NULL, to->path);
         }
     }
 }

@@ -1,4 +1,4 @@
-/* The life of a rank's journal between two undos: watching, cuts and syncs. */
+/* The life of a rank's journal between two undos: watching and cuts. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -48,24 +48,13 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
 
 /* Records how the program has left its files, and hands them and the segment over to the next
  * sync. */
-static bool retire_segment(cairn_journal *journal)
+static void retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
-    bool ok = true;
 
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
-    for (uint32_t i = 0; i < recorder->known_count; i++) {
-        const jn_known *known = &recorder->known[i];
-        const jn_state state = {.device = known->device, .inode = known->id.inode};
-
-        if (jn_type(known->id) == S_IFREG || jn_type(known->id) == S_IFDIR) {
-            ok &= jn_add_named(&journal->unsynced, known->path, &state, known->is_removed || known->is_kept);
-        }
-    }
-    if (!ok) {
-        return false;
-    }
+    jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
     free(journal->writable.cells);
     free(journal->threads.cells);
@@ -73,7 +62,6 @@ static bool retire_segment(cairn_journal *journal)
     jn_writer_end(journal->retired);
     journal->retired = journal->writer;
     journal->writer = NULL;
-    return true;
 }
 
 bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t attempt)
@@ -81,10 +69,10 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     const jn_name name = {"segment", generation, attempt, journal->options.rank};
     jn_writer *writer = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
 
-    if (writer == NULL || !retire_segment(journal)) {
-        free(writer);
+    if (writer == NULL) {
         return false;
     }
+    retire_segment(journal);
     journal->writer = writer;
     journal->recorder.log = &writer->log;
     return true;
@@ -104,7 +92,10 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;
+    (void)pthread_mutex_lock(&journal->syncing);
+    jn_forget_unsynced(journal); /* the undo has restored and synced those files */
     atomic_store(&journal->is_halted, false);
+    (void)pthread_mutex_unlock(&journal->syncing);
     journal->is_closing = journal->has_unsaved_mapping = false;
     journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     const int failure = journal->wake < 0 ? errno : cairn_thread_start(&journal->thread, jn_serve, journal);
@@ -148,11 +139,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
             jn_channel_close(&journal->channel);
         }
     }
-    if (!retire_segment(journal)) {
-        sync(); /* there is no memory for the list of files */
-        jn_recorder_reset(&journal->recorder);
-        (void)retire_segment(journal);
-    }
+    retire_segment(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_caller_forget(&journal->caller);
@@ -172,7 +159,7 @@ void cairn_journal_close(cairn_journal *journal)
     }
     cairn_journal_unwatch(journal);
     jn_disk_forget(&journal->disk);
-    jn_free_named(&journal->unsynced);
+    jn_forget_unsynced(journal);
     jn_free_named(&journal->open_files);
     jn_free_named(&journal->long_paths);
     (void)pthread_mutex_destroy(&journal->syncing);
@@ -323,71 +310,4 @@ void cairn_journal_release(cairn_journal *journal)
         }
     }
     (void)pthread_mutex_unlock(&journal->lock);
-}
-
-/* A file that is no longer under its path has been renamed, and is synced with its file system. */
-static cairn_status sync_files(const jn_files *files, const jn_named_list *list, cairn_error *error)
-{
-    jn_table volumes = {0};
-    cairn_status status = CAIRN_OK;
-
-    for (size_t i = 0; status == CAIRN_OK && i < list->count; i++) {
-        const jn_named *file = &list->items[i];
-        jn_state state;
-        int failure = 0;
-
-        if (jn_table_get(&volumes, file->device, 0) != 0) {
-            continue;
-        }
-        if (files->look(files->context, file->path, false, &state) == 0 && state.mode != 0 &&
-            state.inode == file->inode) {
-            failure = jn_sync_path(file->path);
-        }
-        /* It may also have been renamed just now. */
-        if (failure == 0 && !file->may_be_gone &&
-            (files->look(files->context, file->path, false, &state) != 0 || state.mode == 0 ||
-             state.inode != file->inode)) {
-            failure = jn_sync_volume(file->path, file->device);
-            (void)jn_table_set(&volumes, file->device, 0, 1);
-        }
-        status = failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, file->path, "sync");
-    }
-    free(volumes.cells);
-    return status;
-}
-
-cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
-{
-    (void)pthread_mutex_lock(&journal->syncing);
-    (void)pthread_mutex_lock(&journal->lock);
-    jn_named_list list = journal->unsynced;
-    jn_writer *retired = journal->retired;
-    jn_writer *copies = journal->temporary.writer;
-    const int earlier = journal->temporary.failure;
-    journal->temporary.writer = NULL;
-    journal->temporary.failure = 0;
-    journal->unsynced = (jn_named_list){0};
-    journal->retired = NULL;
-    (void)pthread_mutex_unlock(&journal->lock);
-
-    jn_writer_end(retired);
-    const int failure = jn_temporary_finish(copies);
-    const cairn_status status =
-        failure != 0 || earlier != 0
-            ? cairn_fail_errno(error, failure != 0 ? failure : earlier, journal->directory, "save the temporary files")
-            : sync_files(&journal->disk.files, &list, error);
-
-    (void)pthread_mutex_lock(&journal->lock);
-    for (size_t i = 0; status != CAIRN_OK && i < list.count; i++) { /* for the next attempt */
-        const jn_state state = {.device = list.items[i].device, .inode = list.items[i].inode};
-
-        if (!jn_add_named(&journal->unsynced, list.items[i].path, &state, list.items[i].may_be_gone)) {
-            sync();
-            break;
-        }
-    }
-    (void)pthread_mutex_unlock(&journal->lock);
-    (void)pthread_mutex_unlock(&journal->syncing);
-    jn_free_named(&list);
-    return status;
 }

@@ -77,7 +77,8 @@ bool cairn_journal_restores(cairn_journal *journal, const char *path);
 cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error);
 int cairn_journal_attach(void *journal);
 /* Fails once the journal could not be written, as on a full disk. The program's call then waits for
- * ever, and the caller must end the program. Snapshots stay usable. The function never waits. */
+ * ever, and the caller must end the program. The same holds after a failed sync. Snapshots stay
+ * usable. The function never waits. */
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
@@ -104,8 +105,12 @@ bool cairn_journal_has_mapped(cairn_journal *journal);
 bool cairn_journal_save_mapped(cairn_journal *journal);
 
 /* Makes durable all that the program has written before the newest cut, or before
- * cairn_journal_unwatch. Thread-safe. */
+ * cairn_journal_unwatch. The kernel reports lost data only once. So after such an error every sync,
+ * cut and cairn_journal_check fails, until the files are rolled back. These three are thread-safe. */
 cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
+bool cairn_journal_has_failed_sync(const cairn_journal *journal);
+/* Also syncs what was written since the newest cut, for a program that is about to end. */
+cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error);
 /* No snapshot before this one will be restored, so older entries are removed. Only rank 0 acts, for
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);

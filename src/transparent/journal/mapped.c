@@ -78,10 +78,16 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
     uint32_t flags = 0;
 
     /* Ranks on other hosts must find this host's stores when they save the file. */
-    if (file.fd < 0 || file.path == NULL ||
-        (journal->options.ranks > 1 && files->classify(files->context, path, &flags) == 0 && (flags & JN_REMOTE) != 0 &&
-         fdatasync(file.fd) != 0) ||
-        !jn_add_named(&journal->open_files, path, &place.state, false) ||
+    if (file.fd >= 0 && journal->options.ranks > 1 && files->classify(files->context, path, &flags) == 0 &&
+        (flags & JN_REMOTE) != 0 && fdatasync(file.fd) != 0) {
+        cairn_error cause;
+
+        (void)jn_fail_sync(journal, errno, path, &cause);
+        cairn_close(&file.fd);
+        free(file.path);
+        return cairn_fail(error, CAIRN_E_STATE, "%s", cause.text);
+    }
+    if (file.fd < 0 || file.path == NULL || !jn_add_named(&journal->open_files, path, &place.state, false) ||
         !CAIRN_RESERVE(journal->mapped, journal->mapped_capacity, journal->mapped_count + 1)) {
         (void)cairn_fail(error, CAIRN_E_STATE, "%s, which the program has mapped for writing, cannot be read: %s", path,
                          strerror(errno));
@@ -198,8 +204,14 @@ void jn_guard_unmapped(cairn_journal *journal)
 
         if ((known->last.flags & JN_MAPPED) != 0 && !known->is_remote && !known->is_removed && !known->is_kept &&
             files->look(files->context, known->path, false, &state) == 0 && state.mode != 0 &&
-            state.inode == known->id.inode && files->sync(files->context, known->path) == 0) {
-            (void)jn_note_guard(recorder, known->path, JN_UNMAPPED);
+            state.inode == known->id.inode) {
+            const int failure = files->sync(files->context, known->path);
+
+            if (failure == 0) {
+                (void)jn_note_guard(recorder, known->path, JN_UNMAPPED);
+            } else {
+                (void)jn_fail_sync(journal, failure, known->path, NULL);
+            }
         }
     }
     jn_disk_forget(&journal->disk);

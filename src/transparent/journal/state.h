@@ -1,6 +1,7 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
  *   running.c   the calls that have been resumed, until they are known to have returned
+ *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   changes.c   turns a change of a file or a name into entries
  *   mapped.c    saves the files that are mapped for writing at a cut
@@ -9,7 +10,7 @@
  *   sources.c   chooses and reads the files of the journal for an undo
  *   writers.c   ends the processes that may still write to them
  *   audit.c     checks them for `cairn verify`
- *   journal.c   opens, watches, cuts, syncs
+ *   journal.c   opens, watches, cuts
  *   undo.c      the undo, on all ranks together
  *
  * core/ decides, store/ has the files, intercept/ stops the calls, and temporary/ copies what
@@ -85,6 +86,12 @@ struct cairn_journal {
     cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
     atomic_bool is_halted;
 
+    jn_named_list moved;         /* the newest names that this rank has given to nodes */
+    jn_table moved_by_inode;     /* the index in `moved`, plus 1 */
+    bool has_unlisted;           /* some change is missing in `unsynced` */
+    bool has_new_calls;          /* since the last cairn_journal_sync_all */
+    atomic_bool has_failed_sync; /* `halt` says why; a later sync would succeed without the lost data */
+
     jn_mapped *mapped; /* at the last cut, until they are saved */
     size_t mapped_count, mapped_capacity;
     bool has_unsaved_mapping, has_warned_of_cost;
@@ -127,6 +134,17 @@ bool jn_add_running(cairn_journal *journal, jn_running running);
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
 void jn_finish_calls(cairn_journal *journal, bool all);
+
+/* sync.c: the caller holds `lock`. */
+/* A node is about to get the name `to`. A directory takes along what is in it, unless `from` is NULL. */
+void jn_follow_name(cairn_journal *journal, const jn_state *state, const char *from, const char *to);
+/* The recorder has just noted that the node loses a name. */
+void jn_follow_removal(cairn_journal *journal, const jn_state *state);
+/* Hands the recorder's nodes over to the next sync. */
+void jn_list_unsynced(cairn_journal *journal);
+void jn_forget_unsynced(cairn_journal *journal);
+/* Describes a failed sync of a program's file. If data may be lost, it halts the journal. */
+cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path, cairn_error *error);
 
 /* changes.c */
 /* The data of a write, in the caller. */

@@ -1,0 +1,297 @@
+/* Makes the program's changes durable. Each rank syncs what it has changed itself, since a sync acts
+ * only on the host that has the dirty pages.
+ *
+ * The journal holds no descriptors of the program's files: NFS would keep their names after a
+ * removal. So it follows the names that the rank gives them. A file that another rank has moved is
+ * synced with its whole file system, which is slower, and reports errors only since Linux 5.8. */
+#include "foundation/base/fail.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- following names */
+
+/* An entry with an empty path and `may_be_gone` is of a node that was freed. Without `may_be_gone`
+ * it says nothing. */
+static jn_named *find_moved(const cairn_journal *journal, uint64_t device, uint64_t inode)
+{
+    const uint32_t index = jn_table_get(&journal->moved_by_inode, device, inode);
+
+    return index == 0 ? NULL : &journal->moved.items[index - 1];
+}
+
+static const jn_known *find_known(const cairn_journal *journal, uint64_t device, uint64_t inode)
+{
+    const uint32_t index = jn_table_get(&journal->recorder.by_inode, device, inode);
+
+    return index == 0 ? NULL : &journal->recorder.known[index - 1];
+}
+
+/* Without memory the node is not found later, and is synced with its file system. */
+static void set_name(cairn_journal *journal, const jn_state *state, const char *path, bool may_be_gone)
+{
+    jn_named *moved = find_moved(journal, state->device, state->inode);
+    char *copy = moved != NULL ? jn_copy(path) : NULL;
+
+    if (copy != NULL) {
+        free(moved->path);
+        moved->path = copy;
+        moved->may_be_gone = may_be_gone;
+    } else if (moved != NULL) {
+        moved->may_be_gone = false;
+    } else if (jn_add_named(&journal->moved, path, state, may_be_gone)) {
+        (void)jn_table_set(&journal->moved_by_inode, state->device, state->inode, (uint32_t)journal->moved.count);
+    }
+}
+
+static void follow_into(cairn_journal *journal, const jn_named *node, const char *from, const char *to)
+{
+    const jn_named *moved = find_moved(journal, node->device, node->inode);
+    const char *path = moved != NULL && moved->path[0] != '\0' ? moved->path : node->path;
+    const size_t length = strlen(from);
+
+    if (strncmp(path, from, length) == 0 && path[length] == '/') {
+        char *inside = jn_join(to, path + length + 1);
+
+        if (inside != NULL) {
+            set_name(journal, &(jn_state){.device = node->device, .inode = node->inode}, inside, false);
+        }
+        free(inside);
+    }
+}
+
+void jn_follow_name(cairn_journal *journal, const jn_state *state, const char *from, const char *to)
+{
+    set_name(journal, state, to, false);
+    if (!S_ISDIR(state->mode) || from == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < journal->recorder.known_count; i++) {
+        const jn_known *known = &journal->recorder.known[i];
+
+        if (!known->is_removed) {
+            follow_into(journal, &(jn_named){known->path, known->device, known->id.inode, false}, from, to);
+        }
+    }
+    for (size_t i = 0; i < journal->unsynced.count; i++) {
+        if (!journal->unsynced.items[i].may_be_gone) {
+            follow_into(journal, &journal->unsynced.items[i], from, to);
+        }
+    }
+}
+
+static bool is_at(const jn_files *files, const char *path, uint64_t inode, jn_state *state)
+{
+    return files->look(files->context, path, false, state) == 0 && state->mode != 0 && state->inode == inode;
+}
+
+void jn_follow_removal(cairn_journal *journal, const jn_state *state)
+{
+    const jn_known *known = find_known(journal, state->device, state->inode);
+    const char *link = journal->writer->kept;
+    jn_state kept;
+
+    if (known == NULL && (S_ISDIR(state->mode) || state->links <= 1)) { /* the journal has a copy */
+        set_name(journal, state, "", true);
+    } else if (known != NULL && known->is_kept && is_at(&journal->disk.files, link, state->inode, &kept)) {
+        set_name(journal, state, link, kept.links <= 2); /* this one, and the name that it is losing */
+    }
+}
+
+/* Keeps the names of the nodes that the next cut will list. */
+static void forget_names(cairn_journal *journal)
+{
+    jn_named_list old = journal->moved;
+
+    free(journal->moved_by_inode.cells);
+    journal->moved_by_inode = (jn_table){0};
+    journal->moved = (jn_named_list){0};
+    for (size_t i = 0; i < old.count; i++) {
+        const jn_named *node = &old.items[i];
+
+        if (find_known(journal, node->device, node->inode) != NULL) {
+            set_name(journal, &(jn_state){.device = node->device, .inode = node->inode}, node->path, node->may_be_gone);
+        }
+    }
+    jn_free_named(&old);
+}
+
+/* ---------------------------------------------------------------- what must be synced */
+
+/* A file that has lost a name may have another, unless that was its last one. */
+static bool needs_no_sync(const cairn_journal *journal, const jn_known *known)
+{
+    const jn_named *moved = find_moved(journal, known->device, known->id.inode);
+
+    return known->is_removed ||
+           (known->is_kept && ((!known->is_touched && !known->has_mode) || (moved != NULL && moved->may_be_gone)));
+}
+
+void jn_list_unsynced(cairn_journal *journal)
+{
+    journal->has_unlisted |= journal->writer != NULL && journal->writer->is_broken;
+    for (uint32_t i = 0; i < journal->recorder.known_count; i++) {
+        const jn_known *known = &journal->recorder.known[i];
+        const jn_state state = {.device = known->device, .inode = known->id.inode};
+
+        if (jn_type(known->id) == S_IFREG || jn_type(known->id) == S_IFDIR) {
+            journal->has_unlisted |=
+                !jn_add_named(&journal->unsynced, known->path, &state, needs_no_sync(journal, known));
+        }
+    }
+    for (size_t i = 0; i < journal->moved.count; i++) { /* a listed node may have got a freed inode */
+        journal->moved.items[i].may_be_gone &= journal->moved.items[i].path[0] != '\0';
+    }
+}
+
+void jn_forget_unsynced(cairn_journal *journal)
+{
+    jn_free_named(&journal->unsynced);
+    jn_free_named(&journal->moved);
+    free(journal->moved_by_inode.cells);
+    journal->moved_by_inode = (jn_table){0};
+    journal->has_unlisted = false;
+    atomic_store(&journal->has_failed_sync, false);
+}
+
+/* ---------------------------------------------------------------- syncing */
+
+cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path, cairn_error *error)
+{
+    cairn_error cause;
+    const cairn_status status = cairn_fail_errno(&cause, failure, path, "sync");
+
+    if (failure == ENOENT || failure == ESTALE) { /* it was out of reach, and nothing is lost */
+        return cairn_fail(error, status, "%s", cause.text);
+    }
+    if (!atomic_load(&journal->is_halted)) {
+        (void)cairn_fail(&journal->halt, status,
+                         "%.340s. What was written since the last snapshot may be lost; when the storage works again, "
+                         "`cairn resume` repeats that part",
+                         cause.text);
+    }
+    atomic_store(&journal->has_failed_sync, true);
+    atomic_store(&journal->is_halted, true);
+    return cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
+}
+
+bool cairn_journal_has_failed_sync(const cairn_journal *journal)
+{
+    return atomic_load(&journal->has_failed_sync);
+}
+
+/* Returns 0 or an errno; ENOENT if the node is not at the path, or has left it meanwhile. */
+static int sync_at(const jn_files *files, const char *path, uint64_t inode)
+{
+    jn_state state;
+    const int failure = is_at(files, path, inode, &state) ? jn_sync_path(path) : ENOENT;
+
+    return failure == ESTALE || (failure == 0 && !is_at(files, path, inode, &state)) ? ENOENT : failure;
+}
+
+/* `volumes` has the devices that were synced as a whole. */
+static int sync_node(cairn_journal *journal, const jn_named *node, jn_table *volumes)
+{
+    const jn_files *files = &journal->disk.files;
+    int failure = sync_at(files, node->path, node->inode);
+
+    if (failure != ENOENT || node->may_be_gone) {
+        return failure == ENOENT ? 0 : failure;
+    }
+    (void)pthread_mutex_lock(&journal->lock);
+    const jn_named *moved = find_moved(journal, node->device, node->inode);
+    const bool is_freed = moved != NULL && moved->path[0] == '\0' && moved->may_be_gone;
+    char *path = moved != NULL && moved->path[0] != '\0' ? jn_copy(moved->path) : NULL;
+    (void)pthread_mutex_unlock(&journal->lock);
+
+    failure = is_freed ? 0 : path != NULL ? sync_at(files, path, node->inode) : ENOENT;
+    free(path);
+    if (failure != ENOENT || jn_table_get(volumes, node->device, 0) != 0) {
+        return failure == ENOENT ? 0 : failure;
+    }
+    (void)jn_table_set(volumes, node->device, 0, 1);
+    return jn_sync_volume(node->path, node->device);
+}
+
+/* The caller holds both locks, and `lock` is released while the disk works. The nodes stay listed
+ * meanwhile, so that a renamed directory takes them along. */
+static cairn_status sync_listed(cairn_journal *journal, size_t count, cairn_error *error)
+{
+    jn_named_list *list = &journal->unsynced;
+    jn_table volumes = {0};
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        const jn_named node = list->items[i];
+
+        (void)pthread_mutex_unlock(&journal->lock);
+        const int failure = sync_node(journal, &node, &volumes);
+        (void)pthread_mutex_lock(&journal->lock);
+        status = failure == 0 ? CAIRN_OK : jn_fail_sync(journal, failure, node.path, error);
+    }
+    free(volumes.cells);
+    if (status != CAIRN_OK || count == 0) {
+        return status;
+    }
+    for (size_t i = 0; i < count; i++) {
+        free(list->items[i].path);
+    }
+    list->count -= count;
+    memmove(list->items, list->items + count, list->count * sizeof *list->items);
+    if (list->count == 0) {
+        forget_names(journal);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&journal->syncing);
+    (void)pthread_mutex_lock(&journal->lock);
+    const size_t count = journal->unsynced.count;
+    const bool has_unlisted = journal->has_unlisted;
+    jn_writer *retired = journal->retired;
+    jn_writer *copies = journal->temporary.writer;
+    const int earlier = journal->temporary.failure;
+    journal->temporary.writer = NULL;
+    journal->temporary.failure = 0;
+    journal->has_unlisted = false;
+    journal->retired = NULL;
+    (void)pthread_mutex_unlock(&journal->lock);
+
+    jn_writer_end(retired);
+    const int failure = jn_temporary_finish(copies);
+    cairn_status status = CAIRN_OK;
+
+    if (has_unlisted) {
+        sync();
+    }
+    (void)pthread_mutex_lock(&journal->lock);
+    if (failure != 0 || earlier != 0) {
+        status =
+            cairn_fail_errno(error, failure != 0 ? failure : earlier, journal->directory, "save the temporary files");
+    } else if (!cairn_journal_has_failed_sync(journal)) {
+        status = sync_listed(journal, count, error);
+    }
+    if (cairn_journal_has_failed_sync(journal)) {
+        status = cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    return status;
+}
+
+cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    jn_finish_calls(journal, false);
+    if (journal->has_new_calls || journal->writable.count > 0) {
+        journal->has_new_calls = false;
+        jn_list_unsynced(journal);
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    return cairn_journal_sync(journal, error);
+}
