@@ -14,12 +14,15 @@
 #include "transparent/undo_files/parts.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 static cairn_journal *journal;
 static bool is_holding, has_arrived;
-static uint64_t last_cut;      /* of the journal, in this launch */
-static uint64_t tentative_cut; /* of the last safe point; 0: it has none */
-static bool has_left_steps;    /* some rank has, so no tentative cuts can be agreed on */
+static uint64_t last_cut;       /* of the journal, in this launch */
+static uint64_t tentative_cut;  /* of the last safe point; 0: it has none */
+static bool has_left_steps;     /* some rank has, so no tentative cuts can be agreed on */
+static cairn_process *finished; /* the rank, once it has left a job that was not stopped */
+static pid_t finished_pid;
 
 static cairn_status save(cairn_process *p, uint64_t attempt, cairn_pack *pack, cairn_error *error)
 {
@@ -221,13 +224,50 @@ static void prune(cairn_process *p)
     }
 }
 
+/* A finished run is never repeated, so all that the program has written must be durable first. */
+static void flush_and_sync(const cairn_process *p)
+{
+    cairn_file_state unused = {0};
+    cairn_error error;
+    const cairn_status status = descriptors_save(NULL, &unused, &error);
+
+    cairn_file_state_free(&unused);
+    if (status == CAIRN_E_FULL || status == CAIRN_E_IO || worker_sync_all(&error) != CAIRN_OK ||
+        output_sync(&error) != CAIRN_OK) {
+        files_fail(p, &error);
+    }
+}
+
+/* Programs write results after MPI_Finalize too. This runs before the rank reports its exit status,
+ * and again after the exit handlers and static destructors of the program. */
+__attribute__((destructor)) static void sync_at_exit(void)
+{
+    if (finished != NULL && getpid() == finished_pid) {
+        flush_and_sync(finished);
+    }
+}
+
+/* A failed program may be exiting inside an I/O statement, and its run is not finished anyway. */
+static void handle_exit(int status, void *unused)
+{
+    (void)unused;
+    finished = status == 0 ? finished : NULL;
+    sync_at_exit();
+}
+
+static void left(cairn_process *p)
+{
+    if (!p->stopped) {
+        finished = p;
+        finished_pid = getpid();
+        (void)on_exit(handle_exit, NULL);
+    }
+}
+
 /* What a stopped program prints, an undisturbed one does not. Once all ranks are leaving, a kill no
  * longer leads to a relaunch, so nothing may be left in a buffer. */
 static void finish(cairn_process *p)
 {
-    cairn_file_state unused = {0};
-    cairn_error error;
-
     if (p->stopped) {
         release();
         cairn_flush_standard_output();
@@ -239,12 +279,7 @@ static void finish(cairn_process *p)
     for (waiting w = {0}; is_holding && cairn_pause(p, &w) == CAIRN_OK;) {
     }
     release();
-    const cairn_status status = descriptors_save(NULL, &unused, &error);
-
-    cairn_file_state_free(&unused);
-    if (status == CAIRN_E_FULL || status == CAIRN_E_IO) {
-        files_fail(p, &error);
-    }
+    flush_and_sync(p);
     if (p->checkpoint->stats.committed == 0) {
         descriptors_check_late(p);
     }
@@ -264,7 +299,8 @@ static void join(cairn_process *p)
                                            .release = release,
                                            .sync = sync_files,
                                            .prune = prune,
-                                           .finish = finish};
+                                           .finish = finish,
+                                           .left = left};
     cairn_error error;
 
     journal = worker_start(p);

@@ -30,7 +30,7 @@ static struct {
     int launcher, aside;
     cairn_output_position counted;
     _Atomic off_t notified; /* the end of the file at the last notice */
-    uint64_t synced;        /* bytes; for the writer's thread */
+    _Atomic off_t synced;   /* the same at the last sync */
 } output = {.launcher = -1, .file.fd = -1, .aside = -1};
 
 _Noreturn static void fail(const char *what)
@@ -153,6 +153,7 @@ void output_roll_back(const cairn_output_position *to)
     if (cairn_output_roll_back(&output.file, output.counted, &error) != CAIRN_OK) {
         files_fail(output.process, &error);
     }
+    output.synced = UNKNOWN;
     output.notified = output.counted.bytes > 0 ? UNKNOWN : 0;
 }
 
@@ -224,8 +225,8 @@ void output_notify(void)
 /* A failure ends the run, because the kernel reports lost data only once. */
 cairn_status output_sync(cairn_error *error)
 {
-    const uint64_t end = (uint64_t)end_of(output.file.fd);
-    const bool is_first = output.synced == 0;
+    const off_t end = end_of(output.file.fd);
+    const bool is_first = output.synced <= 0;
 
     if (end == output.synced) {
         return CAIRN_OK;
@@ -235,6 +236,8 @@ cairn_status output_sync(cairn_error *error)
     }
     const cairn_status status = is_first ? cairn_sync_directory(output.file.directory, error) : CAIRN_OK;
 
-    output.synced = status == CAIRN_OK ? end : output.synced;
+    if (status == CAIRN_OK) {
+        output.synced = end;
+    }
     return status;
 }

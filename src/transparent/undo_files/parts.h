@@ -53,6 +53,8 @@ bool worker_has_changes(void);
 bool worker_rolls_back(int fd, char path[static CAIRN_PATH_BYTES]);
 /* In any thread. */
 cairn_status worker_sync(cairn_error *error);
+/* Also what was written since the last cut. */
+cairn_status worker_sync_all(cairn_error *error);
 /* Reads a file of the program without releasing its locks. Returns the count, or 0 after an
  * error. */
 size_t worker_read(const char *path, void *data, size_t bytes, uint64_t offset);

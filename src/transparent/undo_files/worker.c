@@ -328,12 +328,27 @@ static void sync_journal(task *t)
     t->error.status = cairn_journal_sync(worker.journal, &t->error);
 }
 
-cairn_status worker_sync(cairn_error *error)
+static void sync_all(task *t)
 {
-    task t = {.run = sync_journal};
+    t->error.status = cairn_journal_sync_all(worker.journal, &t->error);
+}
+
+static cairn_status delegate_sync(void (*run)(task *), cairn_error *error)
+{
+    task t = {.run = run};
 
     delegate(&worker.syncing, &t);
     return t.error.status == CAIRN_OK ? CAIRN_OK : cairn_fail(error, t.error.status, "%s", t.error.text);
+}
+
+cairn_status worker_sync(cairn_error *error)
+{
+    return delegate_sync(sync_journal, error);
+}
+
+cairn_status worker_sync_all(cairn_error *error)
+{
+    return delegate_sync(sync_all, error);
 }
 
 static void read_file(task *t)

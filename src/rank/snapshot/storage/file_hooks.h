@@ -32,6 +32,8 @@ typedef struct cairn_file_hooks {
     void (*prune)(cairn_process *p);
     /* The job was stopped, or is leaving. It may be called more than once. */
     void (*finish)(cairn_process *p);
+    /* Without the gate, at the end of cairn_finalize. Cairn has registered its exit handler. */
+    void (*left)(cairn_process *p);
 } cairn_file_hooks;
 
 #endif
