@@ -4,11 +4,14 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -38,9 +41,9 @@ typedef struct rank_output {
 
 struct cairn_output {
     cairn_console *console;
-    char directory[CAIRN_PATH_BYTES], shown_path[CAIRN_PATH_BYTES];
+    char directory[CAIRN_PATH_BYTES], shown_path[CAIRN_PATH_BYTES], unsynced_path[CAIRN_PATH_BYTES];
     int shown_file; /* open only while it is written, so that a server of NFS gets it */
-    bool is_terminal, passes_others;
+    bool is_terminal, is_file, is_unsynced, passes_others;
     size_t write_bytes; /* that standard output takes without blocking, once it is writable */
     cairn_output_phase phase;
     bool has_warned_of_difference, has_warned_of_record, has_warned_of_removal;
@@ -97,6 +100,87 @@ static void store_reader(cairn_output *o, uint32_t rank)
         o->has_warned_of_record = true;
         cairn_console_print(o->console, "warning: %s; a resumed run may repeat output", error.text);
     }
+}
+
+/* ---------------------------------------------------------------- a failure of this host */
+
+static bool is_file(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+}
+
+/* The path is empty if it is unknown. */
+static const char *path_of(char path[static CAIRN_PATH_BYTES], int fd)
+{
+    char link[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(link, NULL, "%s/%d", cairn_proc_path(link, getpid(), "fd"), fd);
+    const ssize_t length = readlink(link, path, CAIRN_PATH_BYTES - 1);
+
+    path[length > 0 ? length : 0] = '\0';
+    return path;
+}
+
+/* A failure costs only the message of report_unsynced. */
+static void mark_unsynced(cairn_output *o)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[CAIRN_PATH_BYTES + 32];
+    const int length =
+        snprintf(text, sizeof text, "%" PRIu64 " %s", cairn_place_host(), path_of(path, o->console->out));
+
+    o->is_unsynced = true;
+    (void)cairn_replace_file(o->unsynced_path, text, (size_t)length, NULL);
+}
+
+static void report_unsynced(cairn_output *o)
+{
+    char text[CAIRN_PATH_BYTES + 32];
+    const char *at = text;
+    uint64_t host = 0;
+
+    if (cairn_file_read_start(o->unsynced_path, text, sizeof text) > 0 && cairn_take_u64(&at, &host) &&
+        cairn_take_text(&at, " ") && host != cairn_place_host()) {
+        cairn_console_print(o->console,
+                            "%s was not synced: if its host has failed, its last lines may be lost or come again. "
+                            "The exact output is in %s",
+                            at, o->directory);
+        (void)unlink(o->unsynced_path);
+    }
+}
+
+/* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
+static int sync_standard_output(int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+    const int failure = cairn_sync_descriptor(fd);
+
+    if (failure == 0 && path_of(path, fd)[0] == '/') {
+        (void)cairn_sync_directory(cairn_path_parent(path, path), NULL);
+    }
+    return failure;
+}
+
+cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error)
+{
+    const int failure = is_file(console->out) ? sync_standard_output(console->out) : 0;
+
+    if (output != NULL) {
+        int fd = failure == 0 ? open(output->shown_path, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (failure != 0) {
+            (void)unlink(output->shown_path);
+        }
+        if (fd < 0 || cairn_sync_descriptor(fd) == 0) { /* a lost record only repeats output */
+            (void)unlink(output->unsynced_path);
+            (void)cairn_sync_directory(output->directory, NULL);
+            output->is_unsynced = false;
+        }
+        cairn_close(&fd);
+    }
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, "standard output", "sync");
 }
 
 /* ---------------------------------------------------------------- the ranks with news */
@@ -283,6 +367,9 @@ static cairn_status write_some(cairn_output *o, double now, cairn_error *error)
 
         bytes = newline != NULL ? (size_t)(newline + 1 - data) : o->write_bytes;
     }
+    if (o->is_file && !o->is_unsynced) {
+        mark_unsynced(o);
+    }
     cairn_output_position next = reader->read;
     cairn_output_advance(&next, data, bytes);
     if (!cairn_console_write_out(o->console, data, bytes)) {
@@ -327,7 +414,6 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, uint32
                                cairn_error *error)
 {
     cairn_output *const o = calloc(1, sizeof *o);
-    struct stat file;
 
     if (o == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", ranks);
@@ -335,13 +421,15 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, uint32
     o->console = console;
     o->shown_file = -1;
     o->is_terminal = isatty(console->out);
-    o->write_bytes = fstat(console->out, &file) == 0 && S_ISREG(file.st_mode) ? FILE_WRITE_BYTES : PIPE_BUF;
+    o->is_file = is_file(console->out);
+    o->write_bytes = o->is_file ? FILE_WRITE_BYTES : PIPE_BUF;
     o->count = ranks;
     o->ranks = calloc(ranks, sizeof *o->ranks);
     o->queue = calloc(ranks, sizeof *o->queue);
     o->open_rank = NO_RANK;
     (void)cairn_path_format(o->directory, NULL, "%s", directory);
     (void)cairn_rundir_child(o->shown_path, directory, RUNDIR_SHOWN, 0, NULL);
+    (void)cairn_path_format(o->unsynced_path, NULL, "%s.unsynced", o->shown_path);
 
     if (o->ranks == NULL || o->queue == NULL) {
         cairn_output_close(o);
@@ -353,6 +441,7 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, uint32
         cairn_output_close(o);
         return status;
     }
+    report_unsynced(o);
     *out = o;
     return CAIRN_OK;
 }

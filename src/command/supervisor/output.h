@@ -3,7 +3,10 @@
  * slow reader delays neither the job nor the supervisor.
  *
  * RUNDIR_SHOWN is updated after each write. A supervisor that is killed in between repeats that one
- * write when the run is resumed, and loses nothing. */
+ * write when the run is resumed, and loses nothing. Neither it nor standard output is synced before
+ * the supervisor ends, since that would delay the supervision. If standard output is a file, a
+ * failure of the host may so cost lines there, or repeat them. RUNDIR_SHOWN.unsynced has the host's
+ * id and that file's path meanwhile, so that the resumed run can tell the user. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_H
 #define CAIRN_SUPERVISOR_OUTPUT_H
 
@@ -39,6 +42,10 @@ cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, 
 bool cairn_output_is_pending(const cairn_output *output, double now);
 /* Shows a limited amount of it, without waiting for standard output. */
 cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *error);
+
+/* Makes standard output durable if it is a file, and then the record of what was shown. `output` is
+ * NULL in a run that has none. After a failure the resumed run shows all output again. */
+cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error);
 
 /* After the run has ended, warns if repeated lines that were not shown may have been new. */
 void cairn_output_check_end(cairn_output *output);

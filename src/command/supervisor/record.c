@@ -5,6 +5,7 @@
 #include "command/supervisor/restart/branch.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -309,7 +310,10 @@ cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
     run->record->launches++;
     free(run->record->local);
     run->record->local = run->options->local == NULL ? NULL : strdup(run->options->local);
-    return cairn_run_record_write(run->options->dir, run->record, error);
+    const cairn_status status = cairn_run_record_write(run->options->dir, run->record, error);
+
+    /* DIR may be new, whoever has made it. */
+    return status == CAIRN_OK && run->record->launches == 1 ? cairn_sync_ancestors(run->options->dir, error) : status;
 }
 
 bool cairn_run_finish(cairn_run *run)
