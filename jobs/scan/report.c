@@ -4,6 +4,7 @@
 
 #include "extras/scan/number/number.h"
 #include "foundation/base/text.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -43,7 +44,7 @@ static cairn_status print_to_file(scan *s, cairn_answer_rows *answer, cairn_erro
     }
     status = cairn_answer_print(answer, out, s->options.format);
     int saved = errno;
-    if (status == CAIRN_OK && (fflush(out) != 0 || (beside && fsync(fileno(out)) != 0))) {
+    if (status == CAIRN_OK && (fflush(out) != 0 || (fsync(fileno(out)) != 0 && errno != EINVAL))) {
         saved = errno;
         status = CAIRN_E_IO;
     }
@@ -62,7 +63,8 @@ static cairn_status print_to_file(scan *s, cairn_answer_rows *answer, cairn_erro
         return error->status != CAIRN_OK ? status
                                          : cairn_fail(error, status, "%s: %s", s->options.output, strerror(saved));
     }
-    return CAIRN_OK;
+    (void)cairn_path_parent(path, s->options.output);
+    return beside && access(path, R_OK) == 0 ? cairn_sync_directory(path, error) : CAIRN_OK;
 }
 
 /* What looks like the smallest number may be another one. */

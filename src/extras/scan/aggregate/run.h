@@ -32,6 +32,7 @@ typedef struct cairn_run {
     char *path; /* freed with it */
     uint64_t bytes, groups, table;
     bool durable;
+    int sync_failure; /* an errno; it lasts, since the kernel reports lost data only once */
 } cairn_run;
 
 typedef struct cairn_runs {

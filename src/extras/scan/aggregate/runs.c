@@ -73,8 +73,11 @@ cairn_status cairn_runs_sync(cairn_runs *runs, cairn_error *error)
             continue;
         }
         int fd = open(run->path, O_RDONLY | O_CLOEXEC);
-        if (fd < 0 || fsync(fd) != 0) {
-            status = cairn_fail_errno(error, errno, run->path, "cannot be made durable");
+        if (fd >= 0 && run->sync_failure == 0) {
+            run->sync_failure = cairn_sync_descriptor(fd);
+        }
+        if (fd < 0 || run->sync_failure != 0) {
+            status = cairn_fail_errno(error, fd < 0 ? errno : run->sync_failure, run->path, "cannot be made durable");
         }
         if (fd >= 0) {
             (void)close(fd);
@@ -115,7 +118,7 @@ static cairn_status unpack_run(cairn_run *run, const char *folder, cairn_unpack 
     const uint8_t *name = cairn_unpack_text(unpack, &length);
 
     *run = (cairn_run){NULL, cairn_unpack_u64(unpack), cairn_unpack_u64(unpack), cairn_unpack_u64(unpack),
-                       cairn_unpack_u8(unpack) != 0};
+                       cairn_unpack_u8(unpack) != 0, 0};
     if (unpack->bad || length == 0 || memchr(name, '\0', length) != NULL) {
         return CAIRN_E_CORRUPT;
     }
