@@ -1,7 +1,7 @@
 /* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
 #include "foundation/base/text.h"
-#include "foundation/os/host/peek.h"
 #include "foundation/os/path.h"
+#include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -176,14 +176,15 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
 
     parts[0] = (struct iovec){(void *)data->address, data->count};
     change->length = 0;
-    if (data->is_vector && !jn_succeeds(request, cairn_peek(thread, data->address, parts, count * sizeof *parts))) {
+    if (data->is_vector &&
+        !jn_succeeds(request, jn_peek(&journal->channel, thread, data->address, parts, count * sizeof *parts))) {
         return;
     }
     for (size_t i = 0; i < count; i++) {
         const size_t bytes = jn_min(parts[i].iov_len, JN_PAYLOAD_BYTES - used);
 
-        is_read = is_read &&
-                  (bytes == 0 || cairn_peek(thread, (uint64_t)parts[i].iov_base, journal->data + used, bytes) == 0);
+        is_read = is_read && (bytes == 0 || jn_peek(&journal->channel, thread, (uint64_t)parts[i].iov_base,
+                                                    journal->data + used, bytes) == 0);
         used += bytes;
         change->length = jn_min(change->length + jn_min(parts[i].iov_len, WRITE_MAX), WRITE_MAX);
     }
@@ -235,7 +236,8 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
     char text[CAIRN_PATH_BYTES] = "";
 
     *place = (jn_place){0};
-    if (!is_active(request) || (address != 0 && !jn_succeeds(request, jn_read_string(thread, address, text))) ||
+    if (!is_active(request) ||
+        (address != 0 && !jn_succeeds(request, jn_peek_string(&request->journal->channel, thread, address, text))) ||
         (text[0] == '\0' && (at_flags & AT_EMPTY_PATH) == 0)) {
         return false;
     }
