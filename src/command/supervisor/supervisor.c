@@ -282,8 +282,27 @@ static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
     return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
 }
 
+/* Returns the exit status, which tells of lost output unless it tells of a failure already. */
+static int sync_output(supervisor *s, int exit_status)
+{
+    cairn_error error;
+
+    if (cairn_output_sync(s->output, &s->console, &error) == CAIRN_OK) {
+        return exit_status;
+    }
+    cairn_console_print(&s->console, "%s. Output may be lost, and the run is not finished; to resume it: %s",
+                        error.text, s->options.resume_command);
+    return exit_status == CAIRN_EXIT_OK || exit_status == CAIRN_EXIT_STOPPED ? cairn_exit_code(error.status)
+                                                                             : exit_status;
+}
+
 static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
 {
+    const int exit_status = sync_output(s, CAIRN_EXIT_OK);
+
+    if (exit_status != CAIRN_EXIT_OK) {
+        return exit_status;
+    }
     if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
         cairn_console_print(&s->console, "%s, but the job had ended by then", verdict->text);
     }
@@ -557,6 +576,9 @@ int cairn_supervise(const cairn_run_options *options)
         exit_status = launch_once(&s);
     }
 
+    if (exit_status != CAIRN_EXIT_OK && s.run.has_started) {
+        exit_status = sync_output(&s, exit_status);
+    }
     cairn_summary_exit(&s.run, exit_status);
     cairn_output_close(s.output);
     cairn_output_copy_end(&s.console.copy);

@@ -174,6 +174,9 @@ void cairn_checkpoint_free(cairn_process *p)
 {
     checkpoint *own = p->checkpoint;
 
+    if (own->files != NULL) {
+        own->files->left(p);
+    }
     if (!p->stopped) {
         cairn_local_sweep(p, UINT64_MAX, 0, 0);
     }

@@ -56,12 +56,14 @@ cairn_status ending_confirm(companion *c)
     if (cairn_streams_sync(c->streams, &error) != CAIRN_OK && c->exit_status != cairn_exit_code(error.status)) {
         fprintf(stderr, "cairn: the last output of rank %u may be lost: %s\n", c->rank, error.text);
     }
-    if (!p->recover) {
+    const bool writes_late = p->recover || c->exit_status == 0; /* status 0: all must have synced */
+
+    if (!writes_late) {
         ending_write(c);
     }
     (void)cairn_set_deadline(p, ENDING_SECONDS);
     const cairn_status status = cairn_barrier(p);
-    if (status == CAIRN_OK && p->recover) {
+    if (status == CAIRN_OK && writes_late) {
         ending_write(c);
     } else if (status != CAIRN_OK) {
         (void)cairn_set_deadline(p, deadline);

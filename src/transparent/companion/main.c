@@ -171,6 +171,18 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
     return status;
 }
 
+/* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
+ * status 0 finishes a run too. */
+static void sync_if_finished(companion *c)
+{
+    cairn_error error;
+
+    if ((!c->is_ending || c->exit_status == 0) && cairn_journal_sync(c->journal, &error) != CAIRN_OK) {
+        c->is_ending = false;
+        fail(c, &error);
+    }
+}
+
 /* Returns when the program is gone, and is not to be restored in this launch. */
 static cairn_status run(companion *c)
 {
@@ -185,6 +197,9 @@ static cairn_status run(companion *c)
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
         cairn_journal_unwatch(c->journal);
         obstacles_flush_warning(c);
+        if (status == CAIRN_OK) {
+            sync_if_finished(c);
+        }
         if (status == CAIRN_OK && c->is_ending) {
             status = ending_confirm(c);
         }
@@ -205,10 +220,6 @@ static int leave(companion *c, cairn_status status)
     cairn_error error = error_of(c, status);
 
     if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
-        fail(c, &error);
-    }
-    /* A finished run loses its journal, so the program's files must be durable by then. */
-    if (status == CAIRN_OK && !c->is_ending && cairn_journal_sync(c->journal, &error) != CAIRN_OK) {
         fail(c, &error);
     }
     if (!c->is_ending) {
