@@ -15,6 +15,7 @@
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/time.h"
 #include "rank/coord/keys.h"
 
 #include <inttypes.h>
@@ -351,12 +352,16 @@ void cairn_commit_prune(cairn_process *p)
 typedef struct space_task {
     cairn_task base; /* first */
     cairn_space space;
+    uint64_t oldest; /* as in prune_task */
 } space_task;
 
 static void free_space(cairn_process *p, cairn_task *base)
 {
     cairn_end_if_superseded(p);
     base->status = cairn_store_free_space(p->dir, &((space_task *)base)->space, &base->error);
+    if (p->checkpoint->captured != NULL) {
+        ((space_task *)base)->oldest = cairn_store_oldest(p->dir, p->run);
+    }
 }
 
 /* Keeping fewer snapshots from now on saves filling the disk again with every attempt, which would
@@ -387,8 +392,16 @@ static void space_freed(cairn_process *p, cairn_task *base)
                 "for two snapshots\n",
                 p->dir, space->kept);
     }
-    if (space->freed) {
-        own->failures = 0;
+    if (!space->freed) {
+        cairn_space_not_freed(p, space->failed);
+        return;
+    }
+    own->failures = 0;
+    own->next_snapshot = own->flush.next = cairn_monotonic();
+    /* The journal of files need not reach back to the removed snapshot any more. */
+    announce_oldest(p, ((const space_task *)base)->oldest);
+    if (own->files != NULL && !p->finishing && p->writer.started) {
+        own->files->prune(p);
     }
 }
 

@@ -100,6 +100,12 @@ void cairn_flush_prepare(cairn_process *p, uint64_t attempt, uint64_t step)
         return;
     }
     drop(p); /* what was prepared for one that was not committed */
+    if (!cairn_space_admits_flush(p, attempt)) {
+        own->flush.next = cairn_monotonic() + own->flush.interval;
+        cairn_launch_history_missed(attempt, CAIRN_LEVEL_SHARED, true);
+        cairn_commit_free_space(p, attempt);
+        return;
+    }
     own->flush.proposal = cairn_commit_task(p, attempt, step);
     if (own->flush.proposal == NULL) {
         say(p, attempt, "no memory");
@@ -168,6 +174,7 @@ typedef struct copy_task {
     cairn_task base; /* first */
     stored_part part;
     uint64_t previous; /* the snapshot in DIR that may have some of its linked files; 0: none */
+    cairn_reserve reserve;
 } copy_task;
 
 static void copy_part(cairn_process *p, cairn_task *base)
@@ -183,9 +190,11 @@ static void copy_part(cairn_process *p, cairn_task *base)
                                    part->process, part->location.host);
     (void)cairn_store_located_path(target, cairn_store_snapshot_path(target, p->dir, part->number), part->process,
                                    part->location.host);
+    cairn_reserve_guard(&t->reserve);
     base->status = cairn_part_file_copy(
         source, target, t->previous != 0 ? cairn_store_snapshot_path(previous, p->dir, t->previous) : NULL,
         &part->location.seal, &p->checkpoint->flush.unwanted, &base->error);
+    cairn_reserve_guard(NULL);
 }
 
 static void part_copied(cairn_process *p, cairn_task *base)
@@ -232,7 +241,10 @@ static void begin_copy(cairn_process *p, uint64_t number)
         return;
     }
     atomic_store_explicit(&f->unwanted, false, memory_order_relaxed);
-    *t = (copy_task){.base = {.work = copy_part, .done = part_copied}, .part = *part, .previous = f->copied};
+    *t = (copy_task){.base = {.work = copy_part, .done = part_copied},
+                     .part = *part,
+                     .previous = f->copied,
+                     .reserve = cairn_storage_reserve(p)};
     cairn_writer_post(&f->copier, &t->base);
 }
 
