@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Ranks recover in rootless containers, and so does a `cairn run` inside one. The runtime is
+# bubblewrap, or Apptainer from conda-forge with an image that shows this machine's /usr.
+# long: apptainer
+# timeout: 600
+# shellcheck source=tests/sites/confined_common.sh
+. "$(dirname "$0")/confined_common.sh"
+
+if [ "${1-}" = apptainer ]; then
+    prefix=${CAIRN_APPTAINER:-$build/apptainer}
+    [ -x "$prefix/bin/apptainer" ] || micromamba create -qy -p "$prefix" -c conda-forge apptainer ||
+        skip "Apptainer cannot be installed from conda-forge"
+    mkdir -p "$room"/image/{usr,etc,tmp,var/tmp,proc,sys,dev} && ln -s usr/{bin,sbin,lib,lib64} "$room/image"
+    container=("$prefix/bin/apptainer" --quiet exec --no-home --bind "/usr,/etc,$room" "$room/image")
+    [ "$cairn" != "$build/bin/cairn" ] || container[5]+=,$build
+else
+    command -v bwrap >/dev/null || skip "bwrap is not installed (.ci/install sites)"
+    container=(bwrap --unshare-user --ro-bind / / --dev-bind /dev /dev --bind /proc /proc --bind "$room" "$room")
+fi
+"${as_user[@]}" "${container[@]}" true || skip "an ordinary user cannot start ${container[0]}"
+
+inner=("${container[@]}")
+survives "named state" named ''
+survives "--undo-files" undo-files 'rank child'
+survives "--transparent" transparent 'rank spawned' --container "${container[*]}"
+[ -z "${1-}" ] || survives "--transparent, in place" transparent rank --container "${container[*]}" --spares 1
+
+outer=("${container[@]}")
+survives "cairn run inside" transparent rank
+
+afresh "a container as part of a transparent program"
+run_transparent -n 1 -- "${container[@]}" "$plain" "$gates" 0
+expect_code 2 "$what"
+expect_text "$err" "cannot be saved.*--container '" "$what"
+run_transparent -n 1 -- unshare --user "$plain" "$gates" 0
+expect_code 1 "$what"
+expect_text "$err" 'MPI_Init: .*give a container with --container' "$what"
+
+if [ -z "${1-}" ]; then
+    afresh "a container that hides DIR"
+    run_transparent -n 1 --container "${container[*]} --tmpfs $room/state" -- "$plain" "$gates" 0
+    expect_code 1 "$what"
+    expect_text "$err" "container must see Cairn and DIR" "$what"
+fi
+report
