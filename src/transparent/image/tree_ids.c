@@ -88,7 +88,7 @@ cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_
         if (differs(tree, thread, kinds[i].link)) {
             return cairn_tree_fail(error, CAIRN_E_STATE, pid,
                                    "has a %s of its own, which a restore cannot make again; if that is a container, "
-                                   "start `cairn run` inside it",
+                                   "give its command with --container",
                                    kinds[i].name);
         }
     }

@@ -172,7 +172,8 @@ void remote_attach(void)
     cairn_agent_defer();
     errno = 0;
     const char *failure = cairn_agent_owner() > 0 ? connect_to_companion()
-                                                  : "MPI_Init: this library works only under cairn run --transparent";
+                                                  : "MPI_Init: this library works only under cairn run --transparent; "
+                                                    "give a container with --container, not as part of the program";
     const int cause = errno;
 
     if (failure != NULL) {
