@@ -23,7 +23,7 @@ static cairn_subcommand commands[COMMANDS_MAX] = {
     {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
     {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
     {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
-    {&cairn_rehearse_usage, cairn_cli_rehearse},
+    {&cairn_rehearse_usage, cairn_cli_rehearse}, {&cairn_check_usage, cairn_cli_check},
 };
 static size_t core_count, command_count;
 

@@ -11,6 +11,7 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/policy.h"
+#include "command/supervisor/site.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
@@ -100,6 +101,9 @@ static int examine(supervisor *s)
     }
     options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
     if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    if (cairn_site_examine(options, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
@@ -221,6 +225,7 @@ static int set_up(supervisor *s)
     if (s->run.has_gone_back && s->output != NULL) {
         cairn_output_allow_repeats(s->output);
     }
+    cairn_site_log(options, &s->traits, &s->console);
     if (options->local != NULL) {
         cairn_logind_warn(options->local, &s->console);
     }

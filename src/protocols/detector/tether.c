@@ -1,6 +1,7 @@
 /* Lines to others and from them in one epoll; questions are sockets of their own, looked at when asked again. */
 #include "protocols/detector/tether.h"
 
+#include "foundation/base/parse.h"
 #include "foundation/os/host.h"
 #include "foundation/os/thread.h"
 
@@ -227,6 +228,17 @@ static bool start_thread(cairn_tether *t)
     errno = failed;
     t->has_thread = failed == 0;
     return t->has_thread;
+}
+
+bool cairn_tether_parse_ports(const char *text, cairn_tether_options *options)
+{
+    uint32_t first = 0;
+    uint32_t last = 0;
+    const bool is_range = cairn_take_u32(&text, &first) && cairn_take_text(&text, "-") && cairn_take_u32(&text, &last);
+
+    options->first_port = (uint16_t)first;
+    options->last_port = (uint16_t)last;
+    return is_range && *text == '\0' && first > 0 && first <= last && last <= UINT16_MAX;
 }
 
 cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_tether_options *options)

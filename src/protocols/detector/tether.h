@@ -50,6 +50,9 @@ typedef struct cairn_tether_options {
     void *context;
 } cairn_tether_options;
 
+/* Sets the ports from "FIRST-LAST". Returns false if the text is no such range. */
+bool cairn_tether_parse_ports(const char *text, cairn_tether_options *options);
+
 /* To peers 0 .. peers - 1, none of them held yet; this process listens from now on, until it ends or forever: to close
  * this means for the others that it has ended. CAIRN_E_NOMEM; CAIRN_E_IO: errno says why,
  * ENODEV if the interface has no IPv4 address and EADDRINUSE if no port of the range is free. */

@@ -2,7 +2,6 @@
 #include "rank/membership/membership_parts.h"
 #include "rank/membership/stacks.h"
 
-#include "foundation/base/parse.h"
 #include "foundation/rundir/config.h"
 
 #include <stdlib.h>
@@ -22,25 +21,13 @@ void cairn_set_view_revision(cairn_process *p, uint64_t revision)
 
 /* ---------------------------------------------------------------- begin and end */
 
-/* "FIRST-LAST". */
-static bool parse_ports(const char *text, cairn_tether_options *sockets)
-{
-    uint32_t first = 0;
-    uint32_t last = 0;
-    const bool is_range = cairn_take_u32(&text, &first) && cairn_take_text(&text, "-") && cairn_take_u32(&text, &last);
-
-    sockets->first_port = (uint16_t)first;
-    sockets->last_port = (uint16_t)last;
-    return is_range && *text == '\0' && first > 0 && first <= last && last <= UINT16_MAX;
-}
-
 static cairn_status read_sockets(cairn_process *p, cairn_tether_options *sockets)
 {
     const char *ports = cairn_config_text(CONFIG_LIVENESS_PORTS);
 
     sockets->interface = cairn_config_text(CONFIG_LIVENESS_INTERFACE);
     sockets->loopback = cairn_link_is_one_host(p->link);
-    if (ports != NULL && !parse_ports(ports, sockets)) {
+    if (ports != NULL && !cairn_tether_parse_ports(ports, sockets)) {
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a range of ports such as 50000-50099: %s",
                           cairn_config_name(CONFIG_LIVENESS_PORTS), ports);
     }

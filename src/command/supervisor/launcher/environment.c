@@ -99,10 +99,16 @@ static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 static void describe_launch(const cairn_launch_plan *plan, cairn_command *command)
 {
     char spares[16] = "";
+    char lacks[16] = "";
     char tools[CAIRN_PATH_BYTES];
 
     if (plan->options->in_place) {
         (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
+    }
+    /* Ranks elsewhere warn of what the supervisor has not. */
+    if ((plan->options->transparent || plan->options->undo_files) &&
+        (!plan->traits->is_local || plan->options->container != NULL)) {
+        (void)snprintf(lacks, sizeof lacks, "%u", plan->traits->host_lacks);
     }
     cairn_command_setenv(command, cairn_config_name(CONFIG_LAUNCH), "%u", plan->number);
     pass_text(command, CONFIG_RUN, plan->run_id);
@@ -112,6 +118,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
     override(command, CONFIG_SPARES, spares);
+    override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
     override(command, CONFIG_INPUT, plan->input->reference);
     override(command, CONFIG_UNDO_FILES,

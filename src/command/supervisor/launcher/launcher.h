@@ -20,6 +20,7 @@ typedef struct cairn_launcher_traits {
     bool reports_rank_ends;            /* it prints how each rank ends while failures are tolerated */
     bool follows_hostfile;             /* it has no other list of hosts, so it numbers its daemons in that order */
     char no_sigterm[CAIRN_PATH_BYTES]; /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
+    uint32_t host_lacks;               /* the kernel features that this host lacks; set by supervisor/site.h */
 } cairn_launcher_traits;
 
 /* All that is needed to start one launch. */

@@ -55,6 +55,12 @@ const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES])
                : "resume.sbatch";
 }
 
+bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES])
+{
+    return cairn_resolve_installed(CAIRN_LIBEXEC "/check", directory) ||
+           cairn_resolve_installed("../libexec/check", directory);
+}
+
 /* In the build tree, the tools of --transparent lie where installed jobs would. */
 static bool is_job_name(const char *name)
 {

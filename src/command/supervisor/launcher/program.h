@@ -53,6 +53,8 @@ static inline bool cairn_program_is_native(const cairn_program *program)
 bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
+/* Finds the directory of the programs that `cairn check` launches. */
+bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES]);
 /* The path of the batch script that resumes a run, or just its name if it is not installed. */
 const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES]);
 /* Resolves an existing path that is relative to the directory of the running `cairn`. */

@@ -1,0 +1,279 @@
+#include "command/cli/check/check.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/host.h"
+#include "foundation/os/time.h"
+
+#include <cairn/version.h>
+
+#define REPORT_VERSION 1
+#define COLUMNS        100
+#define INDENT         24 /* of the text, behind the verdict and the topic */
+#define HOSTS_NAMED    3
+#define GROUPS_SHOWN   4 /* of one topic and verdict */
+
+/* In the order of the report. The trials follow, under the names of their modes. */
+static const char *const topics[] = {"launcher",  "mpi",        "memory", "kernel", "processors", "ports",
+                                     "directory", "visibility", "lock",   "space",  "speed"};
+#define TOPIC_COUNT (CAIRN_COUNT_OF(topics) + SITE_MODE_COUNT)
+
+/* Returns NULL for the trial of a mode that is not checked. */
+static const char *topic_at(const check *c, size_t index)
+{
+    if (index < CAIRN_COUNT_OF(topics)) {
+        return topics[index];
+    }
+    const cairn_site_mode mode = (cairn_site_mode)(index - CAIRN_COUNT_OF(topics));
+
+    return (c->settings->modes & SITE_BIT(mode)) != 0 ? cairn_site_mode_name(mode) : NULL;
+}
+
+void check_merge(check *c, const char *host, const json_t *results)
+{
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        json_t *const result = json_array_get(results, i);
+        char *const key = cairn_site_concerns(result, c->settings->modes) ? json_dumps(result, JSON_COMPACT) : NULL;
+
+        if (key != NULL && json_object_get(c->groups, key) == NULL) {
+            json_t *const group = json_copy(result);
+
+            (void)json_object_set_new(group, "hosts", json_array());
+            (void)json_array_append(c->results, group);
+            (void)json_object_set_new(c->groups, key, group);
+        }
+        if (key != NULL) {
+            (void)json_array_append_new(json_object_get(json_object_get(c->groups, key), "hosts"), json_string(host));
+        }
+        free(key);
+    }
+}
+
+static cairn_site_verdict worst_verdict(const check *c, unsigned modes, const char *topic)
+{
+    cairn_site_verdict worst = SITE_OK;
+
+    for (size_t i = 0; i < json_array_size(c->results); i++) {
+        const json_t *const result = json_array_get(c->results, i);
+
+        if (cairn_site_concerns(result, modes) && cairn_site_verdict_of(result) > worst &&
+            (topic == NULL || strcmp(topic, cairn_site_text(result, "topic")) == 0)) {
+            worst = cairn_site_verdict_of(result);
+        }
+    }
+    return worst;
+}
+
+bool check_is_impossible(const check *c, const char *topic)
+{
+    return worst_verdict(c, SITE_ALL_MODES, topic) == SITE_IMPOSSIBLE;
+}
+
+/* ---------------------------------------------------------------- the contents */
+
+static int compare_names(const void *one, const void *other)
+{
+    return strverscmp(json_string_value(*(json_t *const *)one), json_string_value(*(json_t *const *)other));
+}
+
+/* Hosts report in any order. */
+static void sort_hosts(json_t *result)
+{
+    const json_t *const hosts = json_object_get(result, "hosts");
+    const size_t count = json_array_size(hosts);
+    json_t **names = NULL;
+
+    if (count < 2 || !CAIRN_RESIZE(names, count)) {
+        return;
+    }
+    json_t *const sorted = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        names[i] = json_array_get(hosts, i);
+    }
+    qsort((void *)names, count, sizeof(json_t *), compare_names);
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append(sorted, names[i]);
+    }
+    (void)json_object_set_new(result, "hosts", sorted);
+    free((void *)names);
+}
+
+/* Sorts the results by topic, the worst first, and lists the topics that have none. */
+static void arrange(const check *c, json_t *results, json_t *untried)
+{
+    for (size_t t = 0; t < TOPIC_COUNT; t++) {
+        const char *const topic = topic_at(c, t);
+        const size_t before = json_array_size(results);
+
+        for (int verdict = SITE_IMPOSSIBLE; topic != NULL && verdict >= SITE_OK; verdict--) {
+            for (size_t i = 0; i < json_array_size(c->results); i++) {
+                json_t *const result = json_array_get(c->results, i);
+
+                if (strcmp(cairn_site_text(result, "topic"), topic) == 0 &&
+                    (int)cairn_site_verdict_of(result) == verdict) {
+                    sort_hosts(result);
+                    (void)json_array_append(results, result);
+                }
+            }
+        }
+        if (topic != NULL && json_array_size(results) == before) {
+            (void)json_array_append_new(untried, json_string(topic));
+        }
+    }
+}
+
+static json_t *describe(const check *c)
+{
+    json_t *const results = json_array();
+    json_t *const untried = json_array();
+    json_t *const modes = json_object();
+    char now[CAIRN_TIMESTAMP_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    arrange(c, results, untried);
+    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+        if ((c->settings->modes & SITE_BIT(mode)) != 0) {
+            (void)json_object_set_new(modes, cairn_site_mode_name(mode),
+                                      json_string(cairn_site_verdict_name(worst_verdict(c, SITE_BIT(mode), NULL))));
+        }
+    }
+    /* The launcher's arguments and the environment are left out, since they may hold secrets. */
+    return json_pack("{s:i, s:s, s:s, s:o, s:o, s:s, s:s, s:o, s:o, s:o, s:O?, s:O}", "format", REPORT_VERSION, "cairn",
+                     cairn_version(), "time", cairn_timestamp(now, time(NULL)), "host",
+                     cairn_site_string(cairn_host_name(host)), "dir", cairn_site_string(c->settings->dir), "launcher",
+                     c->settings->run.launcher, "verdict",
+                     cairn_site_verdict_name(worst_verdict(c, c->settings->modes, NULL)), "modes", modes, "results",
+                     results, "untried", untried, "advice", c->advice, "hosts", c->hosts);
+}
+
+/* ---------------------------------------------------------------- as text */
+
+/* Continues a line at INDENT, and breaks it between words. */
+static void print_wrapped(const char *text)
+{
+    for (int indent = 0; *text != '\0'; indent = INDENT) {
+        size_t length = strcspn(text, "\n");
+
+        if (length > COLUMNS - INDENT) {
+            const char *const space = memrchr(text, ' ', COLUMNS - INDENT + 1);
+
+            length = space != NULL && space > text ? (size_t)(space - text) : strcspn(text + 1, " \n") + 1;
+        }
+        printf("%*s%.*s\n", indent, "", (int)length, text);
+        text += length + strspn(text + length, " \n");
+    }
+}
+
+/* Appends "a, b, c and 997 more". */
+static void list_names(cairn_pack *text, const json_t *names, size_t most)
+{
+    const size_t count = json_array_size(names);
+    const size_t named = count <= most + 1 ? count : most;
+
+    for (size_t i = 0; i < named; i++) {
+        cairn_pack_printf(text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
+    }
+    if (named < count) {
+        cairn_pack_printf(text, " and %zu more", count - named);
+    }
+}
+
+static void print_line(const char *verdict, const char *topic, cairn_pack *text)
+{
+    printf("%-11s %-11s ", verdict, topic);
+    print_wrapped(cairn_pack_string(text) != NULL ? (const char *)text->data : "...");
+    free(text->data);
+}
+
+static void print_result(const check *c, const json_t *result)
+{
+    const json_t *const hosts = json_object_get(result, "hosts");
+    const char *const topic = cairn_site_text(result, "topic");
+    cairn_pack text = {0};
+
+    /* One host reads the free space for all. */
+    if (hosts != NULL && json_array_size(hosts) < json_object_size(c->hosts) && strcmp(topic, "space") != 0) {
+        list_names(&text, hosts, HOSTS_NAMED);
+        cairn_pack_printf(&text, ": ");
+    }
+    if (strcmp(topic, "kernel") == 0 && cairn_site_verdict_of(result) != SITE_OK) {
+        cairn_pack_printf(&text, "for ");
+        list_names(&text, json_object_get(result, "modes"), SITE_MODE_COUNT);
+        cairn_pack_printf(&text, ": ");
+    }
+    cairn_pack_printf(&text, "%s", cairn_site_text(result, "text"));
+    if (cairn_site_verdict_of(result) != SITE_OK) {
+        cairn_pack_printf(&text, "\ncure: %s", cairn_site_text(result, "cure"));
+    }
+    print_line(cairn_site_text(result, "verdict"), topic, &text);
+}
+
+static bool is_alike(const json_t *one, const json_t *other)
+{
+    return strcmp(cairn_site_text(one, "topic"), cairn_site_text(other, "topic")) == 0 &&
+           cairn_site_verdict_of(one) == cairn_site_verdict_of(other);
+}
+
+static void print_results(const check *c, const json_t *results)
+{
+    for (size_t first = 0, end = 0; first < json_array_size(results); first = end) {
+        const json_t *const result = json_array_get(results, first);
+        size_t partial = 0; /* results of only some hosts, of which there may be a thousand */
+
+        for (; end < json_array_size(results) && is_alike(result, json_array_get(results, end)); end++) {
+            const size_t hosts = json_array_size(json_object_get(json_array_get(results, end), "hosts"));
+
+            if (hosts == 0 || hosts == json_object_size(c->hosts) || ++partial <= GROUPS_SHOWN) {
+                print_result(c, json_array_get(results, end));
+            }
+        }
+        if (partial > GROUPS_SHOWN) {
+            cairn_pack text = {0};
+
+            cairn_pack_printf(&text, "and %zu more such results; --json has them all", partial - GROUPS_SHOWN);
+            print_line(cairn_site_text(result, "verdict"), cairn_site_text(result, "topic"), &text);
+        }
+    }
+}
+
+static void print_text(const check *c, json_t *report)
+{
+    const json_t *const untried = json_object_get(report, "untried");
+    const char *separator = "";
+    const char *mode;
+    json_t *verdict;
+
+    print_results(c, json_object_get(report, "results"));
+    if (json_array_size(untried) > 0) {
+        cairn_pack text = {0};
+
+        list_names(&text, untried, TOPIC_COUNT);
+        print_line("not tried", "", &text);
+    }
+    if (c->advice != NULL) {
+        check_print_advice(c->advice);
+    }
+    printf("\nIn %s:", c->settings->dir);
+    json_object_foreach(json_object_get(report, "modes"), mode, verdict)
+    {
+        printf("%s %s is %s", separator, strcmp(mode, cairn_site_mode_name(SITE_NAMED)) == 0 ? "named state" : mode,
+               json_string_value(verdict));
+        separator = ",";
+    }
+    printf(".\n");
+}
+
+int check_report(const check *c)
+{
+    static const int statuses[] = {CAIRN_EXIT_OK, CHECK_EXIT_WEAKER, CHECK_EXIT_IMPOSSIBLE};
+    json_t *const report = describe(c);
+    int status = CAIRN_EXIT_OK;
+
+    if (c->settings->json || report == NULL) {
+        status = cairn_cli_print_json("check", report);
+    } else {
+        print_text(c, report);
+        json_decref(report);
+    }
+    return status != CAIRN_EXIT_OK ? status : statuses[worst_verdict(c, c->settings->modes, NULL)];
+}

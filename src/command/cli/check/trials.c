@@ -1,0 +1,84 @@
+/* A real run of command/probe/trial, on all hosts and in DIR. Its only snapshot is requested from
+ * here, once it has begun. */
+#include "command/cli/check/check.h"
+
+#include "command/site/protocol.h"
+#include "foundation/os/child.h"
+#include "foundation/os/time.h"
+
+#include <math.h>
+
+typedef struct progress {
+    unsigned beginnings;
+    bool has_restarted, has_finished;
+} progress;
+
+static bool take_line(check_run *run, const char *line)
+{
+    progress *const seen = run->context;
+
+    if (strstr(line, TRIAL_BEGAN) != NULL) {
+        if (++seen->beginnings == 1) {
+            (void)kill(run->pid, SIGUSR1);
+        }
+        return true;
+    }
+    if (strstr(line, TRIAL_FINISHED) != NULL) {
+        seen->has_finished = true;
+        return true;
+    }
+    seen->has_restarted = seen->has_restarted || strstr(line, "; restart 1 of ") != NULL;
+    return false;
+}
+
+bool check_trial(check *c, cairn_site_mode mode, double deadline)
+{
+    static const char *const options[SITE_MODE_COUNT] = {"--mpi=no", "--undo-files", "--transparent"};
+    const char *const name = cairn_site_mode_name(mode);
+    const uint32_t hosts = (uint32_t)json_object_size(c->hosts);
+    const double began = cairn_monotonic();
+    char program[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    char files[CAIRN_PATH_BYTES];
+    progress seen = {0};
+
+    (void)cairn_path_join(program, c->programs, mode == SITE_TRANSPARENT ? "cairn-trial-plain" : "cairn-trial");
+    (void)cairn_path_format(dir, NULL, "%s/run-%s", c->in_dir.path, name);
+    (void)cairn_path_format(files, NULL, "%s/file-%s", c->in_dir.path, name);
+    check_run run = {
+        .dir = dir,
+        .ranks = c->ranks == 1 && c->settings->run.run.ranks == 0 ? 2 : c->ranks,
+        .container = mode == SITE_TRANSPARENT ? c->settings->run.run.container : NULL,
+        .arguments = CAIRN_ARGV("--restarts=2", options[mode], "--", program, dir, mode != SITE_NAMED ? files : NULL),
+        .deadline = deadline,
+        .take_line = take_line,
+        .context = &seen,
+    };
+
+    check_launch(c, &run);
+    /* All modes rest on what a run with named state does. */
+    cairn_site_result result = {name, SITE_IMPOSSIBLE,
+                                "cure the lines above; `cairn check --json` makes a report for a bug",
+                                mode == SITE_NAMED ? 0 : SITE_BIT(mode)};
+
+    if (run.exit_status == CAIRN_EXIT_OK && seen.has_finished && seen.beginnings == 1) {
+        result.verdict = SITE_OK;
+        cairn_site_add(c->results, result, "%s saved, killed and restored on %u host%s in %.1f s",
+                       mode == SITE_NAMED        ? "named state was"
+                       : mode == SITE_UNDO_FILES ? "named state and files were"
+                                                 : "whole processes and files were",
+                       hosts, cairn_plural(hosts), cairn_monotonic() - began);
+    } else if (run.exit_status < 0) {
+        result.cure = "cure the lines above; if it is only slow, give a longer --timeout";
+        cairn_site_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),
+                       seen.beginnings == 0 ? "has not begun"
+                       : seen.has_restarted ? "has not finished its restart"
+                                            : "has no snapshot",
+                       run.messages);
+    } else if (run.exit_status == CAIRN_EXIT_OK && seen.beginnings > 1) {
+        cairn_site_add(c->results, result, "the job started over instead of using its snapshot\n%s", run.messages);
+    } else {
+        cairn_site_add(c->results, result, "the job ended with exit status %d\n%s", run.exit_status, run.messages);
+    }
+    return result.verdict == SITE_OK;
+}

@@ -1,0 +1,56 @@
+/* cairn-probe: the MPI program with which `cairn check` tries every host (site/protocol.h). One
+ * rank of each host takes part. They take the same steps, and meet in probe_exchange.
+ *
+ *   main.c      the steps, of which those that may hang on a file system are last
+ *   exchange.c  the meetings, and all output
+ *   hosts.c     processors and ports
+ *   files.c     what hosts see of each other's files and locks
+ *   speed.c     free space and speed
+ *   trial/      the job that is killed and restored */
+#ifndef CAIRN_PROBE_PROBE_H
+#define CAIRN_PROBE_PROBE_H
+
+#include "command/site/local.h"
+#include "command/site/protocol.h"
+#include "foundation/os/host.h"
+
+#include <mpi.h>
+
+#define PROBE_POLL_SECONDS 0.002
+
+typedef struct probe {
+    const char *dir; /* NULL: there is none */
+    unsigned modes;
+    uint64_t wanted; /* --memory, or 0 */
+    double timeout;
+
+    char name[CAIRN_HOST_NAME_BYTES];
+    uint32_t lacking; /* features of the kernel */
+    MPI_Comm hosts;
+    int self, count;
+    int *ranks;      /* of each host in MPI_COMM_WORLD; NULL while `hosts` is that */
+    uint64_t memory; /* that the job saves on this host */
+    /* These are reported, and emptied, by the next exchange. */
+    json_t *results, *facts;
+} probe;
+
+/* --- exchange.c --- */
+/* Prints and frees a line. */
+void probe_print(json_t *line);
+void probe_step(const probe *p, const char *topic);
+/* Takes over `value`, and returns an array with that of each host. If a host does not arrive in
+ * time, the first one reports that and ends all. */
+json_t *probe_exchange(probe *p, json_t *value);
+/* An exchange that returns whether `holds` is true on all hosts. */
+bool probe_agree(probe *p, bool holds);
+
+/* --- the steps --- */
+void probe_processors(probe *p);
+void probe_ports(probe *p);
+/* Returns whether all hosts can write the same directory, which the following steps need. */
+bool probe_directory(probe *p);
+void probe_visibility(probe *p);
+void probe_lock(probe *p);
+void probe_space_and_speed(probe *p);
+
+#endif

@@ -1,0 +1,280 @@
+#include "command/site/local.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/host/features.h"
+#include "foundation/os/host/reserve.h"
+#include "foundation/os/memory/available.h"
+#include "foundation/os/path.h"
+#include "foundation/rundir/config.h"
+
+#include <errno.h>
+#include <gnu/libc-version.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
+
+#define MIB          (UINT64_C(1) << 20)
+#define MEMORY_SMALL (128 * MIB) /* a few ranks with Open MPI and HDF5 need that without any state */
+#define SPACE_SMALL  (4 * MIB)   /* for the logs of consensus, and two tiny snapshots */
+#define LOCKED_SMALL (64 * MIB)
+#define FILES_FEW    100
+
+/* ---------------------------------------------------------------- the kernel */
+
+/* Adds one result for all modes that a lack affects alike. */
+static void judge_feature(json_t *results, uint32_t lacking, cairn_feature feature, unsigned modes)
+{
+    static const cairn_feature_mode counterparts[] = {CAIRN_FOR_NAMED_STATE, CAIRN_FOR_UNDO_FILES,
+                                                      CAIRN_FOR_TRANSPARENT};
+    cairn_feature_verdict verdicts[SITE_MODE_COUNT];
+
+    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+        verdicts[mode] = cairn_feature_judge(lacking, feature, counterparts[mode]);
+    }
+    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+        const cairn_feature_verdict *const verdict = &verdicts[mode];
+        cairn_site_result result = {"kernel", verdict->level == CAIRN_FEATURE_WEAKER ? SITE_WEAKER : SITE_IMPOSSIBLE,
+                                    verdict->cure, 0};
+
+        if ((modes & SITE_BIT(mode)) == 0 || verdict->level == CAIRN_FEATURE_OK) {
+            continue;
+        }
+        for (cairn_site_mode other = mode; other < SITE_MODE_COUNT; other++) {
+            result.modes |= strcmp(verdicts[other].text, verdict->text) == 0 ? modes & SITE_BIT(other) : 0;
+        }
+        modes &= ~result.modes;
+        cairn_site_add(results, result, "%s", verdict->text);
+    }
+}
+
+void cairn_site_judge_kernel(json_t *results, uint32_t lacking, unsigned modes)
+{
+    char names[200] = "";
+
+    for (cairn_feature feature = 0; feature < CAIRN_FEATURES; feature++) {
+        const cairn_feature_verdict verdict = cairn_feature_judge(lacking, feature, CAIRN_FOR_NAMED_STATE);
+
+        judge_feature(results, lacking, feature, modes);
+        if (!verdict.is_lacking) {
+            (void)cairn_text_append(names, sizeof names, "%s%s", names[0] != '\0' ? ", " : "", verdict.name);
+        }
+    }
+    SITE_ADD_OK(results, "kernel", "has %s", names[0] != '\0' ? names : "all that named state needs");
+}
+
+/* ---------------------------------------------------------------- memory */
+
+typedef struct memory_limit {
+    uint64_t bytes;
+    const char *source, *cure;
+} memory_limit;
+
+static uint64_t resource_limit(int resource)
+{
+    struct rlimit limit;
+
+    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
+}
+
+/* Slurm may enforce this by polling, without a control group. 0 stands for all of the node. */
+static uint64_t slurm_limit(void)
+{
+    const uint64_t per_cpu = cairn_leading_u64(getenv("SLURM_MEM_PER_CPU"), 0);
+    const uint64_t mebibytes =
+        cairn_leading_u64(getenv("SLURM_MEM_PER_NODE"), per_cpu * cairn_leading_u64(getenv("SLURM_CPUS_ON_NODE"), 0));
+
+    return mebibytes > 0 && mebibytes < UINT64_MAX / MIB ? mebibytes * MIB : UINT64_MAX;
+}
+
+static memory_limit lowest_limit(void)
+{
+    const uint64_t installed = cairn_memory_installed("");
+    const memory_limit limits[] = {
+        {installed > 0 ? installed : UINT64_MAX, "the host's memory", "use more hosts"},
+        {slurm_limit(), "Slurm's limit", "ask Slurm for more with --mem"},
+        {cairn_memory_group_limit(""), "the control group's limit", "raise the limit of the job or the container"},
+        {resource_limit(RLIMIT_AS), "ulimit -v, for each process", "raise ulimit -v"},
+        {resource_limit(RLIMIT_DATA), "ulimit -d, for each process", "raise ulimit -d"},
+    };
+    memory_limit lowest = limits[0];
+
+    for (size_t i = 1; i < CAIRN_COUNT_OF(limits); i++) {
+        lowest = limits[i].bytes < lowest.bytes ? limits[i] : lowest;
+    }
+    return lowest;
+}
+
+uint64_t cairn_site_try_memory(json_t *results, uint64_t wanted)
+{
+    const memory_limit limit = lowest_limit();
+    const bool is_per_process = cairn_starts_with(limit.source, "ulimit");
+    char size[CAIRN_SIZE_TEXT_BYTES];
+    char other[CAIRN_SIZE_TEXT_BYTES];
+    char cure[200];
+
+    (void)cairn_format_bytes(size, limit.bytes);
+    if (limit.bytes == UINT64_MAX) {
+        SITE_ADD_WEAKER(results, "memory", "mount /proc", "the size of the memory cannot be read");
+        return 0;
+    }
+    if (wanted > limit.bytes && !is_per_process) {
+        SITE_ADD_IMPOSSIBLE(results, "memory", limit.cure, "%s (%s) is less than the job's %s", size, limit.source,
+                            cairn_format_bytes(other, wanted));
+    } else if (wanted > limit.bytes / 2) {
+        (void)snprintf(cure, sizeof cure, "%s, or run named state with --no-copy", limit.cure);
+        SITE_ADD_WEAKER(results, "memory", cure,
+                        "%s (%s) does not hold the job's %s and the copy that a snapshot makes", size, limit.source,
+                        cairn_format_bytes(other, wanted));
+    } else if (limit.bytes < MEMORY_SMALL) {
+        SITE_ADD_WEAKER(results, "memory", limit.cure, "%s (%s) leaves little for the copy that a snapshot makes", size,
+                        limit.source);
+    } else {
+        SITE_ADD_OK(results, "memory", "%s (%s); a snapshot copies what it saves, so up to %s", size, limit.source,
+                    cairn_format_bytes(other, limit.bytes / 2));
+    }
+    return limit.bytes;
+}
+
+void cairn_site_try_locked_memory(json_t *results)
+{
+    const uint64_t limit = resource_limit(RLIMIT_MEMLOCK);
+    cairn_dir devices = cairn_dir_open("/sys/class/infiniband");
+    char size[CAIRN_SIZE_TEXT_BYTES];
+
+    if (cairn_dir_next(&devices) && limit < LOCKED_SMALL) {
+        SITE_ADD_WEAKER(results, "mpi", "set ulimit -l unlimited for the ranks",
+                        "RDMA may lock only %s of memory, with which UCX can hang", cairn_format_bytes(size, limit));
+    }
+    cairn_dir_close(&devices);
+}
+
+/* ---------------------------------------------------------------- space */
+
+static void judge_space(json_t *results, const char *text, uint64_t usable, uint64_t snapshot, bool is_certain)
+{
+    const uint64_t copies = (uint64_t)cairn_config_number(CONFIG_KEEP, CAIRN_KEEP_DEFAULT) + 1;
+    char size[CAIRN_SIZE_TEXT_BYTES];
+    char most[CAIRN_SIZE_TEXT_BYTES];
+
+    (void)cairn_format_bytes(size, snapshot);
+    (void)cairn_format_bytes(most, usable / copies);
+    if (usable < SPACE_SMALL) {
+        SITE_ADD_IMPOSSIBLE(results, "space", "free some space, or choose another DIR", "%s: too little for snapshots",
+                            text);
+    } else if (snapshot <= usable / copies) {
+        SITE_ADD_OK(results, "space", "%s", text);
+    } else if (!is_certain) {
+        SITE_ADD_WEAKER(results, "space", "if the job saves more, choose another DIR; --memory gives its real size",
+                        "%s: enough for snapshots of %s, but the hosts have %s of memory", text, most, size);
+    } else if (snapshot <= usable / 2) {
+        SITE_ADD_WEAKER(results, "space", "run with --keep 1, or choose another DIR",
+                        "%s: not enough for %u snapshots of %s", text, (unsigned)copies, size);
+    } else {
+        SITE_ADD_IMPOSSIBLE(results, "space", "free some space, or choose another DIR",
+                            "%s: not enough for a snapshot of %s and the next one", text, size);
+    }
+}
+
+uint64_t cairn_site_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain)
+{
+    const uint64_t largest_file = resource_limit(RLIMIT_FSIZE);
+    char size[CAIRN_SIZE_TEXT_BYTES];
+    char text[200] = "the file system reports no size";
+    cairn_disk_space space;
+
+    if (!cairn_space_read(dir, &space)) {
+        (void)snprintf(text, sizeof text, "the free space cannot be read: %s", strerror(errno));
+    } else if (space.bytes.free != CAIRN_SPACE_UNLIMITED) {
+        (void)snprintf(text, sizeof text, "%s are free (%s%s)", cairn_format_bytes(size, space.bytes.free),
+                       cairn_space_limit_name(space.bytes.limit),
+                       space.may_hide_quotas ? "; a quota may allow less" : "");
+    }
+    const cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT),
+                                   .snapshot_bytes = snapshot};
+    const uint64_t reserved = cairn_reserve_bytes(&reserve, &space);
+    const uint64_t usable = space.bytes.free > reserved ? space.bytes.free - reserved : 0;
+
+    if (reserved > 0 && space.bytes.free != CAIRN_SPACE_UNLIMITED) {
+        (void)cairn_text_append(text, sizeof text, ", with a reserve of %s", cairn_format_bytes(size, reserved));
+    }
+    if (space.files.free < FILES_FEW) {
+        SITE_ADD_IMPOSSIBLE(results, "space", "remove files, or choose another DIR",
+                            "only %u more files can be created (%s)", (unsigned)space.files.free,
+                            cairn_space_limit_name(space.files.limit));
+        return 0;
+    }
+    judge_space(results, text, usable, snapshot, is_certain);
+    if (largest_file < snapshot) {
+        SITE_ADD_WEAKER(results, "space", "raise ulimit -f", "a file may have only %s, which a snapshot's may exceed",
+                        cairn_format_bytes(size, largest_file));
+    }
+    return usable < largest_file ? usable : largest_file;
+}
+
+/* ---------------------------------------------------------------- descriptions */
+
+json_t *cairn_site_describe_host(void)
+{
+    struct utsname system = {0};
+
+    (void)uname(&system);
+    return json_pack("{s:o, s:o, s:s}", "kernel", cairn_site_string(system.release), "machine",
+                     cairn_site_string(system.machine), "libc", gnu_get_libc_version());
+}
+
+static json_t *describe_options(char *options)
+{
+    static const char *const secrets[] = {"pass", "secret", "token", "key", "cred", "auth"};
+    char kept[1024] = "";
+
+    for (const char *option; (option = strsep(&options, ",")) != NULL;) {
+        bool is_secret = false;
+
+        for (size_t i = 0; i < CAIRN_COUNT_OF(secrets); i++) {
+            is_secret = is_secret || strcasestr(option, secrets[i]) != NULL;
+        }
+        if (!is_secret) {
+            (void)cairn_text_append(kept, sizeof kept, "%s%s", kept[0] != '\0' ? "," : "", option);
+        }
+    }
+    return cairn_site_string(kept);
+}
+
+/* A source such as a URL may have "USER:PASSWORD@" in it. Lustre's "ADDRESS@NETWORK" has no slash
+ * before the sign. */
+static const char *without_credentials(const char *source)
+{
+    const char *const sign = strrchr(source, '@');
+
+    return sign != NULL && strstr(source, "://") != NULL ? sign + 1 : source;
+}
+
+json_t *cairn_site_describe_mount(const char *path)
+{
+    char real[CAIRN_PATH_BYTES];
+    char line[2 * CAIRN_PATH_BYTES];
+    FILE *const mounts = realpath(path, real) != NULL ? setmntent("/proc/self/mounts", "re") : NULL;
+    json_t *found = json_null();
+    struct mntent entry;
+
+    /* A later mount hides an earlier one. */
+    while (mounts != NULL && getmntent_r(mounts, &entry, line, sizeof line) != NULL) {
+        const bool is_root = strcmp(entry.mnt_dir, "/") == 0;
+
+        if (is_root ? strlen(cairn_site_text(found, "path")) <= 1 : cairn_path_is_within(real, entry.mnt_dir)) {
+            json_decref(found);
+            found = json_pack("{s:o, s:o, s:o, s:o}", "path", cairn_site_string(entry.mnt_dir), "type",
+                              cairn_site_string(entry.mnt_type), "source",
+                              cairn_site_string(without_credentials(entry.mnt_fsname)), "options",
+                              describe_options(entry.mnt_opts));
+        }
+    }
+    if (mounts != NULL) {
+        (void)endmntent(mounts);
+    }
+    return found;
+}

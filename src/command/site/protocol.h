@@ -1,0 +1,28 @@
+/* What `cairn check` and the programs that it launches (command/probe) agree on. */
+#ifndef CAIRN_SITE_PROTOCOL_H
+#define CAIRN_SITE_PROTOCOL_H
+
+/* cairn-probe DIRECTORY MODES MEMORY SECONDS
+ *
+ *   DIRECTORY  an empty one on DIR's file system, or PROBE_NO_DIRECTORY
+ *   MODES      the set of cairn_site_mode that is checked
+ *   MEMORY     the bytes that the job saves on each host; 0: the host's limit
+ *   SECONDS    how long to wait for something that should happen at once
+ *
+ * It prints lines of PROBE_PREFIX and a JSON object:
+ *
+ *   {"started": HOST, "rank": N, "results": []}  every rank, before MPI_Init
+ *   {"step": TOPIC}                              this is tried next
+ *   {"host": HOST, "results": [], "facts": {}}   what a host has found in a step
+ *   {"silent": [RANK...]}                        these have not finished the step; nothing follows
+ *   {"done": true} */
+#define PROBE_PREFIX       "cairn-probe: "
+#define PROBE_NO_DIRECTORY "none"
+
+/* cairn-trial DIR [FILES], and cairn-trial-plain, which knows nothing of Cairn. FILES begins the
+ * paths of files that must roll back. It waits for snapshot 1, and then a rank kills
+ * itself. Its messages go to standard error, which does not roll back. */
+#define TRIAL_BEGAN    "cairn-trial: began"
+#define TRIAL_FINISHED "cairn-trial: finished"
+
+#endif
