@@ -361,7 +361,7 @@ static void lists_survive_bytes(void)
     for (uint64_t i = 0; i < 20; i++) {
         char path[60];
         (void)snprintf(path, sizeof path, i % 2 == 0 ? "/here/spill/%llu" : "/tmp/%llu", (unsigned long long)i);
-        CU_ASSERT_FATAL(cairn_runs_add(&runs, (cairn_run){strdup(path), i, i + 1, i + 2, i % 3 == 0}) == CAIRN_OK);
+        CU_ASSERT_FATAL(cairn_runs_add(&runs, (cairn_run){strdup(path), i, i + 1, i + 2, i % 3 == 0, 0}) == CAIRN_OK);
     }
     cairn_runs_pack(&runs, "/here/spill", &pack);
     cairn_unpack unpack = {.data = pack.data, .bytes = pack.bytes};
