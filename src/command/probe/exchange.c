@@ -153,7 +153,7 @@ static json_t *broadcast(const probe *p, json_t *values)
 
 json_t *probe_exchange(probe *p, json_t *value)
 {
-    json_t *const message = allocated(json_pack("{s:o, s:o, s:o, s:o}", "host", cairn_site_string(p->name), "results",
+    json_t *const message = allocated(json_pack("{s:o, s:o, s:o, s:o}", "host", cairn_probe_string(p->name), "results",
                                                 p->results, "facts", p->facts, "value", value));
 
     p->results = json_array();

@@ -91,8 +91,8 @@ bool probe_directory(probe *p)
     bool is_usable = false;
 
     probe_step(p, "directory");
-    json_t *const mount = cairn_site_describe_mount(cairn_path_parent(parent, p->dir));
-    const char *const type = json_is_object(mount) ? cairn_site_text(mount, "type") : "an unknown file system";
+    json_t *const mount = cairn_probe_describe_mount(cairn_path_parent(parent, p->dir));
+    const char *const type = json_is_object(mount) ? cairn_probe_text(mount, "type") : "an unknown file system";
 
     if (!await_directory(p)) {
         SITE_ADD_IMPOSSIBLE(p->results, "directory", "choose a DIR that all hosts have mounted at the same path",

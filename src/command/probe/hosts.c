@@ -30,7 +30,7 @@ static const char *read_model(char *text, size_t capacity)
 /* Applies the test of a restore to an image from each other host. Returns whether all pass. */
 static bool accepts_all_images(probe *p)
 {
-    json_t *const own = json_pack("{s:o}", "host", cairn_site_string(p->name));
+    json_t *const own = json_pack("{s:o}", "host", cairn_probe_string(p->name));
     cairn_pack section = {0};
     cairn_error error;
     bool accepts = true;
@@ -46,12 +46,12 @@ static bool accepts_all_images(probe *p)
 
         accepts = cairn_cpu_check(other, bytes, false, &error) == CAIRN_OK;
         if (!accepts) {
-            const cairn_site_result result = {"processors", SITE_WEAKER,
-                                              "run on hosts of one kind, as with Slurm's --constraint",
-                                              SITE_BIT(SITE_TRANSPARENT)};
+            const cairn_probe_result result = {"processors", SITE_WEAKER,
+                                               "run on hosts of one kind, as with Slurm's --constraint",
+                                               SITE_BIT(SITE_TRANSPARENT)};
 
-            cairn_site_add(p->results, result, "a process from %s cannot be restored here: %s",
-                           cairn_site_text(json_array_get(all, i), "host"), error.text);
+            cairn_probe_add(p->results, result, "a process from %s cannot be restored here: %s",
+                            cairn_probe_text(json_array_get(all, i), "host"), error.text);
         }
         free(other);
     }
@@ -73,7 +73,7 @@ void probe_processors(probe *p)
     const char *const model = read_model(text, sizeof text);
 
     probe_step(p, "processors");
-    (void)json_object_set_new(p->facts, "processor", cairn_site_string(model));
+    (void)json_object_set_new(p->facts, "processor", cairn_probe_string(model));
     if (!compares || accepts_all_images(p)) {
         SITE_ADD_OK(p->results, "processors", "%s%s", model,
                     compares ? "; runs the processes of every other host" : "");

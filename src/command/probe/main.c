@@ -60,22 +60,22 @@ static void probe_mpi(probe *p)
     (void)MPI_Get_library_version(version, &length);
     version[strcspn(version, ",\n")] = '\0';
     SITE_ADD_OK(p->results, "mpi", "%s%s", version, p->count > 1 ? " carries messages between the hosts" : " starts");
-    (void)json_object_update_new(p->facts, cairn_site_describe_host());
-    (void)json_object_set_new(p->facts, "mpi", cairn_site_string(version));
+    (void)json_object_update_new(p->facts, cairn_probe_describe_host());
+    (void)json_object_set_new(p->facts, "mpi", cairn_probe_string(version));
     (void)probe_agree(p, true);
 }
 
 static void probe_host(probe *p)
 {
     probe_step(p, "memory");
-    const uint64_t limit = cairn_site_try_memory(p->results, p->wanted);
+    const uint64_t limit = cairn_probe_try_memory(p->results, p->wanted);
 
     p->memory = p->wanted > 0 ? p->wanted : limit;
     (void)json_object_set_new(p->facts, "memory_limit", json_integer((json_int_t)limit));
     (void)probe_agree(p, true);
 
     probe_step(p, "kernel");
-    cairn_site_judge_kernel(p->results, p->lacking, p->modes);
+    cairn_probe_judge_kernel(p->results, p->lacking, p->modes);
     (void)probe_agree(p, true);
 }
 
@@ -100,8 +100,8 @@ static void announce(probe *p)
 {
     json_t *const results = json_array();
 
-    cairn_site_try_locked_memory(results);
-    probe_print(json_pack("{s:o, s:I, s:o}", "started", cairn_site_string(cairn_host_name(p->name)), "rank",
+    cairn_probe_try_locked_memory(results);
+    probe_print(json_pack("{s:o, s:I, s:o}", "started", cairn_probe_string(cairn_host_name(p->name)), "rank",
                           (json_int_t)cairn_leading_u64(getenv("PMIX_RANK"), 0), "results", results));
 }
 

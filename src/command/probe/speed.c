@@ -35,7 +35,7 @@ static uint64_t probe_space(probe *p)
     }
     json_decref(sizes);
     if (p->self == 0) {
-        usable = cairn_site_try_space(p->results, p->dir, (uint64_t)fmin(snapshot, 0x1p62), p->wanted > 0);
+        usable = cairn_probe_try_space(p->results, p->dir, (uint64_t)fmin(snapshot, 0x1p62), p->wanted > 0);
     }
     json_t *const all = probe_exchange(p, json_integer((json_int_t)least(usable, INT64_MAX)));
 

@@ -32,26 +32,26 @@ static void judge_feature(json_t *results, uint32_t lacking, cairn_feature featu
                                                       CAIRN_FOR_TRANSPARENT};
     cairn_feature_verdict verdicts[SITE_MODE_COUNT];
 
-    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+    for (cairn_probe_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
         verdicts[mode] = cairn_feature_judge(lacking, feature, counterparts[mode]);
     }
-    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+    for (cairn_probe_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
         const cairn_feature_verdict *const verdict = &verdicts[mode];
-        cairn_site_result result = {"kernel", verdict->level == CAIRN_FEATURE_WEAKER ? SITE_WEAKER : SITE_IMPOSSIBLE,
-                                    verdict->cure, 0};
+        cairn_probe_result result = {"kernel", verdict->level == CAIRN_FEATURE_WEAKER ? SITE_WEAKER : SITE_IMPOSSIBLE,
+                                     verdict->cure, 0};
 
         if ((modes & SITE_BIT(mode)) == 0 || verdict->level == CAIRN_FEATURE_OK) {
             continue;
         }
-        for (cairn_site_mode other = mode; other < SITE_MODE_COUNT; other++) {
+        for (cairn_probe_mode other = mode; other < SITE_MODE_COUNT; other++) {
             result.modes |= strcmp(verdicts[other].text, verdict->text) == 0 ? modes & SITE_BIT(other) : 0;
         }
         modes &= ~result.modes;
-        cairn_site_add(results, result, "%s", verdict->text);
+        cairn_probe_add(results, result, "%s", verdict->text);
     }
 }
 
-void cairn_site_judge_kernel(json_t *results, uint32_t lacking, unsigned modes)
+void cairn_probe_judge_kernel(json_t *results, uint32_t lacking, unsigned modes)
 {
     char names[200] = "";
 
@@ -108,7 +108,7 @@ static memory_limit lowest_limit(void)
     return lowest;
 }
 
-uint64_t cairn_site_try_memory(json_t *results, uint64_t wanted)
+uint64_t cairn_probe_try_memory(json_t *results, uint64_t wanted)
 {
     const memory_limit limit = lowest_limit();
     const bool is_per_process = cairn_starts_with(limit.source, "ulimit");
@@ -139,7 +139,7 @@ uint64_t cairn_site_try_memory(json_t *results, uint64_t wanted)
     return limit.bytes;
 }
 
-void cairn_site_try_locked_memory(json_t *results)
+void cairn_probe_try_locked_memory(json_t *results)
 {
     const uint64_t limit = resource_limit(RLIMIT_MEMLOCK);
     cairn_dir devices = cairn_dir_open("/sys/class/infiniband");
@@ -179,7 +179,7 @@ static void judge_space(json_t *results, const char *text, uint64_t usable, uint
     }
 }
 
-uint64_t cairn_site_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain)
+uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain)
 {
     const uint64_t largest_file = resource_limit(RLIMIT_FSIZE);
     char size[CAIRN_SIZE_TEXT_BYTES];
@@ -217,13 +217,13 @@ uint64_t cairn_site_try_space(json_t *results, const char *dir, uint64_t snapsho
 
 /* ---------------------------------------------------------------- descriptions */
 
-json_t *cairn_site_describe_host(void)
+json_t *cairn_probe_describe_host(void)
 {
     struct utsname system = {0};
 
     (void)uname(&system);
-    return json_pack("{s:o, s:o, s:s}", "kernel", cairn_site_string(system.release), "machine",
-                     cairn_site_string(system.machine), "libc", gnu_get_libc_version());
+    return json_pack("{s:o, s:o, s:s}", "kernel", cairn_probe_string(system.release), "machine",
+                     cairn_probe_string(system.machine), "libc", gnu_get_libc_version());
 }
 
 static json_t *describe_options(char *options)
@@ -241,7 +241,7 @@ static json_t *describe_options(char *options)
             (void)cairn_text_append(kept, sizeof kept, "%s%s", kept[0] != '\0' ? "," : "", option);
         }
     }
-    return cairn_site_string(kept);
+    return cairn_probe_string(kept);
 }
 
 /* A source such as a URL may have "USER:PASSWORD@" in it. Lustre's "ADDRESS@NETWORK" has no slash
@@ -253,7 +253,7 @@ static const char *without_credentials(const char *source)
     return sign != NULL && strstr(source, "://") != NULL ? sign + 1 : source;
 }
 
-json_t *cairn_site_describe_mount(const char *path)
+json_t *cairn_probe_describe_mount(const char *path)
 {
     char real[CAIRN_PATH_BYTES];
     char line[2 * CAIRN_PATH_BYTES];
@@ -265,11 +265,11 @@ json_t *cairn_site_describe_mount(const char *path)
     while (mounts != NULL && getmntent_r(mounts, &entry, line, sizeof line) != NULL) {
         const bool is_root = strcmp(entry.mnt_dir, "/") == 0;
 
-        if (is_root ? strlen(cairn_site_text(found, "path")) <= 1 : cairn_path_is_within(real, entry.mnt_dir)) {
+        if (is_root ? strlen(cairn_probe_text(found, "path")) <= 1 : cairn_path_is_within(real, entry.mnt_dir)) {
             json_decref(found);
-            found = json_pack("{s:o, s:o, s:o, s:o}", "path", cairn_site_string(entry.mnt_dir), "type",
-                              cairn_site_string(entry.mnt_type), "source",
-                              cairn_site_string(without_credentials(entry.mnt_fsname)), "options",
+            found = json_pack("{s:o, s:o, s:o, s:o}", "path", cairn_probe_string(entry.mnt_dir), "type",
+                              cairn_probe_string(entry.mnt_type), "source",
+                              cairn_probe_string(without_credentials(entry.mnt_fsname)), "options",
                               describe_options(entry.mnt_opts));
         }
     }

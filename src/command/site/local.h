@@ -8,21 +8,21 @@
 #include <stdint.h>
 
 /* `lacking`: from cairn_features_lacking on this host. Only `modes` are judged. */
-void cairn_site_judge_kernel(json_t *results, uint32_t lacking, unsigned modes);
+void cairn_probe_judge_kernel(json_t *results, uint32_t lacking, unsigned modes);
 /* Adds a result only if the host has RDMA devices, and too little memory may be locked for them. */
-void cairn_site_try_locked_memory(json_t *results);
+void cairn_probe_try_locked_memory(json_t *results);
 
 /* `wanted`: what a job saves on this host, or 0 if that is unknown. Returns the host's limit. */
-uint64_t cairn_site_try_memory(json_t *results, uint64_t wanted);
+uint64_t cairn_probe_try_memory(json_t *results, uint64_t wanted);
 
 /* `snapshot`: the size of one, or 0. Without `is_certain` it is only an upper bound. Returns the
  * bytes that snapshots may take. */
-uint64_t cairn_site_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain);
+uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain);
 
 /* For bug reports: {"kernel", "machine", "libc"}. */
-json_t *cairn_site_describe_host(void);
+json_t *cairn_probe_describe_host(void);
 /* The mount that holds a path, as {"path", "type", "source", "options"}, or JSON's null. Options
  * that may be credentials are left out. */
-json_t *cairn_site_describe_mount(const char *path);
+json_t *cairn_probe_describe_mount(const char *path);
 
 #endif

@@ -5,7 +5,7 @@
 /* cairn-probe DIRECTORY MODES MEMORY SECONDS
  *
  *   DIRECTORY  an empty one on DIR's file system, or PROBE_NO_DIRECTORY
- *   MODES      the set of cairn_site_mode that is checked
+ *   MODES      the set of cairn_probe_mode that is checked
  *   MEMORY     the bytes that the job saves on each host; 0: the host's limit
  *   SECONDS    how long to wait for something that should happen at once
  *

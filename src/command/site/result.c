@@ -6,21 +6,21 @@
 
 #define TEXT_BYTES 2048
 
-const char *cairn_site_verdict_name(cairn_site_verdict verdict)
+const char *cairn_probe_verdict_name(cairn_probe_verdict verdict)
 {
     static const char *const names[] = {"ok", "weaker", "impossible"};
 
     return names[verdict];
 }
 
-const char *cairn_site_mode_name(cairn_site_mode mode)
+const char *cairn_probe_mode_name(cairn_probe_mode mode)
 {
     static const char *const names[SITE_MODE_COUNT] = {"named", "undo-files", "transparent"};
 
     return names[mode];
 }
 
-json_t *cairn_site_string(const char *text)
+json_t *cairn_probe_string(const char *text)
 {
     json_t *const string = json_string(text);
     char plain[TEXT_BYTES];
@@ -35,7 +35,7 @@ json_t *cairn_site_string(const char *text)
     return json_string(plain);
 }
 
-void cairn_site_add(json_t *results, cairn_site_result result, const char *format, ...)
+void cairn_probe_add(json_t *results, cairn_probe_result result, const char *format, ...)
 {
     json_t *const modes = json_array();
     char text[TEXT_BYTES];
@@ -44,46 +44,46 @@ void cairn_site_add(json_t *results, cairn_site_result result, const char *forma
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+    for (cairn_probe_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
         if (result.modes == 0 || (result.modes & SITE_BIT(mode)) != 0) {
-            (void)json_array_append_new(modes, json_string(cairn_site_mode_name(mode)));
+            (void)json_array_append_new(modes, json_string(cairn_probe_mode_name(mode)));
         }
     }
     json_t *const cure =
-        result.verdict != SITE_OK && result.cure != NULL ? cairn_site_string(result.cure) : json_null();
+        result.verdict != SITE_OK && result.cure != NULL ? cairn_probe_string(result.cure) : json_null();
 
     (void)json_array_append_new(results, json_pack("{s:s, s:s, s:o, s:o, s:o}", "topic", result.topic, "verdict",
-                                                   cairn_site_verdict_name(result.verdict), "text",
-                                                   cairn_site_string(text), "cure", cure, "modes", modes));
+                                                   cairn_probe_verdict_name(result.verdict), "text",
+                                                   cairn_probe_string(text), "cure", cure, "modes", modes));
 }
 
-const char *cairn_site_text(const json_t *object, const char *name)
+const char *cairn_probe_text(const json_t *object, const char *name)
 {
     const char *const text = json_string_value(json_object_get(object, name));
 
     return text != NULL ? text : "";
 }
 
-cairn_site_verdict cairn_site_verdict_of(const json_t *result)
+cairn_probe_verdict cairn_probe_verdict_of(const json_t *result)
 {
-    cairn_site_verdict verdict = SITE_OK;
+    cairn_probe_verdict verdict = SITE_OK;
 
     while (verdict < SITE_IMPOSSIBLE &&
-           strcmp(cairn_site_text(result, "verdict"), cairn_site_verdict_name(verdict)) != 0) {
+           strcmp(cairn_probe_text(result, "verdict"), cairn_probe_verdict_name(verdict)) != 0) {
         verdict++;
     }
     return verdict;
 }
 
-bool cairn_site_concerns(const json_t *result, unsigned modes)
+bool cairn_probe_concerns(const json_t *result, unsigned modes)
 {
     const json_t *const names = json_object_get(result, "modes");
 
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *const name = json_string_value(json_array_get(names, i));
 
-        for (cairn_site_mode mode = 0; name != NULL && mode < SITE_MODE_COUNT; mode++) {
-            if ((modes & SITE_BIT(mode)) != 0 && strcmp(name, cairn_site_mode_name(mode)) == 0) {
+        for (cairn_probe_mode mode = 0; name != NULL && mode < SITE_MODE_COUNT; mode++) {
+            if ((modes & SITE_BIT(mode)) != 0 && strcmp(name, cairn_probe_mode_name(mode)) == 0) {
                 return true;
             }
         }

@@ -7,42 +7,42 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-typedef enum cairn_site_verdict { SITE_OK, SITE_WEAKER, SITE_IMPOSSIBLE } cairn_site_verdict;
+typedef enum cairn_probe_verdict { SITE_OK, SITE_WEAKER, SITE_IMPOSSIBLE } cairn_probe_verdict;
 
 /* The ways to run a job. A set of them has the bit SITE_BIT of each. */
-typedef enum cairn_site_mode { SITE_NAMED, SITE_UNDO_FILES, SITE_TRANSPARENT, SITE_MODE_COUNT } cairn_site_mode;
+typedef enum cairn_probe_mode { SITE_NAMED, SITE_UNDO_FILES, SITE_TRANSPARENT, SITE_MODE_COUNT } cairn_probe_mode;
 #define SITE_BIT(mode) (1U << (mode))
 #define SITE_ALL_MODES (SITE_BIT(SITE_MODE_COUNT) - 1)
 
 /* Begins the line in which `cairn run` shows a result. */
 #define SITE_WARNING "warning: this site's "
 
-typedef struct cairn_site_result {
+typedef struct cairn_probe_result {
     const char *topic;
-    cairn_site_verdict verdict;
+    cairn_probe_verdict verdict;
     const char *cure; /* of all that is not ok */
     unsigned modes;   /* that it concerns; 0: all */
-} cairn_site_result;
+} cairn_probe_result;
 
 /* Equal results of many hosts are shown once, so the text should not name its own host. */
-void cairn_site_add(json_t *results, cairn_site_result result, const char *format, ...) CAIRN_PRINTF(3, 4);
+void cairn_probe_add(json_t *results, cairn_probe_result result, const char *format, ...) CAIRN_PRINTF(3, 4);
 
 #define SITE_ADD_OK(results, topic, ...)                                                                               \
-    cairn_site_add(results, (cairn_site_result){topic, SITE_OK, NULL, 0}, __VA_ARGS__)
+    cairn_probe_add(results, (cairn_probe_result){topic, SITE_OK, NULL, 0}, __VA_ARGS__)
 #define SITE_ADD_WEAKER(results, topic, cure, ...)                                                                     \
-    cairn_site_add(results, (cairn_site_result){topic, SITE_WEAKER, cure, 0}, __VA_ARGS__)
+    cairn_probe_add(results, (cairn_probe_result){topic, SITE_WEAKER, cure, 0}, __VA_ARGS__)
 #define SITE_ADD_IMPOSSIBLE(results, topic, cure, ...)                                                                 \
-    cairn_site_add(results, (cairn_site_result){topic, SITE_IMPOSSIBLE, cure, 0}, __VA_ARGS__)
+    cairn_probe_add(results, (cairn_probe_result){topic, SITE_IMPOSSIBLE, cure, 0}, __VA_ARGS__)
 
-const char *cairn_site_verdict_name(cairn_site_verdict verdict);
-const char *cairn_site_mode_name(cairn_site_mode mode);
+const char *cairn_probe_verdict_name(cairn_probe_verdict verdict);
+const char *cairn_probe_mode_name(cairn_probe_mode mode);
 
 /* An unknown verdict counts as SITE_IMPOSSIBLE. */
-cairn_site_verdict cairn_site_verdict_of(const json_t *result);
-bool cairn_site_concerns(const json_t *result, unsigned modes);
+cairn_probe_verdict cairn_probe_verdict_of(const json_t *result);
+bool cairn_probe_concerns(const json_t *result, unsigned modes);
 /* A string member of any object, or "". */
-const char *cairn_site_text(const json_t *object, const char *name);
+const char *cairn_probe_text(const json_t *object, const char *name);
 /* A JSON string. If the text is not UTF-8, it has '?' for each byte beyond ASCII. */
-json_t *cairn_site_string(const char *text);
+json_t *cairn_probe_string(const char *text);
 
 #endif

@@ -8,12 +8,12 @@
 #include <cairn/version.h>
 #include <unistd.h>
 
-static cairn_site_mode mode_of(const cairn_run_options *options)
+static cairn_probe_mode mode_of(const cairn_run_options *options)
 {
     return options->transparent ? SITE_TRANSPARENT : options->undo_files ? SITE_UNDO_FILES : SITE_NAMED;
 }
 
-cairn_status cairn_site_examine(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
+cairn_status cairn_probe_examine(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -23,13 +23,13 @@ cairn_status cairn_site_examine(const cairn_run_options *options, cairn_launcher
     json_t *const results = json_array();
 
     traits->host_lacks = cairn_features_lacking();
-    cairn_site_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
+    cairn_probe_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
     for (size_t i = 0; traits->is_local && status == CAIRN_OK && i < json_array_size(results); i++) {
         const json_t *const result = json_array_get(results, i);
 
-        if (cairn_site_verdict_of(result) == SITE_IMPOSSIBLE) {
-            status = cairn_fail(error, CAIRN_E_INVALID, "--%s: %s: %s", cairn_site_mode_name(mode_of(options)),
-                                cairn_site_text(result, "text"), cairn_site_text(result, "cure"));
+        if (cairn_probe_verdict_of(result) == SITE_IMPOSSIBLE) {
+            status = cairn_fail(error, CAIRN_E_INVALID, "--%s: %s: %s", cairn_probe_mode_name(mode_of(options)),
+                                cairn_probe_text(result, "text"), cairn_probe_text(result, "cure"));
         }
     }
     json_decref(results);
@@ -39,16 +39,16 @@ cairn_status cairn_site_examine(const cairn_run_options *options, cairn_launcher
 /* It is a log, so it is not synced, and a run does not depend on it. */
 static void write_log(const cairn_run_options *options, json_t *results)
 {
-    json_t *const log = cairn_site_describe_host();
+    json_t *const log = cairn_probe_describe_host();
     char path[CAIRN_PATH_BYTES];
     char now[CAIRN_TIMESTAMP_BYTES];
     char host[CAIRN_HOST_NAME_BYTES];
 
     (void)json_object_update_new(log, json_pack("{s:s, s:s, s:o, s:s, s:o, s:O}", "cairn", cairn_version(), "time",
                                                 cairn_timestamp(now, time(NULL)), "host",
-                                                cairn_site_string(cairn_host_name(host)), "mode",
-                                                cairn_site_mode_name(mode_of(options)), "mount",
-                                                cairn_site_describe_mount(options->dir), "results", results));
+                                                cairn_probe_string(cairn_host_name(host)), "mode",
+                                                cairn_probe_mode_name(mode_of(options)), "mount",
+                                                cairn_probe_describe_mount(options->dir), "results", results));
     (void)cairn_rundir_path(path, options->dir, RUNDIR_SITE, NULL);
     if (json_dump_file(log, path, JSON_INDENT(2)) != 0) {
         (void)unlink(path);
@@ -56,26 +56,26 @@ static void write_log(const cairn_run_options *options, json_t *results)
     json_decref(log);
 }
 
-void cairn_site_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console)
+void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console)
 {
     /* The limits of a login node say nothing about the ranks. */
     const bool has_ranks_here = traits->is_local || options->allocation.nodes.count > 0;
     json_t *const results = json_array();
 
-    (void)cairn_site_try_memory(results, 0);
+    (void)cairn_probe_try_memory(results, 0);
     const size_t first_shown = has_ranks_here ? 0 : json_array_size(results);
 
     if (mode_of(options) != SITE_NAMED) {
-        cairn_site_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
+        cairn_probe_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
     }
-    (void)cairn_site_try_space(results, options->dir, 0, false);
+    (void)cairn_probe_try_space(results, options->dir, 0, false);
     write_log(options, results);
     for (size_t i = first_shown; i < json_array_size(results); i++) {
         const json_t *const result = json_array_get(results, i);
 
-        if (cairn_site_verdict_of(result) != SITE_OK) {
-            cairn_console_print(console, SITE_WARNING "%s: %s: %s", cairn_site_text(result, "topic"),
-                                cairn_site_text(result, "text"), cairn_site_text(result, "cure"));
+        if (cairn_probe_verdict_of(result) != SITE_OK) {
+            cairn_console_print(console, SITE_WARNING "%s: %s: %s", cairn_probe_text(result, "topic"),
+                                cairn_probe_text(result, "text"), cairn_probe_text(result, "cure"));
         }
     }
     json_decref(results);

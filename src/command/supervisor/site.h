@@ -6,8 +6,8 @@
 
 /* Sets traits->host_lacks. CAIRN_E_INVALID: the ranks run on this host, whose kernel makes the
  * run's mode impossible. */
-cairn_status cairn_site_examine(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error);
+cairn_status cairn_probe_examine(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error);
 /* Writes all results to RUNDIR_SITE, and warns of those that are not ok in the run's mode. */
-void cairn_site_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console);
+void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console);
 
 #endif

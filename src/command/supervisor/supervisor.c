@@ -103,7 +103,7 @@ static int examine(supervisor *s)
     if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
-    if (cairn_site_examine(options, &s->traits, &error) != CAIRN_OK) {
+    if (cairn_probe_examine(options, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
@@ -225,7 +225,7 @@ static int set_up(supervisor *s)
     if (s->run.has_gone_back && s->output != NULL) {
         cairn_output_allow_repeats(s->output);
     }
-    cairn_site_log(options, &s->traits, &s->console);
+    cairn_probe_log(options, &s->traits, &s->console);
     if (options->local != NULL) {
         cairn_logind_warn(options->local, &s->console);
     }

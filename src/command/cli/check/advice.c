@@ -63,15 +63,15 @@ void check_advise(check *c)
     const bool is_slow =
         cairn_interval_floor(cost, limits.share) > fmax(cairn_interval_daly(cost, mtbf), limits.shortest) ||
         grace + REQUEUE_SECONDS > SIGNAL_SECONDS_MAX;
-    const cairn_site_result result = {"speed", is_slow ? SITE_WEAKER : SITE_OK,
-                                      "choose a faster DIR, or use --incremental or --local", 0};
+    const cairn_probe_result result = {"speed", is_slow ? SITE_WEAKER : SITE_OK,
+                                       "choose a faster DIR, or use --incremental or --local", 0};
     char sizes[2][CAIRN_SIZE_TEXT_BYTES];
 
-    cairn_site_add(c->results, result, "%s/s were written and synced%s, in a test with %s%s",
-                   cairn_format_bytes(sizes[0], (uint64_t)(written / longest)),
-                   json_object_size(c->hosts) > 1 ? " by all hosts together" : "",
-                   cairn_format_bytes(sizes[1], (uint64_t)written),
-                   is_slow ? "; too slow to take snapshots of this size as often as failures require" : "");
+    cairn_probe_add(c->results, result, "%s/s were written and synced%s, in a test with %s%s",
+                    cairn_format_bytes(sizes[0], (uint64_t)(written / longest)),
+                    json_object_size(c->hosts) > 1 ? " by all hosts together" : "",
+                    cairn_format_bytes(sizes[1], (uint64_t)written),
+                    is_slow ? "; too slow to take snapshots of this size as often as failures require" : "");
     c->advice =
         json_pack("{s:I, s:b, s:I, s:f, s:f, s:I, s:I, s:I}", "memory", (json_int_t)memory, "memory_is_limit",
                   c->settings->memory == 0, "bytes_per_second", (json_int_t)speed, "snapshot_seconds", cost, "mtbf",

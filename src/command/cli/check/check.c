@@ -151,7 +151,7 @@ static void run_stages(check *c)
 
     check_advise(c);
     can_run = can_run && (c->advice != NULL || !check_is_impossible(c, NULL)); /* nothing could be written */
-    for (cairn_site_mode mode = 0; can_run && mode < SITE_MODE_COUNT && check_caught_signal() == 0; mode++) {
+    for (cairn_probe_mode mode = 0; can_run && mode < SITE_MODE_COUNT && check_caught_signal() == 0; mode++) {
         if ((modes & SITE_BIT(mode)) != 0) {
             /* The other modes need all that named state does. */
             can_run = check_trial(c, mode, stage_deadline(c, modes < SITE_BIT(mode + 1))) || mode != SITE_NAMED;

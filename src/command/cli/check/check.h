@@ -85,7 +85,7 @@ bool check_file_responds(const char *path, double deadline);
 
 /* --- probes.c, trials.c: these return whether Cairn can run --- */
 bool check_probe(check *c, bool has_dir, double deadline);
-bool check_trial(check *c, cairn_site_mode mode, double deadline);
+bool check_trial(check *c, cairn_probe_mode mode, double deadline);
 
 /* --- advice.c --- */
 void check_advise(check *c);

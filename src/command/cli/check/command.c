@@ -95,8 +95,8 @@ static void resolve_modes(check_settings *settings)
     const bool has_all = cairn_companion_find(companion, NULL) == CAIRN_OK;
 
     settings->modes = has_all ? SITE_ALL_MODES : SITE_BIT(SITE_NAMED);
-    for (cairn_site_mode mode = 0; settings->mode != NULL && mode < SITE_MODE_COUNT; mode++) {
-        if (strcmp(settings->mode, cairn_site_mode_name(mode)) == 0) {
+    for (cairn_probe_mode mode = 0; settings->mode != NULL && mode < SITE_MODE_COUNT; mode++) {
+        if (strcmp(settings->mode, cairn_probe_mode_name(mode)) == 0) {
             settings->modes = SITE_BIT(mode); /* if this Cairn lacks it, its trial says so */
         }
     }

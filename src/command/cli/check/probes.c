@@ -35,7 +35,7 @@ static json_t *facts_of(check *c, const char *host)
 
 static void take_report(check_run *run, reader *r, json_t *report)
 {
-    const char *const host = cairn_site_text(report, "host");
+    const char *const host = cairn_probe_text(report, "host");
     json_t *const started = json_object_get(report, "started");
     char key[24];
 
@@ -49,7 +49,7 @@ static void take_report(check_run *run, reader *r, json_t *report)
         (void)json_object_update(facts_of(r->check, host), json_object_get(report, "facts"));
         check_merge(r->check, host, json_object_get(report, "results"));
     } else if (json_object_get(report, "step") != NULL) {
-        (void)snprintf(r->step, sizeof r->step, "%s", cairn_site_text(report, "step"));
+        (void)snprintf(r->step, sizeof r->step, "%s", cairn_probe_text(report, "step"));
     } else if (json_object_get(report, "silent") != NULL && r->silent == NULL) {
         r->silent = json_incref(json_object_get(report, "silent"));
         run->is_abandoned = true;
@@ -111,7 +111,7 @@ static void judge_last_step(check *c, const reader *r, const check_run *run)
 
     SITE_ADD_IMPOSSIBLE(silence, r->step, cure, "%s", is_mpi ? "no MPI message from here arrives" : "the probe hangs");
     for (size_t i = 0; i < json_array_size(r->silent); i++) {
-        check_merge(c, cairn_site_text(r->names, rank_key(key, json_array_get(r->silent, i))), silence);
+        check_merge(c, cairn_probe_text(r->names, rank_key(key, json_array_get(r->silent, i))), silence);
     }
     json_decref(silence);
     if (json_array_size(r->silent) > 0) {

@@ -23,16 +23,16 @@ static const char *topic_at(const check *c, size_t index)
     if (index < CAIRN_COUNT_OF(topics)) {
         return topics[index];
     }
-    const cairn_site_mode mode = (cairn_site_mode)(index - CAIRN_COUNT_OF(topics));
+    const cairn_probe_mode mode = (cairn_probe_mode)(index - CAIRN_COUNT_OF(topics));
 
-    return (c->settings->modes & SITE_BIT(mode)) != 0 ? cairn_site_mode_name(mode) : NULL;
+    return (c->settings->modes & SITE_BIT(mode)) != 0 ? cairn_probe_mode_name(mode) : NULL;
 }
 
 void check_merge(check *c, const char *host, const json_t *results)
 {
     for (size_t i = 0; i < json_array_size(results); i++) {
         json_t *const result = json_array_get(results, i);
-        char *const key = cairn_site_concerns(result, c->settings->modes) ? json_dumps(result, JSON_COMPACT) : NULL;
+        char *const key = cairn_probe_concerns(result, c->settings->modes) ? json_dumps(result, JSON_COMPACT) : NULL;
 
         if (key != NULL && json_object_get(c->groups, key) == NULL) {
             json_t *const group = json_copy(result);
@@ -48,16 +48,16 @@ void check_merge(check *c, const char *host, const json_t *results)
     }
 }
 
-static cairn_site_verdict worst_verdict(const check *c, unsigned modes, const char *topic)
+static cairn_probe_verdict worst_verdict(const check *c, unsigned modes, const char *topic)
 {
-    cairn_site_verdict worst = SITE_OK;
+    cairn_probe_verdict worst = SITE_OK;
 
     for (size_t i = 0; i < json_array_size(c->results); i++) {
         const json_t *const result = json_array_get(c->results, i);
 
-        if (cairn_site_concerns(result, modes) && cairn_site_verdict_of(result) > worst &&
-            (topic == NULL || strcmp(topic, cairn_site_text(result, "topic")) == 0)) {
-            worst = cairn_site_verdict_of(result);
+        if (cairn_probe_concerns(result, modes) && cairn_probe_verdict_of(result) > worst &&
+            (topic == NULL || strcmp(topic, cairn_probe_text(result, "topic")) == 0)) {
+            worst = cairn_probe_verdict_of(result);
         }
     }
     return worst;
@@ -109,8 +109,8 @@ static void arrange(const check *c, json_t *results, json_t *untried)
             for (size_t i = 0; i < json_array_size(c->results); i++) {
                 json_t *const result = json_array_get(c->results, i);
 
-                if (strcmp(cairn_site_text(result, "topic"), topic) == 0 &&
-                    (int)cairn_site_verdict_of(result) == verdict) {
+                if (strcmp(cairn_probe_text(result, "topic"), topic) == 0 &&
+                    (int)cairn_probe_verdict_of(result) == verdict) {
                     sort_hosts(result);
                     (void)json_array_append(results, result);
                 }
@@ -131,18 +131,18 @@ static json_t *describe(const check *c)
     char host[CAIRN_HOST_NAME_BYTES];
 
     arrange(c, results, untried);
-    for (cairn_site_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
+    for (cairn_probe_mode mode = 0; mode < SITE_MODE_COUNT; mode++) {
         if ((c->settings->modes & SITE_BIT(mode)) != 0) {
-            (void)json_object_set_new(modes, cairn_site_mode_name(mode),
-                                      json_string(cairn_site_verdict_name(worst_verdict(c, SITE_BIT(mode), NULL))));
+            (void)json_object_set_new(modes, cairn_probe_mode_name(mode),
+                                      json_string(cairn_probe_verdict_name(worst_verdict(c, SITE_BIT(mode), NULL))));
         }
     }
     /* The launcher's arguments and the environment are left out, since they may hold secrets. */
     return json_pack("{s:i, s:s, s:s, s:o, s:o, s:s, s:s, s:o, s:o, s:o, s:O?, s:O}", "format", REPORT_VERSION, "cairn",
                      cairn_version(), "time", cairn_timestamp(now, time(NULL)), "host",
-                     cairn_site_string(cairn_host_name(host)), "dir", cairn_site_string(c->settings->dir), "launcher",
+                     cairn_probe_string(cairn_host_name(host)), "dir", cairn_probe_string(c->settings->dir), "launcher",
                      c->settings->run.launcher, "verdict",
-                     cairn_site_verdict_name(worst_verdict(c, c->settings->modes, NULL)), "modes", modes, "results",
+                     cairn_probe_verdict_name(worst_verdict(c, c->settings->modes, NULL)), "modes", modes, "results",
                      results, "untried", untried, "advice", c->advice, "hosts", c->hosts);
 }
 
@@ -188,7 +188,7 @@ static void print_line(const char *verdict, const char *topic, cairn_pack *text)
 static void print_result(const check *c, const json_t *result)
 {
     const json_t *const hosts = json_object_get(result, "hosts");
-    const char *const topic = cairn_site_text(result, "topic");
+    const char *const topic = cairn_probe_text(result, "topic");
     cairn_pack text = {0};
 
     /* One host reads the free space for all. */
@@ -196,22 +196,22 @@ static void print_result(const check *c, const json_t *result)
         list_names(&text, hosts, HOSTS_NAMED);
         cairn_pack_printf(&text, ": ");
     }
-    if (strcmp(topic, "kernel") == 0 && cairn_site_verdict_of(result) != SITE_OK) {
+    if (strcmp(topic, "kernel") == 0 && cairn_probe_verdict_of(result) != SITE_OK) {
         cairn_pack_printf(&text, "for ");
         list_names(&text, json_object_get(result, "modes"), SITE_MODE_COUNT);
         cairn_pack_printf(&text, ": ");
     }
-    cairn_pack_printf(&text, "%s", cairn_site_text(result, "text"));
-    if (cairn_site_verdict_of(result) != SITE_OK) {
-        cairn_pack_printf(&text, "\ncure: %s", cairn_site_text(result, "cure"));
+    cairn_pack_printf(&text, "%s", cairn_probe_text(result, "text"));
+    if (cairn_probe_verdict_of(result) != SITE_OK) {
+        cairn_pack_printf(&text, "\ncure: %s", cairn_probe_text(result, "cure"));
     }
-    print_line(cairn_site_text(result, "verdict"), topic, &text);
+    print_line(cairn_probe_text(result, "verdict"), topic, &text);
 }
 
 static bool is_alike(const json_t *one, const json_t *other)
 {
-    return strcmp(cairn_site_text(one, "topic"), cairn_site_text(other, "topic")) == 0 &&
-           cairn_site_verdict_of(one) == cairn_site_verdict_of(other);
+    return strcmp(cairn_probe_text(one, "topic"), cairn_probe_text(other, "topic")) == 0 &&
+           cairn_probe_verdict_of(one) == cairn_probe_verdict_of(other);
 }
 
 static void print_results(const check *c, const json_t *results)
@@ -231,7 +231,7 @@ static void print_results(const check *c, const json_t *results)
             cairn_pack text = {0};
 
             cairn_pack_printf(&text, "and %zu more such results; --json has them all", partial - GROUPS_SHOWN);
-            print_line(cairn_site_text(result, "verdict"), cairn_site_text(result, "topic"), &text);
+            print_line(cairn_probe_text(result, "verdict"), cairn_probe_text(result, "topic"), &text);
         }
     }
 }
@@ -256,7 +256,7 @@ static void print_text(const check *c, json_t *report)
     printf("\nIn %s:", c->settings->dir);
     json_object_foreach(json_object_get(report, "modes"), mode, verdict)
     {
-        printf("%s %s is %s", separator, strcmp(mode, cairn_site_mode_name(SITE_NAMED)) == 0 ? "named state" : mode,
+        printf("%s %s is %s", separator, strcmp(mode, cairn_probe_mode_name(SITE_NAMED)) == 0 ? "named state" : mode,
                json_string_value(verdict));
         separator = ",";
     }

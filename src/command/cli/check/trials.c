@@ -31,10 +31,10 @@ static bool take_line(check_run *run, const char *line)
     return false;
 }
 
-bool check_trial(check *c, cairn_site_mode mode, double deadline)
+bool check_trial(check *c, cairn_probe_mode mode, double deadline)
 {
     static const char *const options[SITE_MODE_COUNT] = {"--mpi=no", "--undo-files", "--transparent"};
-    const char *const name = cairn_site_mode_name(mode);
+    const char *const name = cairn_probe_mode_name(mode);
     const uint32_t hosts = (uint32_t)json_object_size(c->hosts);
     const double began = cairn_monotonic();
     char program[CAIRN_PATH_BYTES];
@@ -57,28 +57,28 @@ bool check_trial(check *c, cairn_site_mode mode, double deadline)
 
     check_launch(c, &run);
     /* All modes rest on what a run with named state does. */
-    cairn_site_result result = {name, SITE_IMPOSSIBLE,
-                                "cure the lines above; `cairn check --json` makes a report for a bug",
-                                mode == SITE_NAMED ? 0 : SITE_BIT(mode)};
+    cairn_probe_result result = {name, SITE_IMPOSSIBLE,
+                                 "cure the lines above; `cairn check --json` makes a report for a bug",
+                                 mode == SITE_NAMED ? 0 : SITE_BIT(mode)};
 
     if (run.exit_status == CAIRN_EXIT_OK && seen.has_finished && seen.beginnings == 1) {
         result.verdict = SITE_OK;
-        cairn_site_add(c->results, result, "%s saved, killed and restored on %u host%s in %.1f s",
-                       mode == SITE_NAMED        ? "named state was"
-                       : mode == SITE_UNDO_FILES ? "named state and files were"
-                                                 : "whole processes and files were",
-                       hosts, cairn_plural(hosts), cairn_monotonic() - began);
+        cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s in %.1f s",
+                        mode == SITE_NAMED        ? "named state was"
+                        : mode == SITE_UNDO_FILES ? "named state and files were"
+                                                  : "whole processes and files were",
+                        hosts, cairn_plural(hosts), cairn_monotonic() - began);
     } else if (run.exit_status < 0) {
         result.cure = "cure the lines above; if it is only slow, give a longer --timeout";
-        cairn_site_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),
-                       seen.beginnings == 0 ? "has not begun"
-                       : seen.has_restarted ? "has not finished its restart"
-                                            : "has no snapshot",
-                       run.messages);
+        cairn_probe_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),
+                        seen.beginnings == 0 ? "has not begun"
+                        : seen.has_restarted ? "has not finished its restart"
+                                             : "has no snapshot",
+                        run.messages);
     } else if (run.exit_status == CAIRN_EXIT_OK && seen.beginnings > 1) {
-        cairn_site_add(c->results, result, "the job started over instead of using its snapshot\n%s", run.messages);
+        cairn_probe_add(c->results, result, "the job started over instead of using its snapshot\n%s", run.messages);
     } else {
-        cairn_site_add(c->results, result, "the job ended with exit status %d\n%s", run.exit_status, run.messages);
+        cairn_probe_add(c->results, result, "the job ended with exit status %d\n%s", run.exit_status, run.messages);
     }
     return result.verdict == SITE_OK;
 }
