@@ -8,7 +8,8 @@
  * the file GATES/N exists on the host of rank 0, the job waits before step N and reports "gate N".
  * Snapshots can be taken during that wait. A failed call ends the program with status 9.
  *
- * Compile it as it is for --transparent, and with -DNAMED and libcairnmpi for --undo-files. */
+ * Compile it as it is for --transparent, and with -DNAMED and libcairnmpi for --undo-files. With
+ * SEED 0 it writes to no file, and so is a job for named state alone. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -265,7 +266,7 @@ static void pass_notes(void)
     }
 }
 
-static void do_step(void)
+static void change_files(void)
 {
     static void (*const operations[])(void) = {
         append,
@@ -279,7 +280,6 @@ static void do_step(void)
         advance_directory,
     };
     const path frame = path_of("out/rank-%d/frame-%" PRIu64, rank, state.step);
-    uint64_t sum;
 
     fprintf(log_file, "%" PRIu64 " %016" PRIx64 "\n", state.step, state.value);
     require(fflush(log_file) == 0, "log");
@@ -290,6 +290,15 @@ static void do_step(void)
     pass_notes();
     for (int i = 0; i < OPERATIONS_PER_STEP; i++) {
         operations[draw(sizeof operations / sizeof *operations)]();
+    }
+}
+
+static void do_step(bool has_files)
+{
+    uint64_t sum;
+
+    if (has_files) {
+        change_files();
     }
     MPI_Allreduce(&state.value, &sum, 1, MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
     absorb(sum >> 3);
@@ -350,6 +359,8 @@ int main(int argc, char **argv)
     const char *gates = argc > 4 ? argv[4] : NULL;
 
     state.value = argc > 3 ? strtoull(argv[3], NULL, 10) : 1;
+    const bool has_files = state.value != 0;
+
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &ranks);
@@ -369,7 +380,7 @@ int main(int argc, char **argv)
         if (gates != NULL && is_gate_closed(gates)) {
             pause_for(GATE_MICROSECONDS);
         } else {
-            do_step();
+            do_step(has_files);
             pause_for(microseconds);
             state.step++;
         }
