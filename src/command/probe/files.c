@@ -1,5 +1,5 @@
-/* What the hosts see of each other's files and locks. Each host has a directory that it changes,
- * and watches that of the host before it. */
+/* What the hosts see of each other's files. Each host has a directory that it changes, and watches
+ * that of the host before it. */
 #include "command/probe/probe.h"
 
 #include "foundation/base/array.h"
@@ -8,7 +8,6 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
-#include "foundation/os/lock.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 
@@ -18,8 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RETRY_SECONDS 0.05
-#define OLD           "old"
+#define OLD "old"
 
 /* The files of a host, and their contents before and after it changes them. NULL: there is none. */
 enum { NEW, CHANGED, GROWN, REPLACED, REMOVED };
@@ -68,7 +66,7 @@ static bool await_directory(const probe *p)
         if (cairn_monotonic() > deadline) {
             return false;
         }
-        cairn_sleep(RETRY_SECONDS);
+        cairn_sleep(PROBE_RETRY_SECONDS);
         cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, p->dir));
     }
     return true;
@@ -154,7 +152,7 @@ static bool await_all(const probe *p, bool after)
         if (cairn_monotonic() > deadline) {
             return false;
         }
-        cairn_sleep(RETRY_SECONDS);
+        cairn_sleep(PROBE_RETRY_SECONDS);
     }
     return true;
 }
@@ -195,8 +193,8 @@ void probe_visibility(probe *p)
         return;
     }
     if (sees_all(p, true, stale, sizeof stale) && is_cached) {
-        SITE_ADD_OK(p->results, "visibility", "new, changed and removed files are seen at once%s",
-                    p->count > 1 ? " by another host" : "");
+        SITE_ADD_OK(p->results, "visibility", "%s sees new, changed and removed files at once",
+                    p->count > 1 ? "another host" : "the only host");
     } else if (await_all(p, true)) {
         SITE_ADD_WEAKER(p->results, "visibility", cure,
                         "another host's changes are seen late, but within %.0f s; a rollback waits for them",
@@ -205,77 +203,6 @@ void probe_visibility(probe *p)
         SITE_ADD_WEAKER(p->results, "visibility", cure,
                         "another host's files (%s) are still stale after %.0f s, which may delay or fail a restart",
                         stale, p->timeout);
-    }
-    (void)probe_agree(p, true);
-}
-
-/* ---------------------------------------------------------------- the lock */
-
-static bool is_held(cairn_status status)
-{
-    return status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN;
-}
-
-/* Returns NULL after reporting why. */
-static cairn_lock *take_free_lock(probe *p, const char *path, const char *which)
-{
-    const double deadline = cairn_monotonic() + p->timeout;
-    cairn_lock *lock = NULL;
-    cairn_error error;
-    cairn_status status;
-
-    while (is_held(status = cairn_lock_take(&lock, path, CAIRN_LOCK_DIR_TIMEOUT, &error)) &&
-           cairn_monotonic() < deadline) {
-        cairn_sleep(RETRY_SECONDS);
-    }
-    if (is_held(status)) {
-        SITE_ADD_WEAKER(p->results, "lock", "allow more time between two runs in one DIR",
-                        "a %s lock still appears to be held after %.0f s", which, p->timeout);
-    } else if (status != CAIRN_OK) {
-        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "a %s lock cannot be taken: %s", which,
-                            error.text);
-    }
-    return status == CAIRN_OK ? lock : NULL;
-}
-
-static bool is_excluded(probe *p, const char *path)
-{
-    cairn_lock *lock = NULL;
-    cairn_error error;
-    const cairn_status status = cairn_lock_take(&lock, path, CAIRN_LOCK_DIR_TIMEOUT, &error);
-
-    if (status == CAIRN_OK) {
-        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR",
-                            "a lock that was held could be taken too, so two runs could damage one DIR");
-        cairn_lock_release(lock);
-    } else if (!is_held(status)) {
-        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "the lock cannot be tested: %s", error.text);
-    }
-    return is_held(status);
-}
-
-/* The first host holds the lock while the others try it. Then the last one takes it. */
-void probe_lock(probe *p)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    probe_step(p, "lock");
-    (void)cairn_path_join(path, p->dir, "exclusive");
-    cairn_lock *lock = p->self == 0 ? take_free_lock(p, path, "new") : NULL;
-    const bool excludes = probe_agree(p, p->self != 0 || lock != NULL) &&
-                          probe_agree(p, (p->self == 0 && p->count > 1) || is_excluded(p, path));
-
-    cairn_lock_release(lock);
-    if (!probe_agree(p, excludes)) {
-        return;
-    }
-    lock = p->self == p->count - 1 ? take_free_lock(p, path, "released") : NULL;
-    const bool is_passed_on = p->self != p->count - 1 || lock != NULL;
-
-    cairn_lock_release(lock);
-    if (probe_agree(p, is_passed_on)) {
-        SITE_ADD_OK(p->results, "lock", "Cairn's lock excludes %s, and is free after its release",
-                    p->count > 1 ? "the other hosts" : "a second holder");
     }
     (void)probe_agree(p, true);
 }

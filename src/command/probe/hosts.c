@@ -7,7 +7,9 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "protocols/detector/tether.h"
+#if CAIRN_HAVE_TRANSPARENT
 #include "transparent/image/host/cpu.h"
+#endif
 
 #include <errno.h>
 

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/host/features.h"
+#include "foundation/rundir/config.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,17 +53,27 @@ static bool choose_ranks(probe *p)
     return is_chosen;
 }
 
-static void probe_mpi(probe *p)
+/* With another MPI's launcher, each rank takes itself for the only one. */
+static bool probe_mpi(probe *p)
 {
+    const int launched = (int)cairn_config_number(CONFIG_RANKS, 1);
     char version[MPI_MAX_LIBRARY_VERSION_STRING] = "";
     int length = 0;
+    int ranks = 0;
 
+    (void)MPI_Comm_size(MPI_COMM_WORLD, &ranks);
     (void)MPI_Get_library_version(version, &length);
     version[strcspn(version, ",\n")] = '\0';
-    SITE_ADD_OK(p->results, "mpi", "%s%s", version, p->count > 1 ? " carries messages between the hosts" : " starts");
+    if (ranks < launched) {
+        SITE_ADD_IMPOSSIBLE(p->results, "mpi", "use the launcher of the Open MPI that Cairn was built with",
+                            "%d ranks were launched, but %s has joined only %d", launched, version, ranks);
+    } else {
+        SITE_ADD_OK(p->results, "mpi", "%s%s", version,
+                    p->count > 1 ? " carries messages between the hosts" : " starts");
+    }
     (void)json_object_update_new(p->facts, cairn_probe_describe_host());
     (void)json_object_set_new(p->facts, "mpi", cairn_probe_string(version));
-    (void)probe_agree(p, true);
+    return probe_agree(p, ranks >= launched);
 }
 
 static void probe_host(probe *p)
@@ -70,18 +81,20 @@ static void probe_host(probe *p)
     probe_step(p, "memory");
     const uint64_t limit = cairn_probe_try_memory(p->results, p->wanted);
 
-    p->memory = p->wanted > 0 ? p->wanted : limit;
     (void)json_object_set_new(p->facts, "memory_limit", json_integer((json_int_t)limit));
     (void)probe_agree(p, true);
 
     probe_step(p, "kernel");
     cairn_probe_judge_kernel(p->results, p->lacking, p->modes);
+    (void)json_object_set_new(p->facts, "features", cairn_probe_describe_features(p->lacking));
     (void)probe_agree(p, true);
 }
 
 static void take_steps(probe *p)
 {
-    probe_mpi(p);
+    if (!probe_mpi(p)) {
+        return;
+    }
     probe_host(p);
     probe_processors(p);
     probe_ports(p);
@@ -90,19 +103,17 @@ static void take_steps(probe *p)
         probe_lock(p);
         probe_space_and_speed(p);
     }
-    if (p->self == 0) {
-        probe_print(json_pack("{s:b}", "done", true));
-    }
 }
 
 /* It includes what may keep MPI_Init from returning. */
 static void announce(probe *p)
 {
+    const uint64_t rank = cairn_leading_u64(getenv("PMIX_RANK"), 0);
     json_t *const results = json_array();
 
     cairn_probe_try_locked_memory(results);
     probe_print(json_pack("{s:o, s:I, s:o}", "started", cairn_probe_string(cairn_host_name(p->name)), "rank",
-                          (json_int_t)cairn_leading_u64(getenv("PMIX_RANK"), 0), "results", results));
+                          (json_int_t)rank, "results", results));
 }
 
 int main(int argc, char **argv)
@@ -123,6 +134,9 @@ int main(int argc, char **argv)
     p.facts = json_object();
     if (choose_ranks(&p)) {
         take_steps(&p);
+        if (p.self == 0) {
+            probe_print(json_pack("{s:b}", "done", true));
+        }
         (void)MPI_Comm_free(&p.hosts);
     }
     json_decref(p.results);

@@ -4,7 +4,8 @@
  *   main.c      the steps, of which those that may hang on a file system are last
  *   exchange.c  the meetings, and all output
  *   hosts.c     processors and ports
- *   files.c     what hosts see of each other's files and locks
+ *   files.c     what hosts see of each other's files
+ *   lock.c      the lease, and the rename that it rests on
  *   speed.c     free space and speed
  *   trial/      the job that is killed and restored */
 #ifndef CAIRN_PROBE_PROBE_H
@@ -16,7 +17,8 @@
 
 #include <mpi.h>
 
-#define PROBE_POLL_SECONDS 0.002
+#define PROBE_POLL_SECONDS  0.002
+#define PROBE_RETRY_SECONDS 0.05 /* of what asks a file system */
 
 typedef struct probe {
     const char *dir; /* NULL: there is none */
@@ -28,8 +30,7 @@ typedef struct probe {
     uint32_t lacking; /* features of the kernel */
     MPI_Comm hosts;
     int self, count;
-    int *ranks;      /* of each host in MPI_COMM_WORLD; NULL while `hosts` is that */
-    uint64_t memory; /* that the job saves on this host */
+    int *ranks; /* of each host in MPI_COMM_WORLD; NULL while `hosts` is that */
     /* These are reported, and emptied, by the next exchange. */
     json_t *results, *facts;
 } probe;

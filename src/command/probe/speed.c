@@ -26,22 +26,14 @@ static uint64_t least(uint64_t one, uint64_t other)
 /* Returns the bytes that this host may write. */
 static uint64_t probe_space(probe *p)
 {
-    json_t *const sizes = probe_exchange(p, json_real((double)p->memory));
-    double snapshot = 0;
-    uint64_t usable = 0;
-
-    for (size_t i = 0; i < json_array_size(sizes); i++) {
-        snapshot += json_number_value(json_array_get(sizes, i));
-    }
-    json_decref(sizes);
-    if (p->self == 0) {
-        usable = cairn_probe_try_space(p->results, p->dir, (uint64_t)fmin(snapshot, 0x1p62), p->wanted > 0);
-    }
+    const uint64_t snapshot = (uint64_t)fmin((double)p->wanted * p->count, 0x1p62);
+    const uint64_t usable = p->self == 0 ? cairn_probe_try_space(p->results, p->dir, snapshot) : 0;
     json_t *const all = probe_exchange(p, json_integer((json_int_t)least(usable, INT64_MAX)));
 
-    usable = (uint64_t)json_integer_value(json_array_get(all, 0));
+    const uint64_t share = (uint64_t)json_integer_value(json_array_get(all, 0)) / SPACE_SHARES / (uint64_t)p->count;
+
     json_decref(all);
-    return usable / SPACE_SHARES / (uint64_t)p->count;
+    return share;
 }
 
 /* Doubles the file between syncs, so that a slow disk ends the test early and a fast one is not
@@ -81,7 +73,7 @@ void probe_space_and_speed(probe *p)
     cairn_error error;
 
     probe_step(p, "space");
-    const uint64_t limit = least(least(probe_space(p), HOST_BYTES), p->memory > BLOCK_BYTES ? p->memory : BLOCK_BYTES);
+    const uint64_t limit = least(probe_space(p), p->wanted > 0 && p->wanted < HOST_BYTES ? p->wanted : HOST_BYTES);
 
     if (limit == 0) {
         return;

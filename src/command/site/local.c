@@ -53,17 +53,27 @@ static void judge_feature(json_t *results, uint32_t lacking, cairn_feature featu
 
 void cairn_probe_judge_kernel(json_t *results, uint32_t lacking, unsigned modes)
 {
-    char names[200] = "";
+    const size_t before = json_array_size(results);
+
+    for (cairn_feature feature = 0; feature < CAIRN_FEATURES; feature++) {
+        judge_feature(results, lacking, feature, modes);
+    }
+    if (json_array_size(results) == before) {
+        SITE_ADD_OK(results, "kernel", "has all the features that %s",
+                    modes == SITE_BIT(SITE_NAMED) ? "named state needs" : "Cairn uses to save processes and files");
+    }
+}
+
+json_t *cairn_probe_describe_features(uint32_t lacking)
+{
+    json_t *const features = json_object();
 
     for (cairn_feature feature = 0; feature < CAIRN_FEATURES; feature++) {
         const cairn_feature_verdict verdict = cairn_feature_judge(lacking, feature, CAIRN_FOR_NAMED_STATE);
 
-        judge_feature(results, lacking, feature, modes);
-        if (!verdict.is_lacking) {
-            (void)cairn_text_append(names, sizeof names, "%s%s", names[0] != '\0' ? ", " : "", verdict.name);
-        }
+        (void)json_object_set_new(features, verdict.name, json_boolean(!verdict.is_lacking));
     }
-    SITE_ADD_OK(results, "kernel", "has %s", names[0] != '\0' ? names : "all that named state needs");
+    return features;
 }
 
 /* ---------------------------------------------------------------- memory */
@@ -94,11 +104,9 @@ static memory_limit lowest_limit(void)
 {
     const uint64_t installed = cairn_memory_installed("");
     const memory_limit limits[] = {
-        {installed > 0 ? installed : UINT64_MAX, "the host's memory", "use more hosts"},
+        {installed > 0 ? installed : UINT64_MAX, "all of the host", "use more hosts"},
         {slurm_limit(), "Slurm's limit", "ask Slurm for more with --mem"},
         {cairn_memory_group_limit(""), "the control group's limit", "raise the limit of the job or the container"},
-        {resource_limit(RLIMIT_AS), "ulimit -v, for each process", "raise ulimit -v"},
-        {resource_limit(RLIMIT_DATA), "ulimit -d, for each process", "raise ulimit -d"},
     };
     memory_limit lowest = limits[0];
 
@@ -108,33 +116,45 @@ static memory_limit lowest_limit(void)
     return lowest;
 }
 
+/* How a job divides its memory among its ranks is unknown, so this limit is only shown. */
+static void describe_process_limit(char *text, size_t capacity, uint64_t host_limit)
+{
+    const uint64_t addresses = resource_limit(RLIMIT_AS);
+    const uint64_t data = resource_limit(RLIMIT_DATA);
+    const uint64_t limit = addresses < data ? addresses : data;
+    char size[CAIRN_SIZE_TEXT_BYTES];
+
+    if (limit < host_limit) {
+        (void)cairn_text_append(text, capacity, "; ulimit -%c allows a process %s", addresses < data ? 'v' : 'd',
+                                cairn_format_bytes(size, limit));
+    }
+}
+
 uint64_t cairn_probe_try_memory(json_t *results, uint64_t wanted)
 {
     const memory_limit limit = lowest_limit();
-    const bool is_per_process = cairn_starts_with(limit.source, "ulimit");
     char size[CAIRN_SIZE_TEXT_BYTES];
-    char other[CAIRN_SIZE_TEXT_BYTES];
+    char text[160];
     char cure[200];
 
-    (void)cairn_format_bytes(size, limit.bytes);
     if (limit.bytes == UINT64_MAX) {
         SITE_ADD_WEAKER(results, "memory", "mount /proc", "the size of the memory cannot be read");
         return 0;
     }
-    if (wanted > limit.bytes && !is_per_process) {
-        SITE_ADD_IMPOSSIBLE(results, "memory", limit.cure, "%s (%s) is less than the job's %s", size, limit.source,
-                            cairn_format_bytes(other, wanted));
+    (void)snprintf(text, sizeof text, "%s (%s", cairn_format_bytes(size, limit.bytes), limit.source);
+    describe_process_limit(text, sizeof text, limit.bytes);
+    if (wanted > limit.bytes) {
+        SITE_ADD_IMPOSSIBLE(results, "memory", limit.cure, "%s) is less than the job's %s", text,
+                            cairn_format_bytes(size, wanted));
     } else if (wanted > limit.bytes / 2) {
         (void)snprintf(cure, sizeof cure, "%s, or run named state with --no-copy", limit.cure);
-        SITE_ADD_WEAKER(results, "memory", cure,
-                        "%s (%s) does not hold the job's %s and the copy that a snapshot makes", size, limit.source,
-                        cairn_format_bytes(other, wanted));
+        SITE_ADD_WEAKER(results, "memory", cure, "%s) does not hold the job's %s and a snapshot's copy of it", text,
+                        cairn_format_bytes(size, wanted));
     } else if (limit.bytes < MEMORY_SMALL) {
-        SITE_ADD_WEAKER(results, "memory", limit.cure, "%s (%s) leaves little for the copy that a snapshot makes", size,
-                        limit.source);
+        SITE_ADD_WEAKER(results, "memory", limit.cure, "%s) leaves little for the copy that a snapshot makes", text);
     } else {
-        SITE_ADD_OK(results, "memory", "%s (%s); a snapshot copies what it saves, so up to %s", size, limit.source,
-                    cairn_format_bytes(other, limit.bytes / 2));
+        SITE_ADD_OK(results, "memory", "%s) holds %s and a snapshot's copy of it", text,
+                    cairn_format_bytes(size, wanted > 0 ? wanted : limit.bytes / 2));
     }
     return limit.bytes;
 }
@@ -154,32 +174,29 @@ void cairn_probe_try_locked_memory(json_t *results)
 
 /* ---------------------------------------------------------------- space */
 
-static void judge_space(json_t *results, const char *text, uint64_t usable, uint64_t snapshot, bool is_certain)
+static void judge_space(json_t *results, const char *text, uint64_t usable, uint64_t snapshot)
 {
+    static const char cure[] = "free some space, or choose another DIR";
     const uint64_t copies = (uint64_t)cairn_config_number(CONFIG_KEEP, CAIRN_KEEP_DEFAULT) + 1;
     char size[CAIRN_SIZE_TEXT_BYTES];
-    char most[CAIRN_SIZE_TEXT_BYTES];
 
-    (void)cairn_format_bytes(size, snapshot);
-    (void)cairn_format_bytes(most, usable / copies);
     if (usable < SPACE_SMALL) {
-        SITE_ADD_IMPOSSIBLE(results, "space", "free some space, or choose another DIR", "%s: too little for snapshots",
-                            text);
+        SITE_ADD_IMPOSSIBLE(results, "space", cure, "%s: too little for snapshots", text);
     } else if (snapshot <= usable / copies) {
-        SITE_ADD_OK(results, "space", "%s", text);
-    } else if (!is_certain) {
-        SITE_ADD_WEAKER(results, "space", "if the job saves more, choose another DIR; --memory gives its real size",
-                        "%s: enough for snapshots of %s, but the hosts have %s of memory", text, most, size);
+        SITE_ADD_OK(results, "space", "%s: enough for snapshots of %s", text,
+                    usable > CAIRN_SPACE_UNLIMITED / 2 ? "any size, as far as is known"
+                                                       : cairn_format_bytes(size, usable / copies));
     } else if (snapshot <= usable / 2) {
         SITE_ADD_WEAKER(results, "space", "run with --keep 1, or choose another DIR",
-                        "%s: not enough for %u snapshots of %s", text, (unsigned)copies, size);
+                        "%s: not enough for %u snapshots of %s", text, (unsigned)copies,
+                        cairn_format_bytes(size, snapshot));
     } else {
-        SITE_ADD_IMPOSSIBLE(results, "space", "free some space, or choose another DIR",
-                            "%s: not enough for a snapshot of %s and the next one", text, size);
+        SITE_ADD_IMPOSSIBLE(results, "space", cure, "%s: not enough for a snapshot of %s and the next one", text,
+                            cairn_format_bytes(size, snapshot));
     }
 }
 
-uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapshot, bool is_certain)
+uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapshot)
 {
     const uint64_t largest_file = resource_limit(RLIMIT_FSIZE);
     char size[CAIRN_SIZE_TEXT_BYTES];
@@ -189,9 +206,9 @@ uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapsh
     if (!cairn_space_read(dir, &space)) {
         (void)snprintf(text, sizeof text, "the free space cannot be read: %s", strerror(errno));
     } else if (space.bytes.free != CAIRN_SPACE_UNLIMITED) {
-        (void)snprintf(text, sizeof text, "%s are free (%s%s)", cairn_format_bytes(size, space.bytes.free),
-                       cairn_space_limit_name(space.bytes.limit),
-                       space.may_hide_quotas ? "; a quota may allow less" : "");
+        (void)snprintf(text, sizeof text, "%s free %s %s%s", cairn_format_bytes(size, space.bytes.free),
+                       space.bytes.limit == CAIRN_SPACE_DISK ? "on" : "in", cairn_space_limit_name(space.bytes.limit),
+                       space.may_hide_quotas ? " (a quota may allow less)" : "");
     }
     const cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT),
                                    .snapshot_bytes = snapshot};
@@ -199,7 +216,7 @@ uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapsh
     const uint64_t usable = space.bytes.free > reserved ? space.bytes.free - reserved : 0;
 
     if (reserved > 0 && space.bytes.free != CAIRN_SPACE_UNLIMITED) {
-        (void)cairn_text_append(text, sizeof text, ", with a reserve of %s", cairn_format_bytes(size, reserved));
+        (void)cairn_text_append(text, sizeof text, ", less a reserve of %s", cairn_format_bytes(size, reserved));
     }
     if (space.files.free < FILES_FEW) {
         SITE_ADD_IMPOSSIBLE(results, "space", "remove files, or choose another DIR",
@@ -207,7 +224,7 @@ uint64_t cairn_probe_try_space(json_t *results, const char *dir, uint64_t snapsh
                             cairn_space_limit_name(space.files.limit));
         return 0;
     }
-    judge_space(results, text, usable, snapshot, is_certain);
+    judge_space(results, text, usable, snapshot);
     if (largest_file < snapshot) {
         SITE_ADD_WEAKER(results, "space", "raise ulimit -f", "a file may have only %s, which a snapshot's may exceed",
                         cairn_format_bytes(size, largest_file));

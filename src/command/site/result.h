@@ -15,7 +15,7 @@ typedef enum cairn_probe_mode { SITE_NAMED, SITE_UNDO_FILES, SITE_TRANSPARENT, S
 #define SITE_ALL_MODES (SITE_BIT(SITE_MODE_COUNT) - 1)
 
 /* Begins the line in which `cairn run` shows a result. */
-#define SITE_WARNING "warning: this site's "
+#define SITE_WARNING "warning: check of the "
 
 typedef struct cairn_probe_result {
     const char *topic;

@@ -28,7 +28,7 @@ cairn_status cairn_probe_examine(const cairn_run_options *options, cairn_launche
         const json_t *const result = json_array_get(results, i);
 
         if (cairn_probe_verdict_of(result) == SITE_IMPOSSIBLE) {
-            status = cairn_fail(error, CAIRN_E_INVALID, "--%s: %s: %s", cairn_probe_mode_name(mode_of(options)),
+            status = cairn_fail(error, CAIRN_E_INVALID, "--%s: %s; cure: %s", cairn_probe_mode_name(mode_of(options)),
                                 cairn_probe_text(result, "text"), cairn_probe_text(result, "cure"));
         }
     }
@@ -68,13 +68,13 @@ void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_trai
     if (mode_of(options) != SITE_NAMED) {
         cairn_probe_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
     }
-    (void)cairn_probe_try_space(results, options->dir, 0, false);
+    (void)cairn_probe_try_space(results, options->dir, 0);
     write_log(options, results);
     for (size_t i = first_shown; i < json_array_size(results); i++) {
         const json_t *const result = json_array_get(results, i);
 
         if (cairn_probe_verdict_of(result) != SITE_OK) {
-            cairn_console_print(console, SITE_WARNING "%s: %s: %s", cairn_probe_text(result, "topic"),
+            cairn_console_print(console, SITE_WARNING "%s: %s; cure: %s", cairn_probe_text(result, "topic"),
                                 cairn_probe_text(result, "text"), cairn_probe_text(result, "cure"));
         }
     }

@@ -60,14 +60,15 @@ void check_advise(check *c)
         return;
     }
     const double grace = round_up(GRACE_SNAPSHOTS * cost + STEP_SECONDS);
-    const bool is_slow =
-        cairn_interval_floor(cost, limits.share) > fmax(cairn_interval_daly(cost, mtbf), limits.shortest) ||
-        grace + REQUEUE_SECONDS > SIGNAL_SECONDS_MAX;
+    /* The memory limit is only an upper bound of what a job saves, so it decides no verdict. */
+    const bool is_slow = c->settings->memory > 0 && (cairn_interval_floor(cost, limits.share) >
+                                                         fmax(cairn_interval_daly(cost, mtbf), limits.shortest) ||
+                                                     grace + REQUEUE_SECONDS > SIGNAL_SECONDS_MAX);
     const cairn_probe_result result = {"speed", is_slow ? SITE_WEAKER : SITE_OK,
                                        "choose a faster DIR, or use --incremental or --local", 0};
     char sizes[2][CAIRN_SIZE_TEXT_BYTES];
 
-    cairn_probe_add(c->results, result, "%s/s were written and synced%s, in a test with %s%s",
+    cairn_probe_add(c->results, result, "%s/s written and synced%s, in a test with %s%s",
                     cairn_format_bytes(sizes[0], (uint64_t)(written / longest)),
                     json_object_size(c->hosts) > 1 ? " by all hosts together" : "",
                     cairn_format_bytes(sizes[1], (uint64_t)written),
@@ -94,11 +95,10 @@ void check_print_advice(const json_t *advice)
     (void)snprintf(option[0], sizeof option[0], "--interval %.0f", number(advice, "interval"));
     (void)snprintf(option[1], sizeof option[1], "--grace %.0f", number(advice, "grace"));
     (void)snprintf(option[2], sizeof option[2], "--signal=B:TERM@%.0f", number(advice, "signal"));
-    printf("\nFor %s on each host%s:\n", memory,
-           json_is_true(json_object_get(advice, "memory_is_limit")) ? " (the limit; --memory gives another size)" : "");
-    printf("  %-21s  %s / %s/s on the slowest host = %s\n", "a snapshot", memory, speed, cost);
-    printf("  %-21s  Daly's optimum for that, and a failure every %s\n", option[0], mtbf);
-    printf("  %-21s  %d snapshots + %d s; CAIRN_GRACE in the batch scripts\n", option[1], GRACE_SNAPSHOTS,
-           STEP_SECONDS);
+    printf("\nFor %s on each host%s, a snapshot takes %s at %s/s:\n", memory,
+           json_is_true(json_object_get(advice, "memory_is_limit")) ? " (the limit; see --memory)" : "", cost, speed);
+    printf("  %-21s  for cairn run, if the job fails once in %s (see --mtbf)\n", option[0], mtbf);
+    printf("  %-21s  for cairn run, or CAIRN_GRACE in the batch scripts: %d snapshots + %d s\n", option[1],
+           GRACE_SNAPSHOTS, STEP_SECONDS);
     printf("  %-21s  for sbatch: the grace + %d s\n", option[2], REQUEUE_SECONDS);
 }

@@ -6,6 +6,7 @@
 
 #include <math.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* Shares of --timeout. */
 #define FIRST_TOUCH 0.15 /* of a file system, which an automounter may have to mount */
@@ -176,6 +177,10 @@ int check_site(const check_settings *settings)
                .hosts = json_object()};
 
     check_catch_signals();
+    if (isatty(STDERR_FILENO)) {
+        fprintf(stderr, "cairn: check: trying the hosts and %s, for at most %.0f s\n", settings->dir,
+                settings->timeout);
+    }
     int status = place_probes(&c);
 
     if (status == RUN_CONTINUE) {

@@ -102,7 +102,10 @@ static void keep_message(check_run *run, const char *line)
     const char *const own = strstr(line, "cairn: run: "); /* a time may precede it */
 
     line = own != NULL ? own + strlen("cairn: run: ") : line + strspn(line, " \t-");
-    if (line[0] != '\0' && !cairn_starts_with(line, SITE_WARNING) && strstr(run->messages, line) == NULL) {
+    /* The run's directory is about to be removed, so advice that names it would mislead. */
+    if (line[0] != '\0' && !cairn_starts_with(line, SITE_WARNING) &&
+        !cairn_starts_with(line, "the full output is in") && strstr(line, "cairn resume") == NULL &&
+        strstr(run->messages, line) == NULL) {
         (void)cairn_text_append(run->messages, sizeof run->messages, "%s%s", run->messages[0] != '\0' ? "\n" : "",
                                 line);
     }
@@ -181,6 +184,12 @@ static void watch(const check *c, check_run *run, struct pollfd streams[2])
     kill_descendants(c);
 }
 
+/* If this process is killed, the remover must wait for the end of `cairn run`. */
+static cairn_child_fd share_socket(const check_scratch *scratch)
+{
+    return scratch->remover != 0 ? (cairn_child_fd){scratch->socket, scratch->socket} : (cairn_child_fd){0};
+}
+
 void check_launch(const check *c, check_run *run)
 {
     cairn_command command = {0};
@@ -192,13 +201,16 @@ void check_launch(const check *c, check_run *run)
     build_command(c, run, &command);
     bool has_started = !command.arguments.has_failed && !command.environment.has_failed && pipe2(out, O_CLOEXEC) == 0 &&
                        pipe2(err, O_CLOEXEC) == 0;
-    const cairn_child child = {
-        .program = "/proc/self/exe",
-        .argv = (const char *const *)command.arguments.items,
-        .env = (const char *const *)command.environment.items,
-        .fds = {{STDIN_FILENO, CAIRN_CHILD_NULL}, {STDOUT_FILENO, out[1]}, {STDERR_FILENO, err[1]}},
-        .new_group = true,
-        .death_signal = SIGTERM};
+    const cairn_child child = {.program = "/proc/self/exe",
+                               .argv = (const char *const *)command.arguments.items,
+                               .env = (const char *const *)command.environment.items,
+                               .fds = {{STDIN_FILENO, CAIRN_CHILD_NULL},
+                                       {STDOUT_FILENO, out[1]},
+                                       {STDERR_FILENO, err[1]},
+                                       share_socket(&c->on_host),
+                                       share_socket(&c->in_dir)},
+                               .new_group = true,
+                               .death_signal = SIGTERM};
 
     has_started = has_started && cairn_child_start(&child, &run->pid, &error) == CAIRN_OK;
     struct pollfd streams[] = {{.fd = out[0], .events = POLLIN}, {.fd = err[0], .events = POLLIN}};
@@ -274,8 +286,7 @@ static void create(creation *result, const char *wanted, const char *name)
     }
 }
 
-/* The parent ends the socket when it is done or dead. In the second case its ranks are still
- * writing for a moment. */
+/* The parent sends a byte when it is done. If it dies, the socket ends with its last launch. */
 static _Noreturn void create_and_remove(int socket, const char *parent, const char *name)
 {
     creation result = {0};
@@ -286,9 +297,7 @@ static _Noreturn void create_and_remove(int socket, const char *parent, const ch
     if (result.error.status != CAIRN_OK) {
         _exit(0);
     }
-    if (cairn_read_all(socket, &byte, 1) != 1) {
-        cairn_sleep(2);
-    }
+    (void)cairn_read_all(socket, &byte, 1);
     for (int i = 0; i < REMOVE_ATTEMPTS; i++) {
         if (cairn_remove_tree(result.path, NULL) == CAIRN_OK) {
             _exit(0);

@@ -14,8 +14,9 @@
 #define REFUSE(...)     cairn_cli_usage_error("check", __VA_ARGS__)
 
 static const cairn_usage_row rows[] = {
-    USAGE_STRING("memory", 0, check_settings, memory_text, "SIZE", USAGE_TEXT,
-                 "what the job saves on each host, as in 500M or 64G (default: the host's memory limit)"),
+    USAGE_STRING(
+        "memory", 0, check_settings, memory_text, "SIZE", USAGE_TEXT,
+        "what the job saves on each host, as in 500M or 64G (default: the advice is for the host's memory limit)"),
     USAGE_TIME("mtbf", 0, check_settings, run.run.mtbf, 1, 1e9,
                "mean time between failures of the whole job, for the recommended interval (default 1d)"),
     USAGE_WORD("mode", 0, check_settings, mode, "MODE", "named undo-files transparent",

@@ -156,5 +156,6 @@ bool check_probe(check *c, bool has_dir, double deadline)
     json_decref(r.names);
     json_decref(r.silent);
     /* A trial would only repeat these. */
-    return r.is_done && !check_is_impossible(c, "directory") && !check_is_impossible(c, "ports");
+    return r.is_done && !check_is_impossible(c, "mpi") && !check_is_impossible(c, "directory") &&
+           !check_is_impossible(c, "ports") && !check_is_impossible(c, "lock");
 }

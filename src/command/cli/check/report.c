@@ -239,7 +239,8 @@ static void print_results(const check *c, const json_t *results)
 static void print_text(const check *c, json_t *report)
 {
     const json_t *const untried = json_object_get(report, "untried");
-    const char *separator = "";
+    const size_t hosts = json_object_size(c->hosts);
+    const char *separator = " ";
     const char *mode;
     json_t *verdict;
 
@@ -253,14 +254,20 @@ static void print_text(const check *c, json_t *report)
     if (c->advice != NULL) {
         check_print_advice(c->advice);
     }
-    printf("\nIn %s:", c->settings->dir);
+    printf("\nIn %s", c->settings->dir);
+    if (hosts > 0) {
+        printf(", on %zu host%s", hosts, cairn_plural(hosts));
+    }
+    printf(":\n ");
     json_object_foreach(json_object_get(report, "modes"), mode, verdict)
     {
-        printf("%s %s is %s", separator, strcmp(mode, cairn_probe_mode_name(SITE_NAMED)) == 0 ? "named state" : mode,
+        const bool is_named = strcmp(mode, cairn_probe_mode_name(SITE_NAMED)) == 0;
+
+        printf("%s%s%s is %s", separator, is_named ? "" : "--", is_named ? "named state" : mode,
                json_string_value(verdict));
-        separator = ",";
+        separator = ", ";
     }
-    printf(".\n");
+    printf("\n");
 }
 
 int check_report(const check *c)

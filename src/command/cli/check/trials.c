@@ -58,18 +58,18 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
     check_launch(c, &run);
     /* All modes rest on what a run with named state does. */
     cairn_probe_result result = {name, SITE_IMPOSSIBLE,
-                                 "cure the lines above; `cairn check --json` makes a report for a bug",
+                                 "fix what is not ok above; otherwise report a bug, with `cairn check --json`",
                                  mode == SITE_NAMED ? 0 : SITE_BIT(mode)};
 
     if (run.exit_status == CAIRN_EXIT_OK && seen.has_finished && seen.beginnings == 1) {
         result.verdict = SITE_OK;
         cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s in %.1f s",
-                        mode == SITE_NAMED        ? "named state was"
+                        mode == SITE_NAMED        ? "a job's named state was"
                         : mode == SITE_UNDO_FILES ? "named state and files were"
                                                   : "whole processes and files were",
                         hosts, cairn_plural(hosts), cairn_monotonic() - began);
     } else if (run.exit_status < 0) {
-        result.cure = "cure the lines above; if it is only slow, give a longer --timeout";
+        result.cure = "fix what is not ok above; if it is only slow, give a longer --timeout";
         cairn_probe_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),
                         seen.beginnings == 0 ? "has not begun"
                         : seen.has_restarted ? "has not finished its restart"

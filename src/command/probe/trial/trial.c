@@ -6,9 +6,11 @@
 #include "command/site/protocol.h"
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/run_record.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +18,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define STEP_SECONDS 0.02
@@ -136,16 +137,23 @@ static void append(const char *name, uint64_t value)
     cairn_close(&fd);
 }
 
-/* Nothing in DIR/log rolls back, so a directory there tells that the kill has happened. */
+/* All that the job itself could note of the kill would roll back, so it reads the number of launches. */
 static uint64_t decide(const char *dir)
 {
-    char path[CAIRN_PATH_BYTES];
+    char commit[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
 
-    if (cairn_rundir_numbered(path, dir, RUNDIR_COMMIT, 1, NULL) != CAIRN_OK || access(path, F_OK) != 0) {
+    (void)cairn_rundir_numbered(commit, dir, RUNDIR_COMMIT, 1, NULL);
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, commit));
+    cairn_fs_refresh(AT_FDCWD, dir);
+    if (access(commit, F_OK) != 0 || cairn_run_record_read(dir, &record, NULL) != CAIRN_OK) {
         return WAIT;
     }
-    (void)cairn_rundir_path(path, dir, RUNDIR_LOG, NULL);
-    return mkdir(cairn_path_join(path, path, "killed"), 0700) == 0 ? KILL : FINISH;
+    const bool has_restarted = record->launches > 1;
+
+    cairn_run_record_free(record);
+    return has_restarted ? FINISH : KILL;
 }
 
 static void spoil_and_kill(void)
