@@ -4,6 +4,7 @@
 #include "rank/recovery/partner/partner.h"
 #include "rank/recovery/recover.h"
 
+#include "foundation/base/array.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/modules.h"
@@ -55,21 +56,36 @@ static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, 
     return status == CAIRN_OK ? cairn_tracing_start(p) : status;
 }
 
-/* Who has failed leaves out the agreements that follow. So all must leave them out, or its last one
+/* Gives every rank the error of the rank `failed`, since only rank 0 prints one. */
+static cairn_status learn_cause(cairn_process *p, uint32_t failed, cairn_status own)
+{
+    uint64_t words[1 + (sizeof p->error.text / sizeof(uint64_t))] = {0};
+    cairn_error error;
+
+    if (p->self == failed) {
+        words[0] = (uint64_t)own;
+        memcpy(words + 1, p->error.text, sizeof words - sizeof *words);
+    }
+    if (cairn_link_max_each(p->link, words, CAIRN_COUNT_OF(words), p->deadline, "cairn_init", &error) != CAIRN_OK) {
+        p->error = error;
+        return error.status;
+    }
+    const cairn_status status = (cairn_status)words[0];
+    const char *text = (const char *)(words + 1);
+
+    return own != CAIRN_OK ? own
+                           : cairn_fail(&p->error, status, "rank %u cannot join: %.460s", failed,
+                                        text[0] != '\0' ? text : cairn_status_text(status));
+}
+
+/* A rank that has failed omits the agreements that follow. So all must omit them, or its last one
  * would meet another one of the others. */
 static cairn_status agree_to_go_on(cairn_process *p, cairn_status own)
 {
-    uint64_t worst = (uint64_t)own;
-    const cairn_status status = cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error);
+    uint64_t lowest = own != CAIRN_OK ? UINT32_MAX - p->self : 0; /* inverted, for the maximum */
+    const cairn_status status = cairn_link_max(p->link, &lowest, p->deadline, "cairn_init", &p->error);
 
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    if (own != CAIRN_OK || worst == (uint64_t)CAIRN_OK) {
-        return own;
-    }
-    return cairn_fail(&p->error, (cairn_status)worst, "another rank cannot join: %s",
-                      cairn_status_text((cairn_status)worst));
+    return status != CAIRN_OK || lowest == 0 ? status : learn_cause(p, UINT32_MAX - (uint32_t)lowest, own);
 }
 
 /* Everything after MPI is up; errors that all processes share end without MPI_Abort. */
