@@ -5,6 +5,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "transparent/journal/intercept/host.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -84,6 +85,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         return cairn_fail(error, CAIRN_E_STATE, "the journal watches only once after each undo");
     }
     if (!journal->keeps_channel) {
+        jn_warn_of_host(&journal->options, journal->tools);
         const cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
 
         if (status != CAIRN_OK) {

@@ -5,7 +5,6 @@
 #include "foundation/os/proc.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/forks.h"
-#include "transparent/journal/intercept/host.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -186,7 +185,6 @@ void *jn_serve(void *argument)
     cairn_journal *journal = argument;
     int pause = FIRST_PAUSE_MS;
 
-    jn_warn_of_host(&journal->options, journal->tools);
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
         struct pollfd events[] = {{.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},
