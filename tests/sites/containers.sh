@@ -25,8 +25,20 @@ survives "--undo-files" undo-files 'rank child'
 survives "--transparent" transparent 'rank spawned' --container "${container[*]}"
 [ -z "${1-}" ] || survives "--transparent, in place" transparent rank --container "${container[*]}" --spares 1
 
+afresh "cairn resume remembers the container"
+begin_confined transparent rank --container "${container[*]} env TEST_CONTAINED=1"
+reach 1 && snapshot_confined
+reach 2 && kill_job
+begin "${as_user[@]}" "$cairn" resume "$dir"
+await_text "$err" 'restarted from snapshot'
+grep -qz '^TEST_CONTAINED=' "/proc/$(rank_pid "$dir" 0)/environ" || fail "$what: the rank is outside"
+open_gates && finish
+expect_code 0 "$what"
+expect_lines
+
 outer=("${container[@]}")
 survives "cairn run inside" transparent rank
+outer=()
 
 afresh "a container as part of a transparent program"
 run_transparent -n 1 -- "${container[@]}" "$plain" "$gates" 0
@@ -40,6 +52,18 @@ if [ -z "${1-}" ]; then
     afresh "a container that hides DIR"
     run_transparent -n 1 --container "${container[*]} --tmpfs $room/state" -- "$plain" "$gates" 0
     expect_code 1 "$what"
+    expect_text "$err" "container does not see it" "$what"
     expect_text "$err" "container must see Cairn and DIR" "$what"
+
+    ranks=1
+    inner+=(--tmpfs "$room/state")
+    for mode in named undo-files; do
+        afresh "the same, $mode"
+        open_gates
+        begin_confined "$mode" rank
+        finish
+        expect_code 1 "$what"
+        expect_text "$err" "container does not see it" "$what"
+    done
 fi
 report

@@ -4,12 +4,14 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/lock.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -101,14 +103,19 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
 }
 
 /* A container that hides DIR may still let a rank create it. Snapshots and output would then vanish
- * with the container. The host's user namespace maps all ids. */
+ * with the container. The host's user namespace maps all ids. `cairn run` writes the record before
+ * each launch, but this host may have cached its absence. */
 static bool is_dir_hidden(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
     char ids[128];
 
-    return cairn_file_read_start("/proc/self/uid_map", ids, sizeof ids) >= 0 && strstr(ids, "4294967295") == NULL &&
-           cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL) == CAIRN_OK && access(path, F_OK) != 0 && errno == ENOENT;
+    if (!cairn_config_is_set(CONFIG_RANKS) || cairn_file_read_start("/proc/self/uid_map", ids, sizeof ids) < 0 ||
+        strstr(ids, "4294967295") != NULL || cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL) != CAIRN_OK) {
+        return false;
+    }
+    cairn_fs_refresh(AT_FDCWD, dir);
+    return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 static cairn_status find_run(cairn_process *p, uint64_t *latest)
@@ -117,12 +124,12 @@ static cairn_status find_run(cairn_process *p, uint64_t *latest)
     char path[CAIRN_PATH_BYTES];
     cairn_status status;
 
-    if (cairn_config_is_set(CONFIG_RANKS) && is_dir_hidden(p->dir)) {
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
+    status = cairn_make_directories(path, &p->error); /* also ends a cached absence of DIR */
+    if (is_dir_hidden(p->dir)) {
         return cairn_fail(&p->error, CAIRN_E_NOT_FOUND, "%s: the rank's container does not see it; bind it there",
                           p->dir);
     }
-    (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
-    status = cairn_make_directories(path, &p->error);
     if (status == CAIRN_OK) {
         status = cairn_store_latest(p->dir, latest, &p->error);
     }
