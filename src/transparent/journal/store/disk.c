@@ -3,6 +3,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
@@ -448,9 +449,9 @@ int jn_sync_path(const char *path)
     if (fd < 0) {
         return jn_sync_volume(path, state.device);
     }
-    failure = result_of(fsync(fd));
+    failure = cairn_sync_descriptor(fd);
     cairn_close(&fd);
-    return failure == EINVAL || failure == EROFS ? 0 : failure; /* it cannot be synced, or need not be */
+    return failure == EROFS && S_ISDIR(state.mode) ? 0 : failure; /* a call may have tried to change it */
 }
 
 static int sync_file(void *context, const char *path)
