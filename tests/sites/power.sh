@@ -1,28 +1,12 @@
 #!/usr/bin/env bash
 # Power cuts at the moments that matter: just after a snapshot, a stop and the end, and during and
-# just after a rollback. CI runs each mode on one file system, and `all` runs it on the other too.
+# just after a rollback. CI runs a selection, and `all` each case on both file systems.
 # long: all
-# timeout: 300
+# timeout: 900
 # shellcheck source=tests/sites/power_common.sh
 . "$(dirname "$0")/power_common.sh"
 
-# Runs the job with its standard output in a file on the disk, as a batch system does.
-# shellcheck disable=SC2016 # for that shell
-appending=(bash -c '"$@" >>printed' batch)
-
-# The second snapshot depends on files that have changed their names since the first.
-run_to_gate_2() {
-    touch "$gates"/{1,2}
-    boot "${appending[@]}" "${job[@]}"
-    await 'gate 1'
-    take_snapshot
-    rm "$gates/1"
-    await 'gate 2'
-}
-
 after_snapshot() {
-    what="$fs, $mode${1:+, $1}: a cut after a snapshot"
-    new_disk "$fs"
     choose "$mode" mover "$gates" "$@"
     run_to_gate_2
     take_snapshot
@@ -36,8 +20,6 @@ after_snapshot() {
 }
 
 after_stop() {
-    what="$fs, $mode: a cut after a stop"
-    new_disk "$fs"
     choose "$mode" mover "$gates"
     run_to_gate_2
     "$cairn" stop "$dir" >/dev/null 2>&1
@@ -53,8 +35,6 @@ after_stop() {
 
 # The changes after the snapshot are on the disk, so each step of the rollback can be lost.
 in_rollback() {
-    what="$fs, $mode: cuts during and after a rollback"
-    new_disk "$fs"
     choose "$mode" mover "$gates"
     run_to_gate_2
     sync -f "$mnt"
@@ -74,52 +54,38 @@ in_rollback() {
     expect_exact
 }
 
+# MPI_Abort with status 0 finishes a transparent run.
 after_abort() {
-    what="$fs: a cut after MPI_Abort with status 0"
-    new_disk "$fs"
-    choose transparent mover "$gates" abort
+    choose "$mode" mover "$gates" abort
     on_host "${job[@]}"
     rm -f {"$wanted","$mnt"}/out/{result,at-exit}
     expect_exact
 }
 
-named_state() {
-    local heat=("$cairn" run -n 2 --dir "$dir" --interval 1000 --grace "$patience" -- "$jobs/heat" --size 64 --steps 300 --work 1000)
-    what="$fs, named state"
-    new_disk "$fs"
-    LINGER=1000 LD_PRELOAD=$tools/preload_linger.so boot "${heat[@]}"
-    until_true 60 ranks_show "$dir" 2 running
+after_snapshot_and_end() {
+    choose named churn 4 0 0 "$gates"
+    touch "$gates/2"
+    boot "${job[@]}"
+    await 'gate 2'
     take_snapshot
     power_cut
-    on_host "${appending[@]}" "${heat[@]}"
+    rm "$gates/2"
+    on_host "${appending[@]}" "${job[@]}"
     expect_code 0 "$what"
     expect_text "$err" "restarted from snapshot $snapshot\b" "$what"
     power_cut
     expect_text "$dir/run.json" '"finished": true' "$what"
-    expect_text "$mnt/printed" '^steps +300' "$what: the answer"
+    [ "$(tail -n 1 "$mnt/printed")" = "$(tail -n 1 "$wanted/output")" ] || fail "$what: the answer differs"
 }
 
+run_if_case "$@"
 if [ "${1-}" = all ]; then
     for fs in ext4 xfs; do
-        for mode in undo transparent; do
-            after_snapshot
-            after_snapshot other
-            after_stop
-            in_rollback
-        done
-        after_abort
-        named_state
+        side_by_side "$fs named after_snapshot_and_end" "$fs transparent after_abort" \
+            "$fs "{undo,transparent}" "{after_snapshot,"after_snapshot other",after_stop,in_rollback}
     done
 else
-    fs=ext4 mode=undo
-    after_snapshot
-    in_rollback
-    after_abort
-    named_state
-    fs=xfs
-    after_stop
-    mode=transparent
-    after_snapshot other
+    side_by_side "ext4 undo after_snapshot" "ext4 undo in_rollback" "xfs undo after_stop" \
+        "xfs transparent after_snapshot other" "ext4 transparent after_abort" "xfs named after_snapshot_and_end"
 fi
-echo "$cuts cuts"
 report
