@@ -90,6 +90,10 @@ echo "- a job of Cairn's own, by its name"
 run "$prefix/bin/cairn" run -n 2 -- heat --size 40 --steps 5
 expect_code 0 "cairn run -- heat"
 expect_text "$out" '^steps +5$' "cairn run -- heat"
+echo "- cairn check finds its programs"
+run "$prefix/bin/cairn" check --memory 1M --timeout "$patience"
+show=$out expect_text "$out" '^ok +named ' "cairn check"
+show=$out expect_no_text "$out" '^(impossible|not tried)' "cairn check"
 if [ -d "$build/libexec/cairn" ]; then
     echo "- --transparent, on the plain example"
     [ "$(ls "$prefix/libexec/cairn/transparent")" = "$(ls "$build/libexec/cairn")" ] ||

@@ -85,7 +85,7 @@ completes() {
     [ "$got" = "$2" ] || fail "$1: completed by '$got' instead of '$2'"
 }
 completes 'cairn _' \
-    'run resume status stop snapshot list show verify keep prune rehearse scan data kv lab trace scale serve help version'
+    'run resume status stop snapshot list show verify keep prune rehearse check scan data kv lab trace scale serve help version'
 completes 'cairn help ve' 'verify version'
 completes 'cairn --ver' '--version'
 completes 'cairn run --sp' '--spares'
@@ -106,6 +106,8 @@ completes 'cairn scan --format c' 'csv'
 completes 'cairn run -- scan --limit 3 fi' 'file'
 completes 'cairn run -- ./mine fo' 'folder'
 completes 'cairn list fo' 'folder'
+completes 'cairn check --mode u' 'undo-files'
+completes 'cairn check --json fo' 'folder'
 completes 'cairn data _' 'import check place'
 completes 'cairn data check --' '--help --quiet'
 completes 'cairn trace _' 'check why list draw export'

@@ -63,10 +63,10 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
 
     if (run.exit_status == CAIRN_EXIT_OK && seen.has_finished && seen.beginnings == 1) {
         result.verdict = SITE_OK;
-        cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s in %.1f s",
-                        mode == SITE_NAMED        ? "a job's named state was"
-                        : mode == SITE_UNDO_FILES ? "named state and files were"
-                                                  : "whole processes and files were",
+        cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s (%.1f s)",
+                        mode == SITE_NAMED        ? "named state was"
+                        : mode == SITE_UNDO_FILES ? "state and files were"
+                                                  : "processes and files were",
                         hosts, cairn_plural(hosts), cairn_monotonic() - began);
     } else if (run.exit_status < 0) {
         result.cure = "fix what is not ok above; if it is only slow, give a longer --timeout";
