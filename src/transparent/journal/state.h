@@ -11,10 +11,9 @@
  *   writers.c   ends the processes that may still write to them
  *   audit.c     checks them for `cairn verify`
  *   journal.c   opens, watches, cuts
- *   undo.c      the undo, on all ranks together
  *
- * core/ decides, store/ has the files, intercept/ stops the calls, and temporary/ copies what
- * another host would lack. */
+ * core/ decides, store/ has the files, intercept/ stops the calls, temporary/ copies what another
+ * host would lack, and undo/ rolls back on all ranks together. */
 #ifndef CAIRN_JOURNAL_STATE_H
 #define CAIRN_JOURNAL_STATE_H
 

@@ -1,4 +1,4 @@
-#include "transparent/journal/view.h"
+#include "transparent/journal/undo/view.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"

@@ -1,8 +1,8 @@
 /* What the hosts see of shared files after an undo. Each client of a network file system has its
  * own cache of names, attributes and pages, which may still show the time after the snapshot. So
  * rank 0 describes what it has restored, and every host compares its view with that. */
-#ifndef CAIRN_JOURNAL_VIEW_H
-#define CAIRN_JOURNAL_VIEW_H
+#ifndef CAIRN_JOURNAL_UNDO_VIEW_H
+#define CAIRN_JOURNAL_UNDO_VIEW_H
 
 #include "transparent/journal/state.h"
 

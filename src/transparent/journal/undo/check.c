@@ -1,0 +1,154 @@
+/* Reads the sources of an undo, and has the core check them against the files. */
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <stdio.h>
+
+static jn_reach reach(void *context, const jn_entry *root)
+{
+    const jn_undo *u = context;
+    const uint32_t leader = (root->flags & JN_PRIVATE) != 0 ? jn_leader_of(u, root->digest) : 0;
+
+    return leader == u->rank ? JN_HERE : leader == u->ranks && u->rank == 0 ? JN_NOWHERE : JN_ELSEWHERE;
+}
+
+static int read_payload(void *context, const jn_item *item, void *data)
+{
+    const jn_undo *u = context;
+
+    return jn_read_payload(u->sources.directory, jn_name_of(&u->sources.items[item->source]), item->place, &item->entry,
+                           data);
+}
+
+static bool has_copy(void *context, const char *path)
+{
+    return (jn_catalog_find(((const jn_undo *)context)->journal, path) & JN_COMES_BACK) != 0;
+}
+
+/* A copy of the journal describes the files of the original, whose run may still need them. */
+static cairn_status check_origin(jn_undo *u)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    char origin[CAIRN_PATH_BYTES];
+    struct stat there;
+    struct stat here;
+    bool has_entries = false;
+
+    (void)cairn_file_read_start(cairn_path_join(path, directory, "origin"), origin, sizeof origin);
+    for (size_t i = 0; i < u->sources.count; i++) {
+        has_entries |= u->sources.uses[i] == JN_USE_ALL;
+    }
+    if (has_entries && stat(origin, &there) == 0 && stat(directory, &here) == 0 &&
+        (there.st_ino != here.st_ino || there.st_dev != here.st_dev)) {
+        return cairn_fail(u->error, CAIRN_E_MISMATCH,
+                          "this journal is a copy of %.200s, and describes the files of that run", origin);
+    }
+    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
+}
+
+static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
+{
+    const jn_header *header = &u->sources.headers[u->source];
+    char path[CAIRN_PATH_BYTES];
+
+    (void)snprintf(path, sizeof path, "%.*s", (int)root->payload_bytes, payload);
+    u->needs_others |= reach(u, root) == JN_ELSEWHERE;
+    u->has_remote |= (root->flags & JN_REMOTE) != 0;
+    if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
+        u->journal->disk.revalidates = true;
+        u->cache_seconds = u->cache_seconds > 0 ? u->cache_seconds : cairn_fs_cache_seconds(path);
+    }
+}
+
+static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                              cairn_error *error)
+{
+    jn_undo *u = context;
+
+    const jn_source *source = &u->sources.items[u->source];
+
+    (void)error;
+    if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
+        u->sources.uses[u->source] == JN_USE_ALL) {
+        (void)jn_table_set(&u->mapped, entry->node.volume, entry->node.inode, (uint32_t)u->source + 1);
+    }
+    if (entry->kind == JN_ROOT) {
+        add_root(u, entry, payload);
+    }
+    return (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) ||
+                   jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)
+               ? CAIRN_OK
+               : jn_explain(u);
+}
+
+static cairn_status load(jn_undo *u)
+{
+    const jn_files *files = &u->journal->disk.files;
+    cairn_status status = jn_find_sources(&u->sources, u->boots, u->ranks, u->error);
+
+    status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
+    status = status == CAIRN_OK && u->rank == 0 ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
+    status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
+    u->plan.sources = u->sources.items;
+    u->plan.source_count = u->sources.count;
+    for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
+        const char *host = u->sources.headers[u->source].host;
+
+        if (u->rank == 0 || files->digest(host, strlen(host)) == files->host) {
+            status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
+        }
+        u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
+    }
+    return status;
+}
+
+cairn_status jn_check_undo(jn_undo *u)
+{
+    cairn_journal *journal = u->journal;
+    const jn_plan blank = {.files = &journal->disk.files,
+                           .sample = jn_default_limits.sample,
+                           .generation = u->sources.generation,
+                           .attempt = u->sources.position.attempt,
+                           .force = u->force,
+                           .context = u,
+                           .read_payload = read_payload,
+                           .reach = reach,
+                           .has_copy = has_copy};
+    char text[sizeof u->error->text];
+
+    u->plan = blank;
+    const cairn_status status = load(u);
+    const bool is_unusable = status == CAIRN_E_MISMATCH || status == CAIRN_E_CORRUPT;
+
+    if (is_unusable && !u->force) {
+        (void)snprintf(text, sizeof text, "%s", u->error->text);
+        return cairn_fail(u->error, status,
+                          "%.280s. No file was touched. Create %s/force to resume with the files as they are", text,
+                          journal->directory);
+    }
+    if (is_unusable) {
+        jn_warn(u, u->error->text, "the program's files stay as they are, as `force` demands");
+        jn_plan_free(&u->plan);
+        u->plan = blank;
+        u->needs_others = u->has_remote = false;
+        u->is_discarded = status == CAIRN_E_CORRUPT;
+    } else if (status != CAIRN_OK) {
+        return status;
+    }
+    journal->disk.lends = true;
+    cairn_sleep(u->cache_seconds);
+    const bool is_possible = jn_plan_check(&u->plan);
+
+    journal->disk.revalidates = false;
+    if (!is_possible) {
+        return jn_explain(u);
+    }
+    jn_warn_of_plan(u);
+    return CAIRN_OK;
+}

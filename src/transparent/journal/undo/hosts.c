@@ -1,0 +1,100 @@
+/* What the ranks tell each other during an undo. */
+#include "transparent/journal/undo/undo.h"
+#include "transparent/journal/undo/view.h"
+
+#include <errno.h>
+
+#define WORDS_PER_ROUND 4096 /* of a view that is sent to the ranks */
+
+uint32_t jn_leader_of(const jn_undo *u, uint64_t host)
+{
+    uint32_t rank = 0;
+
+    while (rank < u->ranks && u->hosts[rank] != host) {
+        rank++;
+    }
+    return rank;
+}
+
+uint32_t jn_second_leader(const jn_undo *u)
+{
+    uint32_t rank = 0;
+
+    while (rank < u->ranks && u->hosts[rank] == u->hosts[0]) {
+        rank++;
+    }
+    return rank;
+}
+
+cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count)
+{
+    const cairn_journal_options *options = &u->journal->options;
+    cairn_error error;
+
+    values[0] = u->status;
+    const cairn_status status = options->maximum(options->context, values, count, &error);
+    if (status != CAIRN_OK) {
+        *u->error = error;
+        return status;
+    }
+    if (u->status == CAIRN_OK) {
+        u->error->text[0] = '\0';
+    }
+    return u->error->status = (cairn_status)values[0];
+}
+
+/* Gives rank 0's view to the ranks for which `keeps` is true. */
+static cairn_status send_view(jn_undo *u, jn_view *view, bool keeps)
+{
+    uint64_t *round = calloc(1 + WORDS_PER_ROUND, sizeof *round);
+    uint64_t size[] = {0, view->count};
+
+    u->status = round == NULL ? jn_log_failure(u, ENOMEM) : u->status;
+    cairn_status status = jn_agree(u, size, 2);
+
+    if (status == CAIRN_OK && keeps && u->rank != 0) {
+        view->words = calloc(size[1] + 1, sizeof *view->words);
+        view->count = view->words != NULL ? size[1] : 0;
+        u->status = jn_log_failure(u, view->words == NULL ? ENOMEM : 0);
+    }
+    for (size_t at = 0; status == CAIRN_OK && round != NULL && at < size[1]; at += WORDS_PER_ROUND) {
+        const size_t count = jn_min(size[1] - at, WORDS_PER_ROUND);
+
+        for (size_t i = 0; i < count; i++) {
+            round[1 + i] = u->rank == 0 && view->words != NULL ? view->words[at + i] : 0;
+        }
+        status = jn_agree(u, round, 1 + count);
+        if (view->words != NULL) {
+            memcpy(view->words + at, round + 1, count * sizeof *round);
+        }
+    }
+    free(round);
+    return status;
+}
+
+cairn_status jn_compare_views(jn_undo *u, bool is_leader)
+{
+    const uint32_t touching[] = {0, jn_second_leader(u)};
+    jn_disk *disk = &u->journal->disk;
+    jn_view view = {0};
+    uint64_t value = 0;
+
+    if (u->rank == 0 && !jn_view_describe(&view, &u->plan, &u->sources, disk)) {
+        u->status = jn_log_failure(u, ENOMEM);
+    }
+    cairn_status status = send_view(u, &view, is_leader);
+
+    u->status = status == CAIRN_OK && u->status == CAIRN_OK ? jn_view_await(&view, disk, u->error) : u->status;
+    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
+        if (u->rank == touching[i]) {
+            jn_view_touch(&view);
+        }
+        status = jn_agree(u, &value, 1);
+    }
+    if (status == CAIRN_OK) {
+        jn_view_forget(&view, disk);
+    }
+    free(view.words);
+    return status;
+}

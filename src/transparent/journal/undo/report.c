@@ -1,0 +1,103 @@
+/* The refusals and warnings of an undo. */
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+/* Writes the first path of a fault, with what is wrong with it. */
+static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
+{
+    const char *path = fault->path != NULL ? fault->path : u->journal->directory;
+    const size_t skipped = strlen(path) - jn_min(strlen(path), 140);
+
+    (void)snprintf(text, capacity, "%s%s", skipped > 0 ? "..." : "", path + skipped);
+    if (fault->count > 1 && !fault->is_gone) {
+        (void)cairn_text_append(text, capacity, " (and %zu more)", fault->count - 1);
+    }
+    if (fault->source != 0) {
+        (void)cairn_text_append(text, capacity, " is on the own disk of host %s, which takes no part now",
+                                u->sources.headers[fault->source - 1].host);
+    } else if (fault->error == 0) {
+        (void)cairn_text_append(text, capacity, " %s", fault->why);
+    }
+}
+
+cairn_status jn_explain(const jn_undo *u)
+{
+    jn_fault first = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
+    const jn_fault *fault = &first;
+    char text[sizeof u->error->text];
+
+    first.count = u->plan.fault.count;
+    describe(u, fault, text, sizeof text);
+    if (fault->error != 0) {
+        (void)cairn_fail_errno(u->error, fault->error, text, fault->why);
+        return u->error->status = fault->error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
+    }
+    if (fault->is_gone) {
+        return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. Move that directory back", text);
+    }
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or create %s/force to resume %s", text,
+                      fault->source != 0 ? "Run on that host" : "Take that change back", u->journal->directory,
+                      u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies" : "all the same");
+}
+
+cairn_status jn_log_failure(const jn_undo *u, int failure)
+{
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(u->error, failure, u->journal->directory, "write the journal");
+}
+
+void jn_warn(const jn_undo *u, const char *what, const char *consequence)
+{
+    char text[sizeof(cairn_error) + 200];
+
+    (void)snprintf(text, sizeof text, "%s; %s", what, consequence);
+    u->journal->options.warn(u->journal->options.context, text);
+}
+
+/* The fence stops system calls, but no store. */
+static void warn_of_mappings(const jn_undo *u)
+{
+    char text[sizeof u->error->text];
+
+    for (uint32_t i = 1; u->mapped.count > 0 && i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        const uint32_t source = jn_table_get(&u->mapped, node->id.volume, node->id.inode);
+        char *path = source != 0 && node->survives && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
+                         ? jn_node_path(&u->plan, i)
+                         : NULL;
+
+        if (path != NULL) {
+            (void)snprintf(text, sizeof text, "%.300s was mapped for writing on host %.100s, which has failed", path,
+                           u->sources.headers[source - 1].host);
+            jn_warn(u, text, "make sure that the program no longer runs there, or it may still change that file");
+            free(path);
+            return;
+        }
+    }
+}
+
+void jn_warn_of_plan(const jn_undo *u)
+{
+    char text[sizeof u->error->text];
+
+    if (u->plan.fault.count > 0) {
+        describe(u, &u->plan.fault, text, sizeof text);
+        jn_warn(u, text, "that is rolled back all the same; a foreign file in the way becomes NAME.cairn-aside-*");
+    }
+    if (u->plan.lost.count > 0) {
+        describe(u, &u->plan.lost, text, sizeof text);
+        jn_warn(u, text, "not even `force` can roll that back, so the program's results may be wrong");
+    }
+    if (u->plan.assumed.count > 0) {
+        describe(u, &u->plan.assumed, text, sizeof text);
+        jn_warn(u, text, "its time is that of the failure of a host, so it is taken for the job's, and is rolled back");
+    }
+    warn_of_mappings(u);
+    if (u->plan.skipped.count > 0) {
+        describe(u, &u->plan.skipped, text, sizeof text);
+        jn_warn(u, text, "what the job has created there after the snapshot is not removed");
+    }
+}

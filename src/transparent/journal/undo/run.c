@@ -1,0 +1,208 @@
+/* The undo, on all ranks together. Rank 0 fences the earlier writers, and undoes the shared files
+ * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
+ * takes part, and all check before any touches a file. The undo of a network file system is
+ * complete only when every host sees its result. */
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+static cairn_status apply(jn_undo *u)
+{
+    cairn_journal *journal = u->journal;
+    const jn_name name = {"undo", u->sources.generation, u->sources.position.attempt, u->rank};
+
+    u->log = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
+    if (u->log == NULL) {
+        return jn_log_failure(u, ENOMEM);
+    }
+    jn_writer_add_process(u->log, getpid());
+    const cairn_status status = jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED));
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const bool ok = u->plan.node_count == 0 ||
+                    (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
+
+    jn_disk_forget(&journal->disk);
+    jn_return_permissions(&journal->disk);
+    return ok ? CAIRN_OK : jn_explain(u);
+}
+
+static cairn_status fence(jn_undo *u, uint64_t *generation)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    /* A snapshot or the index may have outlived the directory's files. */
+    *generation = jn_min(u->sources.position.generation, JN_END - 2) + 1;
+    for (int round = 0; round < 2 && status == CAIRN_OK; round++) {
+        jn_listing listing;
+
+        status = (round == 0 ? jn_list : jn_list_index)(directory, &listing, u->error);
+        *generation = jn_max(*generation, listing.generation + 1);
+        for (size_t i = 0; i < listing.count; i++) {
+            *generation = jn_max(*generation, listing.names[i].generation + 1);
+        }
+        free(listing.names);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const int fd = open(jn_fence_path(path, directory, *generation), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
+}
+
+static cairn_status finish(jn_undo *u)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    const uint64_t attempt = u->sources.position.attempt;
+    const cairn_status status = jn_log_failure(u, jn_writer_mark(u->log, JN_FINISHED));
+
+    if (status == CAIRN_OK) {
+        jn_remove_sources(directory, false, u->sources.generation, (jn_range){attempt, UINT64_MAX});
+    }
+    if (status == CAIRN_OK && u->force) {
+        (void)unlink(cairn_path_join(path, directory, "force"));
+        jn_forget_pruning(directory, attempt);
+    }
+    if (status == CAIRN_OK && u->is_discarded) { /* a damaged or missing log would stop every later undo */
+        jn_remove_sources(directory, true, u->sources.generation, (jn_range){0, UINT64_MAX});
+    }
+    return status;
+}
+
+static cairn_status begin(jn_undo *u, uint64_t generation)
+{
+    u->sources.generation = generation;
+    return jn_begin_segment(u->journal, generation, u->sources.position.attempt)
+               ? jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error)
+               : jn_log_failure(u, ENOMEM);
+}
+
+/* This comes when the entries are gone, since a new file may get the inode of one in them. */
+static cairn_status supply(jn_undo *u)
+{
+    uint64_t value = 0;
+
+    if (u->status == CAIRN_OK && jn_leader_of(u, u->hosts[u->rank]) == u->rank) {
+        u->status = jn_temporary_supply(u->journal, u->force, u->error);
+    }
+    const cairn_status status = jn_agree(u, &value, 1);
+
+    u->status = status == CAIRN_OK ? jn_temporary_resume(u->journal, u->error) : u->status;
+    return status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+}
+
+/* The rest of an undo in which other hosts have their own files to undo, or caches to refresh. */
+static cairn_status run_together(jn_undo *u, bool needs_others, bool has_remote)
+{
+    const bool is_leader = jn_leader_of(u, u->hosts[u->rank]) == u->rank;
+    const bool takes_part = u->rank == 0 || (is_leader && needs_others);
+    uint64_t value = 0;
+
+    u->status = u->status == CAIRN_OK && takes_part && u->rank != 0 ? jn_check_undo(u) : u->status;
+    cairn_status status = jn_agree(u, &value, 1);
+
+    u->status = status == CAIRN_OK && takes_part ? apply(u) : u->status;
+    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+    status = status == CAIRN_OK && has_remote ? jn_compare_views(u, is_leader) : status;
+    u->status = status == CAIRN_OK && u->rank == 0 ? finish(u) : u->status;
+    return status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+}
+
+/* A client may still hold writes of the rank's last program, which must not follow the undo. */
+static void flush_remote_files(const jn_named_list *files)
+{
+    uint64_t local = UINT64_MAX; /* a device */
+
+    for (size_t i = 0; i < files->count; i++) {
+        const jn_named *file = &files->items[i];
+
+        if (file->device != local && cairn_fs_kind_of(cairn_fs_type_at(file->path)) == CAIRN_FS_LOCAL) {
+            local = file->device;
+        }
+        if (file->device != local) {
+            (void)jn_sync_path(file->path);
+        }
+    }
+}
+
+static cairn_status run(jn_undo *u)
+{
+    enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, HAS_TEMPORARY, VALUES };
+    char path[CAIRN_PATH_BYTES];
+    uint64_t values[VALUES] = {0};
+
+    if (u->rank == 0) {
+        u->force = access(cairn_path_join(path, u->journal->directory, "force"), F_OK) == 0;
+        u->status = fence(u, &values[GENERATION]);
+        u->status = u->status == CAIRN_OK ? begin(u, values[GENERATION]) : u->status;
+        u->status = u->status == CAIRN_OK ? jn_check_undo(u) : u->status;
+        values[NEEDS_OTHERS] = u->needs_others;
+        values[HAS_REMOTE] = u->has_remote && jn_second_leader(u) < u->ranks;
+        if (values[NEEDS_OTHERS] == 0 && values[HAS_REMOTE] == 0) {
+            u->status = u->status == CAIRN_OK ? apply(u) : u->status;
+            u->status = u->status == CAIRN_OK ? finish(u) : u->status;
+        }
+        values[FORCE] = u->force;
+        values[HAS_TEMPORARY] = u->journal->temporary.catalog.count > 0;
+    }
+    cairn_status status = jn_agree(u, values, VALUES);
+
+    if (status == CAIRN_OK && u->rank != 0) {
+        u->force = values[FORCE] != 0;
+        u->status = begin(u, values[GENERATION]);
+    }
+    if (status == CAIRN_OK && (values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0)) {
+        status = run_together(u, values[NEEDS_OTHERS] != 0, values[HAS_REMOTE] != 0);
+    }
+    return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
+}
+
+cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
+{
+    const cairn_journal_options *options = &journal->options;
+    uint64_t *values = calloc((2 * (size_t)options->ranks) + 1, sizeof *values);
+    cairn_error own;
+    jn_undo u = {.journal = journal,
+                 .rank = options->rank,
+                 .ranks = options->ranks,
+                 .sources = {.directory = journal->directory, .position = position},
+                 .error = error != NULL ? error : &own};
+
+    if (values == NULL) {
+        return jn_log_failure(&u, ENOMEM);
+    }
+    cairn_journal_unwatch(journal);
+    (void)pthread_mutex_lock(&journal->syncing);
+    flush_remote_files(&journal->unsynced);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    u.hosts = values + 1;
+    u.boots = u.hosts + u.ranks;
+    u.hosts[u.rank] = journal->disk.files.host;
+    u.boots[u.rank] = cairn_place_host();
+    cairn_status status = jn_agree(&u, values, (2 * (size_t)u.ranks) + 1);
+
+    (void)pthread_mutex_lock(&journal->syncing);
+    jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
+    status = status == CAIRN_OK ? run(&u) : status;
+    journal->disk.revalidates = false;
+    jn_return_permissions(&journal->disk);
+    jn_writer_end(u.log);
+    jn_disk_forget(&journal->disk);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    if (status != CAIRN_OK) {
+        cairn_journal_unwatch(journal);
+    }
+    jn_plan_free(&u.plan);
+    jn_free_sources(&u.sources);
+    free(u.mapped.cells);
+    free(values);
+    return status;
+}

@@ -1,0 +1,54 @@
+/* One undo, for the files of this directory. A file calls only those above it:
+ *
+ *   view.c    describes restored files, and compares a host's view with that
+ *   report.c  words the refusals and warnings
+ *   hosts.c   agreements of the ranks
+ *   check.c   reads the journal, and makes a plan
+ *   run.c     the order of the steps on all ranks */
+#ifndef CAIRN_JOURNAL_UNDO_UNDO_H
+#define CAIRN_JOURNAL_UNDO_UNDO_H
+
+#include "transparent/journal/state.h"
+
+typedef struct jn_undo {
+    cairn_journal *journal;
+    uint32_t rank, ranks;
+    uint64_t *hosts, *boots; /* of each rank */
+    bool force;
+    bool is_discarded; /* `force` has passed over a damaged journal */
+    bool needs_others;
+    bool has_remote;      /* files on a network file system */
+    double cache_seconds; /* for which this host may miss what others have done to them */
+    jn_table mapped;      /* files that a program on an absent host may still have mapped */
+    jn_sources sources;
+    size_t source; /* that is being read */
+    jn_plan plan;
+    jn_writer *log;
+    cairn_status status; /* of this rank */
+    cairn_error *error;
+} jn_undo;
+
+/* report.c */
+/* Turns the plan's fault into the error. */
+cairn_status jn_explain(const jn_undo *u);
+/* `failure` is 0, or the errno of a write to the journal. */
+cairn_status jn_log_failure(const jn_undo *u, int failure);
+void jn_warn(const jn_undo *u, const char *what, const char *consequence);
+/* Warns of all that a checked plan passes over or assumes. */
+void jn_warn_of_plan(const jn_undo *u);
+
+/* hosts.c */
+/* The lowest rank on a host, or `ranks`. */
+uint32_t jn_leader_of(const jn_undo *u, uint64_t host);
+/* The lowest rank that is not on the host of rank 0, or `ranks`. */
+uint32_t jn_second_leader(const jn_undo *u);
+/* Returns the status on which all ranks agree. values[0] is for it. */
+cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
+/* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
+ * so that the next one begins anew if a host sees something else. */
+cairn_status jn_compare_views(jn_undo *u, bool is_leader);
+
+/* check.c: touches none of the program's files. */
+cairn_status jn_check_undo(jn_undo *u);
+
+#endif
