@@ -215,7 +215,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         ((flags & O_ACCMODE) == O_RDONLY && (change.flags & JN_UNTIMED) == 0)) {
         return;
     }
-    if (jn_knows(&journal->recorder, &target.state) != NULL ||
+    if (jn_knows_id(&journal->recorder, &target.state) ||
         (jn_succeeds(request, jn_find_open_file(journal, link, &place)) && jn_rolls_back(journal, &place))) {
         target.path = place.path;
         change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;

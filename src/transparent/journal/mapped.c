@@ -204,7 +204,7 @@ void jn_guard_unmapped(cairn_journal *journal)
 
         if ((known->last.flags & JN_MAPPED) != 0 && !known->is_remote && !known->is_removed && !known->is_kept &&
             files->look(files->context, known->path, false, &state) == 0 && state.mode != 0 &&
-            state.inode == known->id.inode) {
+            state.inode == known->inode) {
             const int failure = files->sync(files->context, known->path);
 
             if (failure == 0) {

@@ -73,7 +73,7 @@ void jn_follow_name(cairn_journal *journal, const jn_state *state, const char *f
         const jn_known *known = &journal->recorder.known[i];
 
         if (!known->is_removed) {
-            follow_into(journal, &(jn_named){known->path, known->device, known->id.inode, false}, from, to);
+            follow_into(journal, &(jn_named){known->path, known->device, known->inode, false}, from, to);
         }
     }
     for (size_t i = 0; i < journal->unsynced.count; i++) {
@@ -124,7 +124,7 @@ static void forget_names(cairn_journal *journal)
 /* A file that has lost a name may have another, unless that was its last one. */
 static bool needs_no_sync(const cairn_journal *journal, const jn_known *known)
 {
-    const jn_named *moved = find_moved(journal, known->device, known->id.inode);
+    const jn_named *moved = find_moved(journal, known->device, known->inode);
 
     return known->is_removed ||
            (known->is_kept && ((!known->is_touched && !known->has_mode) || (moved != NULL && moved->may_be_gone)));
@@ -135,7 +135,7 @@ void jn_list_unsynced(cairn_journal *journal)
     journal->has_unlisted |= journal->writer != NULL && journal->writer->is_broken;
     for (uint32_t i = 0; i < journal->recorder.known_count; i++) {
         const jn_known *known = &journal->recorder.known[i];
-        const jn_state state = {.device = known->device, .inode = known->id.inode};
+        const jn_state state = {.device = known->device, .inode = known->inode};
 
         if (jn_type(known->id) == S_IFREG || jn_type(known->id) == S_IFDIR) {
             journal->has_unlisted |=
@@ -172,6 +172,9 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
                          "%.340s. What was written since the last snapshot may be lost; when the storage works again, "
                          "`cairn resume` repeats that part",
                          cause.text);
+    }
+    if (journal->writer != NULL) { /* so that the undo expects a loss */
+        (void)jn_writer_mark(journal->writer, JN_DROPPED);
     }
     atomic_store(&journal->has_failed_sync, true);
     atomic_store(&journal->is_halted, true);

@@ -311,7 +311,7 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const node *file = &the.fs.nodes[inode];
 
     (void)context, (void)fresh;
-    *state = (jn_state){1, inode, file->now.size, file->now.mtime, file->mode, file->links};
+    *state = (jn_state){1, inode + (the.mounts * MOUNT_STEP), file->now.size, file->now.mtime, file->mode, file->links};
     state->inode ^= S_ISLNK(file->mode) ? digest(file->now.bytes, file->now.size) : 0;
     return failure == ENOENT ? 0 : failure;
 }
@@ -319,7 +319,7 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
 static int classify(void *context, const char *path, uint32_t *flags)
 {
     (void)context, (void)path;
-    *flags = the.hosts > 1 ? JN_REMOTE : 0;
+    *flags = (the.hosts > 1 ? JN_REMOTE : 0U) | (the.is_by_path ? JN_BY_PATH : 0U);
     return 0;
 }
 

@@ -4,7 +4,10 @@
  * The programs are free of races: calls that conflict do not overlap, and a message carries the
  * Lamport clock from one to the next. All others are in no order: appends, writes to different
  * bytes, creations of one file, and a change inside a directory that is being renamed. Files are
- * mapped only if the clocks agree, since a mapping counts as a change of all bytes. */
+ * mapped only if the clocks agree, since a mapping counts as a change of all bytes.
+ *
+ * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a file
+ * is not changed while it has several names. */
 #include "world.h"
 
 #include <inttypes.h>
@@ -88,8 +91,16 @@ static bool is_shared_use(const call *c)
     return c->kind == WRITE || c->kind == APPEND;
 }
 
+static bool moves_directory(const call *c)
+{
+    return c->kind >= RENAME && (S_ISDIR(the.fs.nodes[c->nodes[0]].mode) || S_ISDIR(the.fs.nodes[c->nodes[1]].mode));
+}
+
 static bool conflicts(const call *a, const call *b)
 {
+    if (the.is_by_path && (moves_directory(a) || moves_directory(b))) {
+        return true;
+    }
     for (size_t i = 0; i < 4; i++) {
         const size_t x = i / 2;
         const size_t y = i % 2;
@@ -118,6 +129,9 @@ static void exchange_clocks(rank *r, bool receives)
 {
     const call *c = &r->call;
 
+    for (uint32_t id = 0; the.is_by_path && moves_directory(c) && id < the.ranks; id++) {
+        meet(&r->clock, &ranks[id].clock, receives);
+    }
     for (size_t i = 0; i < 2; i++) {
         history *own = &histories[c->nodes[i]];
         history *parent = &histories[c->parents[i]];
@@ -169,6 +183,9 @@ static bool pick_call(call *c)
         c->data[i] = (char)('a' + below(26));
     }
     c->is_store = c->kind == WRITE && c->offset + c->length <= file->now.size && !the.is_skewed && one_in(3);
+    if (c->kind < CREATE && the.is_by_path && file->links > 1) {
+        return false;
+    }
     if (c->kind < CREATE) {
         c->parents[0] = 0;
         return c->kind == CHMOD ? !S_ISLNK(file->mode)
@@ -220,7 +237,7 @@ static int record_call(rank *r)
         /* fall through */
     case RESIZE:
         (void)model_files.look(NULL, c->paths[0], true, &target.state);
-        target.path = jn_knows(recorder, &target.state) != NULL ? NULL : target.path;
+        target.path = jn_knows_id(recorder, &target.state) ? NULL : target.path;
         return jn_note_change(recorder, &target, change, &c->file);
     case CHMOD:
         return jn_note_mode(recorder, c->paths[0]);
@@ -324,10 +341,8 @@ static void begin_call(uint32_t id)
 
     histories[c->nodes[0]].may_be_resized =
         c->kind <= RESIZE && the.steps_left != 0 ? c->kind == RESIZE : histories[c->nodes[0]].may_be_resized;
-    const bool moves_directory =
-        c->kind >= RENAME && (S_ISDIR(the.fs.nodes[c->nodes[0]].mode) || S_ISDIR(the.fs.nodes[c->nodes[1]].mode));
-    for (size_t i = 0; i < NODES_MAX && c->kind >= REMOVE; i++) {
-        histories[i].is_unsure |= moves_directory || i == c->nodes[0] ||
+    for (size_t i = 0; i < NODES_MAX && c->kind >= (the.is_by_path ? LINK : REMOVE); i++) {
+        histories[i].is_unsure |= moves_directory(c) || i == c->nodes[0] ||
                                   i == c->nodes[1]; /* its writer may not find it any more, to record its time */
     }
     for (uint32_t other = 0; other < the.ranks && c->kind >= REMOVE; other++) {
@@ -387,7 +402,7 @@ bool job_cut(uint32_t id, uint64_t attempt)
     for (uint32_t i = 0; i < r->recorder.known_count; i++) {
         const jn_known *known = &r->recorder.known[i];
 
-        unsynced[jn_type(known->id) == S_IFLNK ? ROOT : known->id.inode] = true;
+        unsynced[jn_type(known->id) == S_IFLNK ? ROOT : known->inode % MOUNT_STEP] = true;
     }
     begin_segment(id, attempt);
     r->is_held = true;

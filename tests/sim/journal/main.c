@@ -2,7 +2,8 @@
  *
  * 1 to 4 ranks on as many hosts change shared files at random. They take snapshots, abandon
  * attempts and prune. A crash comes between any two steps, also of a recorder or an undo, and may
- * lose all that a host has not synced. The job then rolls back to any of its snapshots.
+ * lose all that a host has not synced. The storage may also drop writes without a crash, and may
+ * show other inode numbers at each launch. The job then rolls back to any of its snapshots.
  *
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
@@ -165,6 +166,7 @@ void plan_load(jn_plan *plan, uint64_t attempt)
     static const source *chosen[SOURCES_MAX];
     const size_t undo_count = list_undos(undos);
 
+    the.mounts += the.is_by_path;
     *plan = (jn_plan){.files = &model_files,
                       .sample = the.limits.sample,
                       .generation = ++generation,
@@ -230,7 +232,7 @@ static bool undo(uint32_t index)
     }
     fs_picture(picture, sizeof picture);
     if (!is_done && the.steps_left != 0 && plan.fault.error == 0 &&
-        ((the.has_links && !the.can_keep) || (the.hosts > 1 && is_ambiguous(&plan)))) {
+        ((the.has_links && !the.can_keep && !the.is_by_path) || (the.hosts > 1 && is_ambiguous(&plan)))) {
         the.totals->ambiguous++;
         is_over = true;
     } else if (!is_done && the.steps_left != 0) {
@@ -335,6 +337,21 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     the.fs = before;
 }
 
+/* The storage drops what was not synced of some files, and no host fails. */
+static void drop_writes(void)
+{
+    for (uint32_t inode = WORK + 1; inode < NODES_MAX; inode++) {
+        node *file = &the.fs.nodes[inode];
+
+        if (S_ISREG(file->mode) && file->links > 0 && file->dirty != 0 && job_writers(inode) != 0 &&
+            !job_is_unsure_of(inode, true) && one_in(2)) {
+            tell("the storage drops the writes to %u", inode);
+            file->now = file->durable;
+            the.totals->dropped++;
+        }
+    }
+}
+
 static void recover(bool is_quiet)
 {
     uint32_t index = pick_snapshot(snapshot_count);
@@ -346,6 +363,9 @@ static void recover(bool is_quiet)
     the.totals->older += index + 1 < snapshot_count;
     if (!the.loses_hosts) {
         try_foreign(&snapshots[index], is_quiet);
+    }
+    if (!the.loses_hosts && is_quiet && the.ranks == 1) {
+        drop_writes();
     }
     for (int tries = 0; !is_over; tries++) {
         the.steps_left = tries < 3 && one_in(2) ? 1 + (int64_t)below(60) : -1;
@@ -423,8 +443,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     the.now = 1000 * SECOND;
     the.ranks = 1 + (uint32_t)below(RANKS_MAX);
     the.hosts = one_in(2) ? 1 : the.ranks;
-    the.can_keep = one_in(2);
-    the.has_links = the.can_keep || one_in(4);
+    the.is_by_path = one_in(4);
+    the.can_keep = !the.is_by_path && one_in(2);
+    the.has_links = the.can_keep || one_in(the.is_by_path ? 2 : 4);
     the.reuses_inodes = !one_in(3);
     the.loses_hosts = one_in(2);
     the.is_skewed = the.hosts > 1 && !one_in(3);
@@ -434,9 +455,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }
-    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s", the.ranks, the.hosts,
+    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s%s", the.ranks, the.hosts,
                    the.can_keep ? ", links" : "", the.reuses_inodes ? ", reuse" : "", the.loses_hosts ? ", losses" : "",
-                   the.is_skewed ? ", skew" : "");
+                   the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "");
     generation = last_attempt = 0;
     is_over = false;
     create_files();
@@ -466,9 +487,10 @@ static void print(const void *sum)
     const totals *t = sum;
 
     printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
-           " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " nodes created anew, %" PRIu64
-           " foreign changes refused, %" PRIu64 " refusals for skew or hard links\n",
-           t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->recreated, t->refused, t->ambiguous);
+           " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
+           " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64 " refusals for skew or hard links\n",
+           t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
+           t->ambiguous);
 }
 
 int main(int argc, char **argv)

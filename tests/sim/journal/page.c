@@ -17,12 +17,13 @@ static const struct form {
     uint32_t kind, writers, always, optional;
     const char *subject;
 } forms[] = {
-    {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE, "a mount point"},
+    {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_BY_PATH, "a mount point"},
     {JN_SEEN, BOTH, 0, 0, "a slot that leads to a node"},
     {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE, "the result of a creation"},
     {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},
     {JN_NAME, BOTH, JN_CREATES, JN_RESIZE, "a creation; RESIZE is `O_TRUNC`"},
-    {JN_NAME, RANK, JN_REMOVES, JN_FREES, "a removal of a node that no link keeps"},
+    {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},
+    {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
     {JN_KEPT, RANK, 0, 0, "a hard link in the journal keeps a file"},
     {JN_MODE, BOTH, 0, JN_REMOVES, "the mode before `chmod` or a removal"},
     {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST, "a file before a rank's first change"},
@@ -108,7 +109,8 @@ static void put_flags(uint32_t flags)
                  FLAG(MIXED),
                  FLAG(RESIZED_BY_OTHER),
                  FLAG(TOUCHED_BY_OTHER),
-                 FLAG(ADOPTED)};
+                 FLAG(ADOPTED),
+                 FLAG(BY_PATH)};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
         if ((flags & names[i].bit) != 0) {

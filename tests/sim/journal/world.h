@@ -13,8 +13,9 @@
 #define PATH_BYTES  600
 #define RANKS_MAX   4
 #define SOURCES_MAX 400
-#define ROOT        1 /* nodes are numbered by their inodes */
-#define WORK        2 /* "/w", where the job's files are */
+#define MOUNT_STEP  1000 /* between the numbers that two mounts give an inode */
+#define ROOT        1    /* nodes are numbered by their inodes */
+#define WORK        2    /* "/w", where the job's files are */
 #define SECOND      INT64_C(1000000000)
 
 typedef struct contents {
@@ -59,7 +60,7 @@ typedef struct source {
 } source;
 
 typedef struct totals {
-    uint64_t calls, snapshots, undos, interrupted, older, lost, refused, recreated, ambiguous;
+    uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous;
 } totals;
 
 typedef struct world {
@@ -71,6 +72,8 @@ typedef struct world {
     uint32_t ranks, hosts;
     int64_t now, skew[RANKS_MAX];
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
+    bool is_by_path; /* every undo sees other inode numbers */
+    uint64_t mounts; /* so far */
     jn_limits limits;
 
     file_system fs;

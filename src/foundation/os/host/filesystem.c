@@ -1,10 +1,19 @@
 #include "foundation/os/host/filesystem.h"
 
+#include "foundation/base/array.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/path.h"
 
+#include <dirent.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
+#include <unistd.h>
+
+#define FUSE_UNKNOWN_INODE UINT32_MAX
 
 uint32_t cairn_fs_type(int fd)
 {
@@ -86,4 +95,51 @@ void cairn_fs_revalidate(int base, const char *path)
 double cairn_fs_cache_seconds(const char *path)
 {
     return cairn_fs_type_at(path) == CAIRN_FS_FUSE ? 1.1 : 0;
+}
+
+/* Unless a file system gives libfuse its own numbers, as GlusterFS and MooseFS do and sshfs does
+ * not, libfuse counts the names that were looked up, and lists them without a number. */
+bool cairn_fs_invents_inodes(const char *directory)
+{
+    bool invents = false;
+
+    if (cairn_fs_type_at(directory) == CAIRN_FS_FUSE) {
+        cairn_dir dir = cairn_dir_open(directory);
+        const struct dirent *first = dir.stream != NULL ? readdir(dir.stream) : NULL;
+
+        invents = first != NULL && first->d_ino == FUSE_UNKNOWN_INODE;
+        cairn_dir_close(&dir);
+    }
+    return invents;
+}
+
+/* The kernel makes a directory in sysfs for each mounted file system of most types, and does not
+ * soon use its inode again. Returns that inode, or 0. */
+static uint64_t sysfs_inode(dev_t device)
+{
+    static const char *const types[] = {"ext4", "xfs", "f2fs"};
+    char path[CAIRN_PATH_BYTES];
+    char disk[CAIRN_PATH_BYTES] = "";
+    struct stat about;
+
+    (void)cairn_path_format(path, NULL, "/sys/%s/%u:%u", major(device) == 0 ? "class/bdi" : "dev/block", major(device),
+                            minor(device));
+    if (major(device) == 0) { /* NFS and FUSE */
+        return stat(path, &about) == 0 ? about.st_ino : 0;
+    }
+    const char *name = readlink(path, disk, sizeof disk - 1) > 0 ? strrchr(disk, '/') : NULL;
+
+    for (size_t i = 0; name != NULL && i < CAIRN_COUNT_OF(types); i++) {
+        if (cairn_path_format(path, NULL, "/sys/fs/%s%s", types[i], name) == CAIRN_OK && stat(path, &about) == 0) {
+            return about.st_ino;
+        }
+    }
+    return 0;
+}
+
+uint64_t cairn_fs_mount_id(const char *path)
+{
+    struct stat about;
+
+    return stat(path, &about) != 0 ? 0 : (((sysfs_inode(about.st_dev) << 32) ^ about.st_dev) % INT64_MAX) + 1;
 }

@@ -2,6 +2,7 @@
 #ifndef CAIRN_OS_HOST_FILESYSTEM_H
 #define CAIRN_OS_HOST_FILESYSTEM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The types that callers single out. */
@@ -32,5 +33,11 @@ void cairn_fs_revalidate(int base, const char *path);
 /* How long the client of a path's file system usually answers from a cache that
  * cairn_fs_revalidate does not reach. */
 double cairn_fs_cache_seconds(const char *path);
+/* Whether the client of a directory's file system makes up inode numbers, which then differ between
+ * hosts and mounts. */
+bool cairn_fs_invents_inodes(const char *directory);
+/* A number from 1 to INT64_MAX that changes when a path's file system is mounted anew on this host,
+ * but not with the mount namespace. 0: the path cannot be examined. */
+uint64_t cairn_fs_mount_id(const char *path);
 
 #endif

@@ -133,6 +133,15 @@ static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
            plan->nodes[slot->parent].survives;
 }
 
+/* A move would change ids that are derived from paths. No such node is needed elsewhere. */
+static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const jn_node *node = &plan->nodes[slot->occupant];
+
+    return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !node->is_foreign;
+}
+
 /* Writes the steps that only a durable entry makes recognisable. */
 static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
 {
@@ -154,7 +163,7 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
         const jn_node *node = &plan->nodes[plan->slots[at].occupant];
         const bool is_foreign = node->is_foreign && !node->survives;
 
-        if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 &&
+        if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && !is_removed_in_place(plan, at) &&
             (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
             (beside[at].aside = add_slot_beside(plan, at, is_foreign)) == 0) {
             return false;
@@ -226,11 +235,15 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     if (!jn_end_step(plan, failure == 0 && (node->state.mode & S_IFMT) != type ? ENOENT : failure, "create", path)) {
         return false;
     }
-    const jn_id id = jn_id_of(node->id, &node->state);
+    const jn_slot *slot = &plan->slots[at];
+    const jn_id id =
+        jn_id_in(files, jn_volume_flags(plan, node), plan->nodes[slot->parent].id, slot->name, &node->state);
 
-    (void)put(plan,
-              (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
-              NULL, 0);
+    if (!jn_is_by_path(plan, node)) { /* otherwise the next plan creates it once more */
+        (void)put(plan,
+                  (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
+                  NULL, 0);
+    }
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
     }
@@ -274,8 +287,17 @@ static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
     return depth;
 }
 
-/* Removes spare names and emptied directories, the deepest first. */
-static bool clean(jn_plan *plan, uint32_t first)
+/* Whether a spare slot holds a spare name, or an emptied directory. */
+static bool is_left_over(const jn_plan *plan, uint32_t at)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const jn_node *node = &plan->nodes[slot->occupant];
+
+    return slot->is_aside && slot->occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign);
+}
+
+/* Empties the chosen slots, the deepest first. */
+static bool clean(jn_plan *plan, bool (*is_chosen)(const jn_plan *plan, uint32_t at))
 {
     uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left);
     size_t count = 0;
@@ -284,10 +306,8 @@ static bool clean(jn_plan *plan, uint32_t first)
     if (left == NULL) {
         return jn_no_memory(plan);
     }
-    for (uint32_t at = first; at <= plan->slot_count; at++) {
-        const jn_node *node = &plan->nodes[plan->slots[at].occupant];
-
-        if (plan->slots[at].occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign)) {
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        if (is_chosen(plan, at)) {
             left[count++] = ((uint64_t)depth_of(plan, at) << 32) | at;
         }
     }
@@ -317,7 +337,7 @@ static bool restore_names(jn_plan *plan)
     if (beside == NULL) {
         return jn_no_memory(plan);
     }
-    bool ok = announce(plan, slots, beside);
+    bool ok = announce(plan, slots, beside) && clean(plan, is_removed_in_place);
 
     for (uint32_t at = 1; ok && at <= slots; at++) {
         const uint32_t occupant = plan->slots[at].occupant;
@@ -336,7 +356,7 @@ static bool restore_names(jn_plan *plan)
         }
     }
     free(beside);
-    return ok && clean(plan, slots + 1);
+    return ok && clean(plan, is_left_over);
 }
 
 static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, int *failure)

@@ -27,9 +27,10 @@ static bool compare_written(review *r, const jn_entry *write)
     const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
     bool is_read = false;
 
-    if (r->verified >= VERIFIED_BYTES || r->why != NULL) {
+    if (r->verified >= VERIFIED_BYTES || r->why != NULL || (r->may_be_short && range.to > r->node->state.size)) {
         return true;
     }
+    r->lacks_end |= range.to > r->node->state.size;
     if (!read_range(r, range, r->plan->buffer, &is_read)) {
         return false;
     }
@@ -114,14 +115,14 @@ static bool compare_doubtful(review *r, size_t i)
     return true;
 }
 
-bool jn_review_newest(review *r, size_t first)
+bool jn_review_newest(review *r)
 {
     const uint64_t size = r->node->state.size;
     jn_ranges newer = {0};
     bool is_last = true;
     bool ok = true;
 
-    for (size_t i = r->count, doubts = 0; ok && i-- > first;) {
+    for (size_t i = r->count, doubts = 0; ok && i-- > r->first;) {
         const jn_entry *entry = entry_at(r, i);
         const bool has_grown =
             is_last && !is_settled(entry) && size > entry->size && size == entry->offset + entry->length;

@@ -2,6 +2,18 @@
 
 #include <string.h>
 
+jn_id jn_id_in(const jn_files *files, uint32_t flags, jn_id parent, const char *name, const jn_state *state)
+{
+    jn_id id = jn_id_of(parent, state);
+
+    if ((flags & JN_BY_PATH) != 0 && state->mode != 0) {
+        const uint64_t words[] = {parent.inode, files->digest(name, strlen(name))};
+
+        id.inode = files->digest(words, sizeof words);
+    }
+    return id;
+}
+
 bool jn_size_follows(const jn_entry *change, uint64_t size)
 {
     const uint32_t flags = change->flags;

@@ -14,14 +14,14 @@
 
 /* The same on all hosts, unlike a device number. All zeros: no node. A file system may give the id
  * of a removed node to a new one. The undo then takes the two for one that was emptied and
- * renamed. */
+ * renamed. On a volume with JN_BY_PATH, `inode` is a digest of the path. */
 typedef struct jn_id {
     uint64_t volume; /* a digest of the mount point's path; the low four bits are the file type */
     uint64_t inode;
 } jn_id;
 
 typedef enum jn_kind {
-    JN_ROOT = 1, /* `node` is the mount point whose path is the payload; `digest` is its host */
+    JN_ROOT = 1, /* `node` is the mount point in the payload; `digest`: its host; `size`: its mount */
     JN_SEEN,     /* the slot (`parent`, payload) holds `node` */
     JN_NAME,     /* the same, and that is about to change; `digest`: the inode that is moved there */
     JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
@@ -65,12 +65,15 @@ enum {
     JN_OVERLAPPED = 1 << 21, /* another thread's call was unfinished */
     JN_RESIZED_BY_OTHER = 1 << 22,
     JN_TOUCHED_BY_OTHER = 1 << 23,
-    JN_MIXED = 1 << 24,   /* it has replaced entries that were more than writes at offsets */
-    JN_LINKED = 1 << 25,  /* a guard of what JN_KEPT keeps; void if the job changes the file */
-    JN_ADOPTED = 1 << 26, /* a forced undo has found the new node in the old one's place */
-    JN_HOLE = 1 << 27,    /* the zeros take no space, and may have any length */
-    JN_OMITTED = 1 << 28, /* the contents of a temporary file do not follow */
-    JN_UNMAPPED = 1 << 29 /* a guard that was taken when the rank's mappings were gone */
+    JN_MIXED = 1 << 24,    /* it has replaced entries that were more than writes at offsets */
+    JN_LINKED = 1 << 25,   /* a guard of what JN_KEPT keeps; void if the job changes the file */
+    JN_ADOPTED = 1 << 26,  /* a forced undo has found the new node in the old one's place */
+    JN_HOLE = 1 << 27,     /* the zeros take no space, and may have any length */
+    JN_OMITTED = 1 << 28,  /* the contents of a temporary file do not follow */
+    JN_UNMAPPED = 1 << 29, /* a guard that was taken when the rank's mappings were gone */
+    /* Each client numbers the inodes in its own way, so a node is known by its path. JN_NAME: after
+     * the call the slot may hold a node of this `mode` and `size`. */
+    JN_BY_PATH = 1 << 30
 };
 
 typedef struct jn_range {
@@ -105,14 +108,16 @@ typedef struct jn_files {
     uint64_t (*digest)(const void *data, size_t bytes);
     /* `fresh`: bypass the caches of a network file system. */
     int (*look)(void *context, const char *path, bool fresh, jn_state *state);
-    /* Sets JN_PRIVATE and JN_REMOTE for a mount point. */
+    /* Sets JN_PRIVATE, JN_REMOTE and JN_BY_PATH for a mount point. */
     int (*classify)(void *context, const char *path, uint32_t *flags);
+    /* A number up to JN_END that changes when the file system is mounted anew. May be NULL. */
+    uint64_t (*mount_id)(const char *path);
     /* Of a regular file, or the target of a symbolic link. Fewer bytes are read only at the end. */
     int (*read)(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got);
     /* The first range from `offset` on that is no hole. If there is none, it is empty and at the
      * end of the file. */
     int (*find_data)(void *context, const char *path, uint64_t offset, jn_range *data);
-    /* The rest is for the undo. `list` stops when `each` returns false. */
+    /* Stops when `each` returns false. The rest is for the undo. */
     int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);
     /* Whether no process has this socket open any more. NULL: no socket is removed. */
     bool (*is_stale_socket)(const char *path);
@@ -178,6 +183,9 @@ static inline jn_entry jn_entry_of(jn_kind kind, uint32_t flags, jn_id node, con
 {
     return (jn_entry){.kind = kind, .flags = flags, .node = node, .size = state->size, .mtime = state->mtime};
 }
+
+/* The id of what has this name in a directory. `flags` are those of the volume. */
+jn_id jn_id_in(const jn_files *files, uint32_t flags, jn_id parent, const char *name, const jn_state *state);
 
 /* Whether a file can have this size after a JN_CHANGE or JN_FILE, if there was no other change. */
 bool jn_size_follows(const jn_entry *change, uint64_t size);

@@ -67,7 +67,7 @@ static int identify(jn_recorder *recorder, const jn_target *target, jn_known **k
     if (failure != 0) {
         return failure;
     }
-    const jn_id id = jn_id_of(parent, &target->state);
+    const jn_id id = jn_id_in(recorder->files, flags, parent, jn_base(path), &target->state);
     if (target->path != NULL) {
         failure = jn_see(recorder, parent, jn_base(path), id);
     } else {
@@ -293,7 +293,7 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
 {
     jn_known *known = &recorder->known[file];
 
-    if (--known->unfinished > 0 || (known->last.flags & JN_OVERLAPPED) != 0) {
+    if (--known->unfinished > 0 || !known->is_touched || (known->last.flags & JN_OVERLAPPED) != 0) {
         return;
     }
     if (outcome == JN_SUCCEEDED) {
@@ -310,7 +310,7 @@ static void settle(jn_recorder *recorder, jn_known *known)
     jn_state state;
 
     if (files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
-        state.inode == known->id.inode && !known->is_removed) {
+        state.inode == known->inode && known->last.kind == JN_CHANGE && !known->is_removed) {
         const uint32_t others = compare(known, &state);
 
         known->last.flags |= others | JN_SETTLED;
@@ -340,7 +340,7 @@ void jn_settle(jn_recorder *recorder, bool remote)
 int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
 {
     const jn_files *files = recorder->files;
-    uint32_t ignored;
+    uint32_t volume = 0;
     jn_state state;
     jn_id parent;
     int failure = files->look(files->context, path, true, &state);
@@ -348,12 +348,15 @@ int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
     if (failure != 0 || !S_ISREG(state.mode)) {
         return failure;
     }
-    failure = jn_find_parent(recorder, path, true, &parent, &ignored);
-    if (failure == 0) {
-        failure = jn_see(recorder, parent, jn_base(path), jn_id_of(parent, &state));
+    failure = jn_find_parent(recorder, path, true, &parent, &volume);
+    if (failure != 0) {
+        return failure;
     }
+    const jn_id id = jn_id_in(files, volume, parent, jn_base(path), &state);
+
+    failure = jn_see(recorder, parent, jn_base(path), id);
     if (failure == 0) {
-        jn_describe(recorder, path, &state, jn_id_of(parent, &state), flags | JN_GUARD);
+        jn_describe(recorder, path, &state, id, flags | JN_GUARD);
     }
     return failure;
 }

@@ -20,8 +20,13 @@ static int examine(jn_recorder *recorder, const char *path, slot *found)
     *found = (slot){.path = path};
     failure = files->look(files->context, path, true, &found->state);
     failure = failure != 0 ? failure : jn_find_parent(recorder, path, true, &found->parent, &found->flags);
-    found->node = jn_id_of(found->parent, &found->state);
+    found->node = jn_id_in(files, found->flags, found->parent, jn_base(path), &found->state);
     return failure;
+}
+
+static bool is_by_path(const slot *found)
+{
+    return (found->flags & JN_BY_PATH) != 0;
 }
 
 static jn_known *know(jn_recorder *recorder, const slot *found)
@@ -41,7 +46,7 @@ static int know_parent(jn_recorder *recorder, const slot *found)
     }
     path[jn_max((size_t)(jn_base(path) - path) - 1, 1)] = '\0';
     int failure = files->look(files->context, path, false, &state);
-    if (failure == 0 && jn_know(recorder, path, &state, found->parent, found->flags) == NULL) {
+    if (failure == 0 && S_ISDIR(state.mode) && jn_know(recorder, path, &state, found->parent, found->flags) == NULL) {
         failure = ENOMEM;
     }
     free(path);
@@ -55,10 +60,15 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     const size_t bytes = strlen(name);
     const uint64_t key = recorder->files->digest(name, bytes) ^ found->parent.volume;
 
-    jn_put(
-        recorder,
-        (jn_entry){.kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming},
-        name, bytes);
+    jn_entry entry = {
+        .kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming};
+
+    if (is_by_path(found) && found->state.mode != 0) {
+        entry.flags |= JN_BY_PATH;
+        entry.mode = found->state.mode;
+        entry.size = found->state.size;
+    }
+    jn_put(recorder, entry, name, bytes);
     if (jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
         return 0;
     }
@@ -88,8 +98,8 @@ static int copy_target(jn_recorder *recorder, const slot *found)
 }
 
 /* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
- * the flags of its JN_NAME entry. */
-static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
+ * the flags of its JN_NAME entry. `stays`: the inode gets another path, and so another id. */
+static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32_t *flags)
 {
     const jn_log *log = recorder->log;
     const bool is_regular = S_ISREG(found->state.mode);
@@ -100,7 +110,9 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
         return ENOMEM;
     }
     const size_t index = (size_t)(known - recorder->known);
-    const char *kept = is_regular && !known->is_born ? log->keep(log->context, found->path, found->state.inode) : NULL;
+    const char *kept = is_regular && !known->is_born && !is_by_path(found)
+                           ? log->keep(log->context, found->path, found->state.inode)
+                           : NULL;
 
     recorder->must_sync |= !known->is_born;
     if (kept != NULL) {
@@ -127,6 +139,10 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
     }
     *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
     recorder->known[index].needs_name = true;
+    if (is_by_path(found) && (stays || (*flags & JN_FREES) == 0)) {
+        jn_renew(&recorder->known[index], found->node);
+        return failure;
+    }
     if ((*flags & JN_FREES) != 0) { /* the next node with this inode is another one */
         recorder->known[index].is_removed = true;
         if (!jn_table_set(&recorder->by_inode, found->state.device, found->state.inode, 0)) {
@@ -140,7 +156,7 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
 static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming)
 {
     uint32_t flags = 0;
-    const int failure = found->state.mode != 0 ? preserve(recorder, found, &flags) : 0;
+    const int failure = found->state.mode != 0 ? preserve(recorder, found, false, &flags) : 0;
 
     return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
 }
@@ -209,6 +225,87 @@ static int note_move(jn_recorder *recorder, const slot *found, const char *to, u
     return note_slot(recorder, found, 0, incoming);
 }
 
+/* ---------------------------------------------------------------- moves on a volume with JN_BY_PATH
+ *
+ * No id follows a node to another name. So a move counts as the removal of all that is moved, which
+ * the journal copies, and as the arrival of new nodes. */
+
+/* The names in a directory that is moved. */
+typedef struct tree {
+    jn_recorder *recorder;
+    const slot *directory;
+    const slot *goal; /* NULL: they depart */
+    int failure;
+} tree;
+
+static bool note_child(void *argument, const char *name);
+
+static int note_children(jn_recorder *recorder, const slot *found, const slot *goal)
+{
+    const jn_files *files = recorder->files;
+    tree children = {recorder, found, goal, 0};
+    const int failure =
+        S_ISDIR(found->state.mode) ? files->list(files->context, found->path, note_child, &children) : 0;
+
+    return failure != 0 ? failure : children.failure;
+}
+
+static int note_departure(jn_recorder *recorder, const slot *found)
+{
+    uint32_t flags = 0;
+    int failure = found->state.mode != 0 ? preserve(recorder, found, true, &flags) : 0;
+
+    failure = failure != 0 ? failure : note_slot(recorder, found, flags, 0);
+    return failure != 0 ? failure : note_children(recorder, found, NULL);
+}
+
+/* What `goal` holds has departed before. */
+static int note_arrival(jn_recorder *recorder, const slot *found, slot goal)
+{
+    goal.state = found->state;
+    goal.node = (jn_id){0};
+    const int failure = note_slot(recorder, &goal, 0, 0);
+
+    goal.node = jn_id_in(recorder->files, goal.flags, goal.parent, jn_base(goal.path), &goal.state);
+    return failure != 0 ? failure : note_children(recorder, found, &goal);
+}
+
+static bool note_child(void *argument, const char *name)
+{
+    tree *children = argument;
+    const slot *goal = children->goal;
+    char *from = jn_join(children->directory->path, name);
+    char *to = goal != NULL ? jn_join(goal->path, name) : NULL;
+    slot child;
+
+    children->failure =
+        from == NULL || (goal != NULL && to == NULL) ? ENOMEM : examine(children->recorder, from, &child);
+    if (children->failure == 0 && child.state.mode != 0 && child.state.device == children->directory->state.device) {
+        children->failure = goal == NULL ? note_departure(children->recorder, &child)
+                                         : note_arrival(children->recorder, &child,
+                                                        (slot){.path = to, .parent = goal->node, .flags = goal->flags});
+    }
+    free(from);
+    free(to);
+    return children->failure == 0;
+}
+
+static int note_rename_by_path(jn_recorder *recorder, const slot *source, const slot *goal, bool exchanges)
+{
+    const bool is_directory = S_ISDIR(goal->state.mode);
+
+    if (!exchanges && goal->state.mode != 0 && is_directory != S_ISDIR(source->state.mode)) {
+        return 0; /* the call fails */
+    }
+    int failure = exchanges || is_directory ? note_departure(recorder, goal) : note_loss(recorder, goal, 0);
+
+    failure = failure != 0 ? failure : note_departure(recorder, source);
+    failure = failure != 0 ? failure : note_arrival(recorder, source, *goal);
+    return failure != 0 || !exchanges ? failure : note_arrival(recorder, goal, *source);
+}
+
+/* ---------------------------------------------------------------- renames, links and modes */
+
 int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges)
 {
     slot source;
@@ -222,6 +319,9 @@ int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool
     if (failure != 0 || (exchanges && goal.state.mode == 0) || (source.parent.volume ^ goal.parent.volume) != 0 ||
         (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
         return failure; /* the call fails, or does nothing */
+    }
+    if (is_by_path(&goal)) {
+        return note_rename_by_path(recorder, &source, &goal, exchanges);
     }
     failure =
         exchanges ? note_move(recorder, &goal, from, source.node.inode) : note_loss(recorder, &goal, source.node.inode);
@@ -237,8 +337,16 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
     if (failure != 0 || goal.state.mode != 0) {
         return failure;
     }
+    failure = from != NULL ? examine(recorder, from, &source) : 0;
+    if (failure == 0 && is_by_path(&goal)) { /* a write by the new name would change the old node unseen */
+        source.state = from != NULL ? source.state : *state;
+        if (S_ISDIR(source.state.mode) || source.state.mode == 0) {
+            return 0; /* the call fails */
+        }
+        failure = is_by_path(&source) ? note_departure(recorder, &source) : 0;
+        return failure != 0 ? failure : note_arrival(recorder, &source, goal);
+    }
     if (from != NULL) {
-        failure = examine(recorder, from, &source);
         failure = failure != 0 ? failure : jn_see(recorder, source.parent, jn_base(from), source.node);
     } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
         const jn_entry entry = jn_entry_of(JN_CHANGE, JN_SETTLED | JN_BORN, jn_id_of(goal.parent, state), state);

@@ -17,7 +17,7 @@ typedef struct jn_source {
     bool is_undo;
     bool is_started, is_done; /* the undo may have touched files; it is complete on all hosts */
     bool is_ended;            /* its writer has closed it, and all its entries are durable */
-    bool is_distant;          /* its host may have failed, and lost what was not synced */
+    bool is_distant;          /* its host or storage may have failed, and lost what was not synced */
     int64_t mtime;            /* of the file; jn_plan_add raises it to its last stamp */
     char *kept;               /* the directory of its hard links */
 } jn_source;
@@ -50,6 +50,7 @@ typedef struct jn_slot {
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
     uint32_t seen;             /* the node of its oldest JN_SEEN */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
+    uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
@@ -133,7 +134,7 @@ typedef struct jn_plan {
     jn_fault fault;      /* why a call has failed */
     jn_fault lost;       /* foreign changes that not even `force` rolls back */
     jn_fault skipped;    /* files that the job has created on hosts that take no part */
-    jn_fault assumed;    /* differences that are put down to a lost host */
+    jn_fault assumed;    /* differences that are put down to a lost host or to dropped writes */
     jn_entry *adoptions; /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;
@@ -143,7 +144,8 @@ typedef struct jn_plan {
     jn_table by_id, by_name, by_volume;
     uint32_t *order; /* the nodes that survive, each directory before what it holds */
     uint32_t order_count, order_capacity;
-    int64_t lost_until; /* entries of an earlier undo may be lost, of changes before this time */
+    int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
+    int64_t any_lost_until; /* the same for any source, and for the data that it has written */
     char *buffer, *payload;
     uint32_t payload_item; /* whose bytes `payload` holds */
     const jn_log *log;
@@ -166,6 +168,10 @@ uint32_t jn_node_of(jn_plan *plan, jn_id id);
 uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds);
 bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b);
 uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node);
+static inline bool jn_is_by_path(const jn_plan *plan, const jn_node *node)
+{
+    return (jn_volume_flags(plan, node) & JN_BY_PATH) != 0;
+}
 /* The time until which the source's writer may have changed files. */
 int64_t jn_deadline(const jn_source *source);
 /* The present path, or the last known one of a node that was not found. To be freed. */

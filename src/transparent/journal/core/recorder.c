@@ -68,8 +68,12 @@ static int note_root(jn_recorder *recorder, const char *path, const jn_state *st
     const uint64_t host = (*flags & JN_PRIVATE) != 0 ? files->host : 0;
 
     *id = jn_id_of((jn_id){.volume = key ^ host}, state);
+    id->inode = (*flags & JN_BY_PATH) != 0 ? key : id->inode;
     if (cached == 0) {
-        jn_put(recorder, (jn_entry){.kind = JN_ROOT, .flags = *flags, .node = *id, .digest = host}, path, bytes);
+        const uint64_t mount = files->mount_id != NULL ? files->mount_id(path) : 0;
+
+        jn_put(recorder, (jn_entry){.kind = JN_ROOT, .flags = *flags, .node = *id, .size = mount, .digest = host}, path,
+               bytes);
     }
     return jn_table_set(&recorder->slots, key, state->inode, (*flags << 1) | 1) ? 0 : ENOMEM;
 }
@@ -114,9 +118,10 @@ int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_
         if (i == count - 1) {
             failure = note_root(recorder, levels[i].length == 0 ? "/" : copy, &levels[i].state, parent, flags);
         } else {
-            const jn_id child = jn_id_of(*parent, &levels[i].state);
+            const char *name = copy + levels[i + 1].length + 1;
+            const jn_id child = jn_id_in(recorder->files, *flags, *parent, name, &levels[i].state);
 
-            failure = with_slots ? jn_see(recorder, *parent, copy + levels[i + 1].length + 1, child) : 0;
+            failure = with_slots ? jn_see(recorder, *parent, name, child) : 0;
             *parent = child;
         }
     }
@@ -140,10 +145,41 @@ const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state)
     return known != NULL && known->is_touched && !known->needs_name ? known : NULL;
 }
 
+/* Another rank may have renamed the file, which changes an id that is derived from the path. */
+bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
+{
+    const jn_files *files = recorder->files;
+    const jn_known *known = jn_knows(recorder, state);
+    jn_state named;
+
+    return known != NULL && (!known->is_by_path || (files->look(files->context, known->path, false, &named) == 0 &&
+                                                    named.mode != 0 && named.inode == state->inode));
+}
+
+void jn_renew(jn_known *known, jn_id id)
+{
+    free(known->saved.items);
+    free(known->changed.items);
+    *known = (jn_known){.id = id,
+                        .device = known->device,
+                        .inode = known->inode,
+                        .path = known->path,
+                        .is_remote = known->is_remote,
+                        .is_by_path = known->is_by_path,
+                        .is_born = known->is_born,
+                        .is_listed = known->is_listed,
+                        .last.flags = known->last.flags & JN_MAPPED,
+                        .unfinished = known->unfinished,
+                        .unfinished_bytes = known->unfinished_bytes};
+}
+
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)
 {
     jn_known *known = find(recorder, state);
 
+    if (path != NULL && known != NULL && known->is_by_path && known->id.inode != id.inode) {
+        jn_renew(known, id);
+    }
     if (path == NULL || (known != NULL && strcmp(known->path, path) == 0)) {
         return known;
     }
@@ -152,7 +188,11 @@ jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state
         CAIRN_RESERVE(recorder->known, recorder->known_capacity, (size_t)recorder->known_count + 1) &&
         jn_table_set(&recorder->by_inode, state->device, state->inode, recorder->known_count + 1)) {
         known = &recorder->known[recorder->known_count++];
-        *known = (jn_known){.id = id, .device = state->device, .is_remote = (flags & JN_REMOTE) != 0};
+        *known = (jn_known){.id = id,
+                            .device = state->device,
+                            .inode = state->inode,
+                            .is_remote = (flags & JN_REMOTE) != 0,
+                            .is_by_path = (flags & JN_BY_PATH) != 0};
     }
     if (copy == NULL || known == NULL) {
         free(copy);

@@ -21,9 +21,9 @@ extern const jn_limits jn_default_limits;
 /* A node that the rank has changed since the cut, or a directory in which it has changed a slot. */
 typedef struct jn_known {
     jn_id id;
-    uint64_t device;
+    uint64_t device, inode; /* on this host */
     char *path;
-    bool is_remote;
+    bool is_remote, is_by_path;
     bool is_born; /* no snapshot has it */
     bool is_kept, is_removed, has_mode, has_shrunk;
     bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
@@ -59,7 +59,7 @@ typedef struct jn_recorder {
 
 /* A regular file that is about to change. */
 typedef struct jn_target {
-    const char *path;   /* NULL if the name by which it was opened is gone, or if jn_knows it */
+    const char *path;   /* NULL if the name by which it was opened is gone, or after jn_knows_id */
     const char *access; /* a path by which it can be read */
     jn_state state;     /* `mtime` is 0 if it is expensive to get */
 } jn_target;
@@ -73,6 +73,8 @@ typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;
 
 /* The file's record if its contents were changed since the cut, and else NULL. */
 const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state);
+/* Whether a change of the file can be noted without its path. */
+bool jn_knows_id(const jn_recorder *recorder, const jn_state *state);
 
 /* `change` has the range, the digest and the flags of the call. Sets *file for jn_finish. */
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file);
@@ -106,13 +108,15 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
 /* Writes JN_FILE. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
-/* Finds the directory of `path`, and records the slots that lead to it. Sets JN_REMOTE in
- * *flags. */
+/* Finds the directory of `path`, and records the slots that lead to it. Sets *flags to
+ * those of the volume. */
 int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
 /* Finds or adds the record of a node. The address is valid until the next call. */
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags);
+/* The inode is another node from now on, of which nothing has been recorded. */
+void jn_renew(jn_known *known, jn_id id);
 const char *jn_base(const char *path);
 
 #endif

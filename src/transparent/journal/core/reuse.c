@@ -46,7 +46,9 @@ bool jn_reorder_reuse(jn_plan *plan, uint32_t index)
     for (uint32_t at = node->first_item; at != 0 && death == 0; at = plan->items[at].next) {
         const jn_item *item = &plan->items[at];
 
-        if ((item->entry.flags & JN_FREES) != 0 && first_birth(plan, node, plan->sources[item->source].rank) > at) {
+        /* A third rank may have removed the new node from its birthplace. */
+        if ((item->entry.flags & JN_FREES) != 0 && item->birth == 0 &&
+            first_birth(plan, node, plan->sources[item->source].rank) > at) {
             death = at;
         }
     }

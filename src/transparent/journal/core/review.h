@@ -20,6 +20,9 @@ typedef struct review {
     int64_t open_until; /* and entries too */
     const char *why;
     bool is_too_long, has_other_time;
+    size_t first;      /* items before it are about an earlier node with this id */
+    bool lacks_end;    /* a write that was compared reaches beyond the end */
+    bool may_be_short; /* such writes are passed over */
     uint64_t verified; /* bytes */
 } review;
 
@@ -39,8 +42,8 @@ static inline bool is_settled(const jn_entry *entry)
 }
 
 /* These set r->why or *why if the contents differ, and return false after an error. */
-/* Compares the writes of one writer from item `first` on, where it has not written again. */
-bool jn_review_newest(review *r, size_t first);
+/* Compares the writes of one writer from item r->first on, where it has not written again. */
+bool jn_review_newest(review *r);
 /* Compares the writes that no other change overlaps. */
 bool jn_review_disjoint(review *r);
 /* Compares the file as the undo will leave it with the digest from before the first change. Sets

@@ -184,26 +184,43 @@ static int oldest_first(const void *left, const void *right)
     return 0;
 }
 
-static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
+/* A rank learns late what it has created. With skewed clocks, that may seem to follow a later
+ * creation by another rank. `newest` has each rank's last one in each slot. */
+static bool link_to_birth(jn_plan *plan, jn_item *item, uint32_t index, jn_table *newest)
+{
+    const uint64_t key = (UINT64_C(1) << 32) | item->slot;
+    const uint32_t rank = plan->sources[item->source].rank;
+    const uint32_t at = (uint32_t)(item - plan->items);
+    const bool creates = (item->entry.flags & JN_CREATES) != 0;
+    jn_slot *slot = &plan->slots[item->slot];
+
+    item->birth = index != 0 ? slot->creation : 0;
+    if (item->birth != 0 && creates) {
+        item->birth = jn_table_get(newest, key, rank);
+        plan->items[item->birth].node = index;
+    }
+    if (item->entry.kind == JN_NAME) {
+        slot->creation = creates ? at : 0;
+    }
+    return slot->creation != at || jn_table_set(newest, key, rank, at) || jn_no_memory(plan);
+}
+
+static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *newest)
 {
     const jn_entry *entry = &item->entry;
     const jn_source *source = &plan->sources[item->source];
     const uint32_t parent = jn_node_of(plan, entry->parent);
 
     item->slot = parent == 0 ? 0 : jn_slot_of(plan, parent, item->text, true);
-    if (item->slot == 0) {
+    if (item->slot == 0 || !link_to_birth(plan, item, index, newest)) {
         return false;
     }
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
     slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
-    item->birth = index != 0 ? slot->creation : 0;
-    if (item->birth != 0 && (entry->flags & JN_CREATES) != 0) {
-        plan->items[item->birth].node = index;
-    }
-    if (entry->kind == JN_NAME) {
-        slot->creation = (entry->flags & JN_CREATES) != 0 ? (uint32_t)(item - plan->items) : 0;
+    if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
+        *(index != 0 ? &slot->left : &slot->arrived) = (uint32_t)(item - plan->items);
     }
     if (entry->kind == JN_NAME && !slot->is_changed) {
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
@@ -225,7 +242,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
     return true;
 }
 
-/* `saved` has the newest JN_BYTES of each node and source. */
+/* `saved` has the newest JN_BYTES of each node and source, and what link_to_birth adds. */
 static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
 {
     jn_item *item = &plan->items[at];
@@ -233,7 +250,7 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     const uint32_t index = entry->node.volume == 0 ? 0 : jn_node_of(plan, entry->node);
 
     if ((index == 0 && entry->node.volume != 0) ||
-        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index))) {
+        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, saved))) {
         return false;
     }
     plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
@@ -283,6 +300,28 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 
+/* A file that leaves its path gives up the id of that path. So the undo never takes the present
+ * file for it, which may share its inode with another name. A directory is restored in place. */
+static bool retire(jn_plan *plan, uint32_t at)
+{
+    const jn_entry *entry = &plan->items[at].entry;
+
+    return entry->kind != JN_NAME || (entry->flags & JN_BY_PATH) == 0 || entry->node.volume == 0 ||
+           jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
+}
+
+static bool add_root(jn_plan *plan, uint32_t at)
+{
+    const jn_entry *entry = &plan->items[at].entry;
+    const uint32_t other = jn_table_get(&plan->by_volume, entry->node.volume >> 4, 0);
+
+    if (other != 0 && ((plan->items[other].entry.flags ^ entry->flags) & JN_BY_PATH) != 0) {
+        return jn_fail(plan, EXDEV, "roll back files that were recorded both with and without inode numbers",
+                       jn_copy(plan->items[at].text));
+    }
+    return jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || jn_no_memory(plan);
+}
+
 static bool build(jn_plan *plan)
 {
     jn_table saved = {0};
@@ -294,15 +333,12 @@ static bool build(jn_plan *plan)
         qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
     }
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
-        const jn_entry *entry = &plan->items[at].entry;
-
-        ok = entry->kind != JN_ROOT || jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) ||
-             jn_no_memory(plan);
+        ok = plan->items[at].entry.kind != JN_ROOT || add_root(plan, at);
     }
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved);
+        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved) && retire(plan, at);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -325,7 +361,8 @@ bool jn_build_from_sources(jn_plan *plan)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        is_reordered |= node->is_target && node->is_freed && (jn_volume_flags(plan, node) & JN_REMOTE) != 0 &&
+        is_reordered |= node->is_target && node->is_freed &&
+                        (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE &&
                         jn_reorder_reuse(plan, i);
     }
     if (!is_reordered) {

@@ -118,6 +118,31 @@ static bool has_copy(const jn_plan *plan, char *path)
     return has;
 }
 
+/* Whether a JN_NAME with JN_BY_PATH has announced what a slot holds now. */
+static bool is_announced(const jn_plan *plan, uint32_t at, const jn_state *state)
+{
+    const jn_item *item = &plan->items[at];
+
+    return at != 0 && ((item->entry.mode ^ state->mode) & S_IFMT) == 0 &&
+           (!S_ISREG(state->mode) ||
+            (state->size == item->entry.size && state->mtime <= jn_deadline(&plan->sources[item->source])));
+}
+
+/* Whether the job has moved the node into a slot of a volume with JN_BY_PATH, or has failed to remove it. If
+ * the job has written to it since, jn_verify compares it with those entries. */
+static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
+{
+    if (slot->left == 0 && slot->arrived == 0) {
+        return false;
+    }
+    for (uint32_t at = plan->nodes[slot->occupant].first_item; at != 0; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_CHANGE) {
+            return true;
+        }
+    }
+    return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
+}
+
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -126,7 +151,8 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!look(plan, jn_slot_path(plan, at), &state)) {
         return false;
     }
-    const jn_id id = jn_id_of(plan->nodes[slot->parent].id, &state);
+    const jn_node *parent = &plan->nodes[slot->parent];
+    const jn_id id = jn_id_in(plan->files, jn_volume_flags(plan, parent), parent->id, slot->name, &state);
 
     slot->is_empty = state.mode == 0;
     slot->has_socket = S_ISSOCK(state.mode);
@@ -153,8 +179,12 @@ static bool locate_in(jn_plan *plan, uint32_t at)
                jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
     }
     node->names += slot->is_changed;
+    node->is_born |= has_arrived(plan, slot, &state);
     node->may_be_new |= slot->creating > 0;
     node->lost_until = jn_later(node->lost_until, slot->lost_until);
+    if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
+        node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
+    }
     if (is_new) {
         node->state = state;
         node->slot = at;
@@ -342,7 +372,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
         return false;
     }
     if (why == NULL && is_found && !node->survives && node->slot != 0 && node->state.mtime > node->lost_until &&
-        ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(node)))) {
+        ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)))) {
         why = "was created or replaced by something other than the job";
     }
     if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
@@ -413,6 +443,7 @@ bool jn_plan_check(jn_plan *plan)
         if (source->is_undo && source->is_distant && jn_deadline(source) > plan->lost_until) {
             plan->lost_until = jn_deadline(source);
         }
+        plan->any_lost_until = jn_later(plan->any_lost_until, source->is_distant ? jn_deadline(source) : 0);
     }
     ok = ok && jn_build_from_sources(plan) && locate(plan) && find_survivors(plan);
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {

@@ -33,10 +33,13 @@ static void add_writer(review *r, const jn_entry *entry, const jn_source *source
 }
 
 /* A rank's guard may have been taken while another rank was writing again, so only the writer's
- * count. */
+ * count. Guards and results of creations are taken late, and so may be of an earlier file with the
+ * same path. */
 static bool collect(review *r)
 {
     const jn_plan *plan = r->plan;
+    const bool has_guards = r->node->survives || !jn_is_by_path(plan, r->node);
+    const uint32_t late = !has_guards && plan->slots[r->node->slot].creation == 0 ? JN_CREATES : 0;
 
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
@@ -52,7 +55,8 @@ static bool collect(review *r)
                 ? !r->has_rank && r->undo == NULL && r->node->survives
                 : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
-        if (announces_change(entry) || (has(entry, JN_GUARD) && is_own) || has(entry, JN_STILL)) {
+        if ((announces_change(entry) && !has(entry, late)) ||
+            (has_guards && ((has(entry, JN_GUARD) && is_own) || has(entry, JN_STILL)))) {
             if (!CAIRN_RESERVE(r->items, r->capacity, r->count + 1)) {
                 return jn_no_memory(r->plan);
             }
@@ -91,8 +95,9 @@ static bool review_chain(review *r)
 {
     const uint64_t size = r->node->state.size;
     const jn_entry *last = NULL;
-    size_t first = 0; /* entries before it are about an earlier node with this id */
     bool was_freed = false;
+    /* Without a JN_FILE, the writer has compared the file with an earlier one that had its path. */
+    bool has_start = !jn_is_by_path(r->plan, r->node);
 
     for (size_t i = 0; i < r->count; i++) {
         const jn_entry *entry = entry_at(r, i);
@@ -102,13 +107,14 @@ static bool review_chain(review *r)
             continue;
         }
         if (was_freed || has(entry, JN_BORN)) {
-            first = i;
+            r->first = i;
         } else if (entry->kind == JN_FILE && last != NULL) {
             compare_size(r, last, entry->size);
             r->has_other_time |= has_exact_time(r, last) && entry->mtime != last->mtime;
         }
-        r->why = has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
-        r->has_other_time |= has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
+        has_start |= entry->kind == JN_FILE;
+        r->why = has_start && has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
+        r->has_other_time |= has_start && has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
         was_freed = false;
         last = entry;
     }
@@ -117,7 +123,7 @@ static bool review_chain(review *r)
     }
     compare_size(r, last, size);
     compare_final_time(r, last);
-    return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r, first);
+    return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r);
 }
 
 /* Whether the size is within what all calls together can have made of it. */
@@ -195,6 +201,44 @@ static void review_undo(review *r)
     compare_final_time(r, step);
 }
 
+/* A file system may drop writes while its host stays up, as when a server evicts a client. The file
+ * then lags behind the job, whereas a foreign change would have given it a later time. Sets
+ * *is_behind if it has an earlier time than the job saw, or lacks only the end of what was written. */
+static bool review_lag(review *r, bool is_chain, bool *is_behind)
+{
+    const jn_state *state = &r->node->state;
+    const jn_entry *last = entry_at(r, r->count - 1);
+    int64_t seen = INT64_MIN;   /* the latest time that the job has given it */
+    int64_t called = INT64_MIN; /* or may have */
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_entry *entry = entry_at(r, i);
+
+        if (entry->kind == JN_CHANGE) {
+            const bool is_exact = is_settled(entry) && !has(entry, JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER);
+
+            seen = is_exact ? jn_later(seen, entry->mtime) : seen;
+            called = jn_later(called, (int64_t)jn_min(entry->stamp, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
+        }
+    }
+    if ((r->flags & (JN_UNTIMED | JN_MAPPED)) != 0 || r->is_too_long || state->mtime < entry_at(r, 0)->mtime ||
+        state->mtime > jn_later(seen, called)) {
+        return true;
+    }
+    *is_behind = state->mtime < seen;
+    if (*is_behind || !(r->lacks_end || state->size < last->size ||
+                        (has(last, JN_WRITE) && state->size < last->offset + last->length))) {
+        return true;
+    }
+    r->why = NULL;
+    r->verified = 0;
+    r->may_be_short = true;
+    const bool ok = is_chain ? jn_review_newest(r) : !r->lacks_end || jn_review_disjoint(r);
+
+    *is_behind = r->why == NULL;
+    return ok;
+}
+
 bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
 {
     const jn_node *node = &plan->nodes[index];
@@ -205,11 +249,13 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
                 .open_until = node->lost_until};
     bool ok = r.path != NULL ? collect(&r) : jn_no_memory(plan);
     bool is_all_compared = false;
+    bool is_chain = false;
+    bool is_behind = false;
 
     if (ok && r.undo != NULL) {
         review_undo(&r);
     } else if (ok && r.count > 0) {
-        const bool is_chain =
+        is_chain =
             !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
 
         ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
@@ -220,7 +266,9 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
     /* A new time alone is no change if every byte is as the job left it. */
     const char *found = r.why != NULL ? r.why : r.has_other_time && !is_all_compared ? MODIFIED : NULL;
     const bool is_empty_new = (node->may_be_new || node->is_freed) && node->state.size == 0;
-    const bool is_lost = node->state.mtime <= r.open_until ||
+
+    ok = ok && (found == NULL || !r.has_rank || r.count == 0 || r.undo != NULL || review_lag(&r, is_chain, &is_behind));
+    const bool is_lost = is_behind || node->state.mtime <= r.open_until ||
                          (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
 
     plan->nodes[index].is_assumed = found != NULL && !is_empty_new && is_lost;

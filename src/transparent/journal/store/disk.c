@@ -173,7 +173,7 @@ static int classify(void *context, const char *path, uint32_t *flags)
     if (kind_of(path) == CAIRN_FS_LOCAL) {
         *flags = state.device != disk->shared_device ? JN_PRIVATE : 0;
     } else {
-        *flags = JN_REMOTE;
+        *flags = JN_REMOTE | (cairn_fs_invents_inodes(path) ? JN_BY_PATH : 0);
     }
     return failure;
 }
@@ -471,6 +471,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .digest = digest,
                              .look = look,
                              .classify = classify,
+                             .mount_id = cairn_fs_mount_id,
                              .read = read_file,
                              .find_data = find_data,
                              .clear = clear,

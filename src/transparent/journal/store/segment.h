@@ -38,7 +38,8 @@
  * longer. */
 #define JN_FENCE_SECONDS 0.2
 
-enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4 };
+/* JN_DROPPED: a sync has failed, so the storage may have dropped writes of this launch. */
+enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4, JN_DROPPED = 8 };
 
 typedef struct jn_header {
     char magic[8];
@@ -47,7 +48,8 @@ typedef struct jn_header {
     uint64_t rank;
     uint64_t durable;     /* the file was synced up to here, so nothing before is torn */
     uint64_t boot, place; /* of the writer: cairn_place_host, cairn_place */
-    char host[440];
+    char host[432];
+    uint64_t mount; /* cairn_fs_mount_id of the directory; 0 in older journals */
     uint64_t check;
 } jn_header;
 

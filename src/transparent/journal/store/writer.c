@@ -2,6 +2,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -199,7 +200,8 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
                                      .attempt = name.attempt,
                                      .rank = name.rank,
                                      .boot = cairn_place_host(),
-                                     .place = cairn_place()};
+                                     .place = cairn_place(),
+                                     .mount = cairn_fs_mount_id(directory)};
         memcpy(writer->header.magic, JN_MAGIC, sizeof writer->header.magic);
         cairn_host_name(writer->header.host);
         writer->fd = -1;

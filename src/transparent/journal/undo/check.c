@@ -8,6 +8,7 @@
 #include "transparent/journal/undo/undo.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static jn_reach reach(void *context, const jn_entry *root)
 {
@@ -58,6 +59,9 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     char path[CAIRN_PATH_BYTES];
 
     (void)snprintf(path, sizeof path, "%.*s", (int)root->payload_bytes, payload);
+    if (header->boot == u->boots[u->rank] && root->size != 0 && root->size != cairn_fs_mount_id(path)) {
+        u->sources.items[u->source].is_distant = true;
+    }
     u->needs_others |= reach(u, root) == JN_ELSEWHERE;
     u->has_remote |= (root->flags & JN_REMOTE) != 0;
     if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
@@ -87,11 +91,34 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
                : jn_explain(u);
 }
 
+/* A host that has stayed up may have lost as much as in a crash: if the file system was mounted
+ * anew, or if a sync has failed in that launch. */
+static void find_failed_storage(jn_undo *u)
+{
+    uint64_t failed = 0; /* the newest such generation */
+
+    for (size_t i = 0; i < u->sources.count; i++) {
+        const jn_header *header = &u->sources.headers[i];
+
+        failed = (header->flags & JN_DROPPED) != 0 ? jn_max(failed, header->generation) : failed;
+    }
+    for (size_t i = 0; i < u->sources.count; i++) {
+        const jn_header *header = &u->sources.headers[i];
+        bool is_mounted = header->mount == 0;
+
+        for (uint32_t rank = 0; rank < u->ranks && !is_mounted; rank++) {
+            is_mounted = u->boots[rank] == header->boot && u->mounts[rank] == header->mount;
+        }
+        u->sources.items[i].is_distant |= !is_mounted || (failed != 0 && header->generation == failed);
+    }
+}
+
 static cairn_status load(jn_undo *u)
 {
     const jn_files *files = &u->journal->disk.files;
     cairn_status status = jn_find_sources(&u->sources, u->boots, u->ranks, u->error);
 
+    find_failed_storage(u);
     status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
     status = status == CAIRN_OK && u->rank == 0 ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
     status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;

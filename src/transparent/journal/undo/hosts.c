@@ -3,6 +3,8 @@
 #include "transparent/journal/undo/view.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define WORDS_PER_ROUND 4096 /* of a view that is sent to the ranks */
 

@@ -5,6 +5,8 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Writes the first path of a fault, with what is wrong with it. */
 static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
@@ -41,7 +43,8 @@ cairn_status jn_explain(const jn_undo *u)
     }
     return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or create %s/force to resume %s", text,
                       fault->source != 0 ? "Run on that host" : "Take that change back", u->journal->directory,
-                      u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies" : "all the same");
+                      u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies"
+                                             : "all the same, as is right if the storage has lost writes");
 }
 
 cairn_status jn_log_failure(const jn_undo *u, int failure)
@@ -93,7 +96,9 @@ void jn_warn_of_plan(const jn_undo *u)
     }
     if (u->plan.assumed.count > 0) {
         describe(u, &u->plan.assumed, text, sizeof text);
-        jn_warn(u, text, "its time is that of the failure of a host, so it is taken for the job's, and is rolled back");
+        jn_warn(
+            u, text,
+            "its time fits a failure of a host or of the storage, so it is taken for the job's, and is rolled back");
     }
     warn_of_mappings(u);
     if (u->plan.skipped.count > 0) {

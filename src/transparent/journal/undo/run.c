@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 static cairn_status apply(jn_undo *u)
@@ -168,7 +169,7 @@ static cairn_status run(jn_undo *u)
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
-    uint64_t *values = calloc((2 * (size_t)options->ranks) + 1, sizeof *values);
+    uint64_t *values = calloc((3 * (size_t)options->ranks) + 1, sizeof *values);
     cairn_error own;
     jn_undo u = {.journal = journal,
                  .rank = options->rank,
@@ -185,9 +186,11 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_unlock(&journal->syncing);
     u.hosts = values + 1;
     u.boots = u.hosts + u.ranks;
+    u.mounts = u.boots + u.ranks;
+    u.mounts[u.rank] = cairn_fs_mount_id(journal->directory);
     u.hosts[u.rank] = journal->disk.files.host;
     u.boots[u.rank] = cairn_place_host();
-    cairn_status status = jn_agree(&u, values, (2 * (size_t)u.ranks) + 1);
+    cairn_status status = jn_agree(&u, values, (3 * (size_t)u.ranks) + 1);
 
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */

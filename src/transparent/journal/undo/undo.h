@@ -13,7 +13,7 @@
 typedef struct jn_undo {
     cairn_journal *journal;
     uint32_t rank, ranks;
-    uint64_t *hosts, *boots; /* of each rank */
+    uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
     bool force;
     bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
