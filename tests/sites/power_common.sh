@@ -59,7 +59,7 @@ take_snapshot() {
 # The run has ended with $code, and the power fails at once.
 expect_exact() {
     expect_code 0 "$what"
-    power_cut
+    power_cut 0
     expect_text "$dir/run.json" '"finished": true' "$what"
     diff -rq "$wanted/out" "$mnt/out" >"$room/difference" 2>&1 || show=$room/difference fail "$what: the files differ"
     cmp -s "$wanted/output" "$dir"/transparent/*/output/rank-000000 || fail "$what: the stored output differs"
