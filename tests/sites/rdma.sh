@@ -107,7 +107,7 @@ kill_during_send() {
 survives() {
     local view=0 packets
     packets=$(counter b rcvd_pkts)
-    launch "$1" -n 2 "${@:2}" $gate
+    launch "$1" -n 2 "${@:2}" "$gate"
     await '^3 ' "$out"
     snapshot
     if [[ $* == *--spares* ]]; then
@@ -116,7 +116,7 @@ survives() {
         view=1
         expect_no_text "$err" 'restart' "$what: a broken connection"
     fi
-    kill_on_b "$(pid_of_rank_1 $view)"
+    kill_on_b "$(pid_of_rank_1 "$view")"
     await 'restarted from snapshot' "$err"
     conclude $((view + 1))
     # Each step moves 256 KiB, in packets of at most 4 KiB.
@@ -163,7 +163,7 @@ defaults() {
 
 own_verbs() {
     site :
-    launch "a program that uses verbs" -n 1 --transparent -- site_verbs $gate
+    launch "a program that uses verbs" -n 1 --transparent -- site_verbs "$gate"
     await 'the device is open' "$err"
     vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 && fail "$what: it was saved"
     await 'RDMA device /dev/infiniband/uverbs0' "$err"
@@ -174,7 +174,7 @@ own_verbs() {
 
 locked_memory() {
     site "export $verbs; ulimit -l 64"
-    launch "too little locked memory" -n 2 -- site_exchange_named $gate
+    launch "too little locked memory" -n 2 -- site_exchange_named "$gate"
     finish
     expect_code 2 "$what"
     expect_text "$err" '^cairn: .*ulimit -l' "$what"
@@ -190,7 +190,7 @@ limit_memory() {
 
 # outgrows WHAT HOST ARGUMENT...
 outgrows() {
-    launch "$1" -n 2 "${@:3}" -- site_exchange_named $gate 300
+    launch "$1" -n 2 "${@:3}" -- site_exchange_named "$gate" 300
     await '^3 ' "$out"
     snapshot
     expect_no_text "$err" 'lack of memory' "$what: an earlier run's kill"
