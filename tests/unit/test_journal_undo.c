@@ -135,6 +135,46 @@ static void changes_after_a_stop(void)
     bed_end();
 }
 
+static void append_and_stop(void)
+{
+    bed_resume(START);
+    CALL(open_log);
+    (void)bed_snapshot();
+    SHELL("echo overwritten 1<>state");
+    CALL(append);
+    CALL(append);
+    bed_close();
+}
+
+/* The storage has dropped writes, and is still mounted. A user's change has a later time. */
+static void dropped_writes(void)
+{
+    static const char *const cases[][2] = {
+        {"touch -r log ../time; truncate -s -20 log; touch -r ../time log", NULL},
+        {"cp -p ../state state", NULL},
+        {"truncate -s -20 log; touch -d '+1 sec' log", "work/log has another size"},
+        {"touch -r log ../time; truncate -s -9 log; " EDIT("log", "$(($(wc -c <log) - 15))") "; touch -r ../time log",
+         "work/log has "},
+        {"cp -p ../state state; " EDIT("state", "1000") "; touch -r ../state state", "work/state has other contents"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(0, SETUP "; touch -d yesterday state; cp -p state ..");
+        char *picture = bed_picture();
+
+        append_and_stop();
+        USER(cases[i][0]);
+        bed_open();
+        if (cases[i][1] != NULL) {
+            CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]));
+        } else {
+            CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "storage"));
+        }
+        free(picture);
+        bed_end();
+    }
+}
+
 static void harmless_changes(void)
 {
     bed_begin(0, SETUP);
@@ -610,10 +650,10 @@ static void an_edited_temporary_file(void)
 
 UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kills in a write", kills_in_a_write},
           {"changes while it runs", changes_while_it_runs}, {"changes after a stop", changes_after_a_stop},
-          {"harmless changes", harmless_changes}, {"force", force}, {"kills during the undo", kills_during_the_undo},
-          {"older snapshots", older_snapshots}, {"calls wait after a cut", calls_wait_after_a_cut},
-          {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
-          {"moved and copied", moved_and_copied}, {"damage", damage}, {"missing files", missing_files},
-          {"damaged links", damaged_links}, {"force with copies", force_with_copies},
+          {"dropped writes", dropped_writes}, {"harmless changes", harmless_changes}, {"force", force},
+          {"kills during the undo", kills_during_the_undo}, {"older snapshots", older_snapshots},
+          {"calls wait after a cut", calls_wait_after_a_cut}, {"what cannot be undone", what_cannot_be_undone},
+          {"fallbacks", fallbacks}, {"moved and copied", moved_and_copied}, {"damage", damage},
+          {"missing files", missing_files}, {"damaged links", damaged_links}, {"force with copies", force_with_copies},
           {"kills during a forced undo", kills_during_a_forced_undo}, {"a foreign socket", a_foreign_socket},
           {"an edited temporary file", an_edited_temporary_file})

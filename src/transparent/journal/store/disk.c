@@ -9,7 +9,6 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
-#include "transparent/journal/core/sets.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -150,6 +149,15 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     }
     int failure = examine(at.directory, at.rest, flags, fresh, state);
 
+    while (failure == 0 && fresh && context != NULL && jn_await_second_name(context, state)) {
+        const uint64_t inode = state->inode;
+
+        cairn_fs_revalidate(at.directory, at.rest);
+        failure = examine(at.directory, at.rest, flags, fresh, state);
+        if (state->inode == inode) {
+            break;
+        }
+    }
     if (failure == 0 && S_ISLNK(state->mode)) {
         char target[CAIRN_PATH_BYTES];
         const ssize_t length = readlinkat(at.directory, at.rest, target, sizeof target);

@@ -2,7 +2,7 @@
 #ifndef CAIRN_JOURNAL_STORE_DISK_H
 #define CAIRN_JOURNAL_STORE_DISK_H
 
-#include "transparent/journal/core/entry.h"
+#include "transparent/journal/core/sets.h"
 
 #define JN_PROC "/proc"
 
@@ -22,7 +22,10 @@ typedef struct jn_disk {
     bool is_writable;
     double stale_seconds; /* how long a host may take to see the result of an undo */
     bool revalidates;     /* a fresh look empties the caches, as other hosts have changed files */
-    bool lends;           /* until jn_return_permissions */
+    double cache_seconds; /* for which it may still miss such a change */
+    jn_table names;       /* how many of each inode it has seen meanwhile */
+    uint32_t waits;
+    bool lends; /* until jn_return_permissions */
     jn_lent *lent;
     size_t lent_count, lent_capacity;
 } jn_disk;
@@ -36,6 +39,12 @@ void jn_disk_forget(jn_disk *disk);
  * now. Returns whether that has set its mode. */
 bool jn_lend_permissions(jn_disk *disk, const char *path, uint32_t mode);
 void jn_return_permissions(jn_disk *disk);
+
+/* stale_names.c: if the inode was seen before under another name, waits until its cache has
+ * expired, and returns true: the name must be looked up again. */
+bool jn_await_second_name(jn_disk *disk, const jn_state *state);
+/* Ends `revalidates`. */
+void jn_trust_caches(jn_disk *disk);
 
 /* open(2) for a path of any length. */
 int jn_open(const char *path, int flags);

@@ -65,8 +65,10 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     u->needs_others |= reach(u, root) == JN_ELSEWHERE;
     u->has_remote |= (root->flags & JN_REMOTE) != 0;
     if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
-        u->journal->disk.revalidates = true;
-        u->cache_seconds = u->cache_seconds > 0 ? u->cache_seconds : cairn_fs_cache_seconds(path);
+        jn_disk *disk = &u->journal->disk;
+
+        disk->revalidates = true;
+        disk->cache_seconds = disk->cache_seconds > 0 ? disk->cache_seconds : cairn_fs_cache_seconds(path);
     }
 }
 
@@ -169,10 +171,10 @@ cairn_status jn_check_undo(jn_undo *u)
         return status;
     }
     journal->disk.lends = true;
-    cairn_sleep(u->cache_seconds);
+    cairn_sleep(journal->disk.cache_seconds);
     const bool is_possible = jn_plan_check(&u->plan);
 
-    journal->disk.revalidates = false;
+    jn_trust_caches(&journal->disk);
     if (!is_possible) {
         return jn_explain(u);
     }

@@ -195,7 +195,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
     status = status == CAIRN_OK ? run(&u) : status;
-    journal->disk.revalidates = false;
+    jn_trust_caches(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);
     jn_disk_forget(&journal->disk);

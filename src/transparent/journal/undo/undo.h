@@ -17,9 +17,8 @@ typedef struct jn_undo {
     bool force;
     bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
-    bool has_remote;      /* files on a network file system */
-    double cache_seconds; /* for which this host may miss what others have done to them */
-    jn_table mapped;      /* files that a program on an absent host may still have mapped */
+    bool has_remote; /* files on a network file system */
+    jn_table mapped; /* files that a program on an absent host may still have mapped */
     jn_sources sources;
     size_t source; /* that is being read */
     jn_plan plan;

@@ -272,11 +272,14 @@ static bool is_current(comparison *c, const expected *heading)
 cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *error)
 {
     comparison c = begin_comparison(view, disk);
+    const expected *furthest = NULL; /* that was stale; the limit of time begins anew with each */
     double waited = 0;
 
     for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
         while (is_chosen_directory(&c, record) && !is_current(&c, record)) {
-            const double pause = waited < 1 ? 0.1 : 1;
+            waited = furthest == NULL || c.stale > furthest ? 0 : waited;
+            furthest = waited == 0 ? c.stale : furthest;
+            const double pause = waited < 2 ? 0.2 : 1.2;
             char host[CAIRN_HOST_NAME_BYTES];
 
             if (waited >= disk->stale_seconds) {
@@ -287,6 +290,7 @@ cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *erro
             }
             cairn_sleep(pause);
             waited += pause;
+            jn_revalidate(c.stale->path); /* before another name of its file renews the cache */
         }
     }
     return CAIRN_OK;
