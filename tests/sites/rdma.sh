@@ -47,8 +47,8 @@ launch() {
     what=$1 dir=/nfs/dir$((++launches))
     echo "- $what"
     vm_on a "rm -f $gate*"
-    vm_begin a "CAIRN_SPAWNS=0 CAIRN_LOST_AFTER=$patience exec cairn run --dir $dir --hostfile /nfs/hosts \
-        --interval off ${*:2}"
+    vm_begin a "CAIRN_SPAWNS=0 CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
+        exec cairn run --dir $dir --hostfile /nfs/hosts --interval off ${*:2}"
 }
 
 has_said_or_ended() {
@@ -84,23 +84,34 @@ conclude() {
     expect_no_text "$err" 'UCX|^\[' "$what"
 }
 
-# await_count NAME BEFORE: of a's device.
-await_count() {
-    vm_on a "until read -r count <$counters/$1 && [ \$count -gt $2 ]; do sleep 0.2; done" || give_up "$what: no $1"
+# exceeds NAME COUNT: prints a command that waits for that counter of the device.
+exceeds() {
+    echo "until read -r count <$counters/$1 && [ \$count -gt $2 ]; do sleep 0.2; done"
+}
+
+# appears NAME: the same for a file in $shared.
+appears() {
+    echo "until [ -e $shared/$1 ]; do sleep 0.2; done"
 }
 
 # Rank 1 dies while rank 0 waits for an acknowledgement. The device gives up seconds later, and UCX
-# would then abort rank 0.
+# would then abort rank 0. The guests' commands are started before the cut, because a long cut would
+# break the spare's connections too.
 kill_during_send() {
-    local victim retries failures_before
-    victim=$(pid_of_rank_1 0)
-    retries=$(counter a completer_retry_err) failures_before=$(counter a retry_exceeded_err)
+    local victim given_up vm_job
+    victim=$(pid_of_rank_1 0) given_up=$(counter a retry_exceeded_err)
+    rm -f "$shared"/step.*
+    vm_submit a "$vm_user" ": >$shared/step.a; $(appears step.cut); read -r before <$counters/completer_retry_err
+        $(exceeds completer_retry_err \$before); : >$shared/step.retried"
+    vm_submit b "$vm_user" ": >$shared/step.b; $(appears step.retried); kill -KILL $victim"
+    until_true "$limit" test -e "$shared/step.a" -a -e "$shared/step.b" || give_up "$what: the guests do not answer"
     vm_cut b
-    await_count completer_retry_err "$retries"
-    kill_on_b "$victim"
+    : >"$shared/step.cut"
+    until_true "$limit" test -s "$vm_job.status" && vm_wait b "$vm_job" || give_up "$what: no retry, or no kill"
     vm_heal b
-    await 'recovered in place' "$err"
-    await_count retry_exceeded_err "$failures_before"
+    await 'recovered in place|restart' "$err"
+    expect_no_text "$err" 'restart' "$what: the cut"
+    vm_on a "$(exceeds retry_exceeded_err "$given_up")" || give_up "$what: no connection has broken"
 }
 
 # survives WHAT ARGUMENT...: a relaunch; with --spares, a recovery in place before it.
@@ -120,7 +131,9 @@ survives() {
     await 'restarted from snapshot' "$err"
     conclude $((view + 1))
     # Each step moves 256 KiB, in packets of at most 4 KiB.
-    [ $(($(counter b rcvd_pkts) - packets)) -ge $((6 * 64)) ] || fail "$what: the device has not carried the messages"
+    packets=$(($(counter b rcvd_pkts) - packets))
+    echo "  b has received $packets packets of RoCE"
+    [ "$packets" -ge $((6 * 64)) ] || fail "$what: the device has not carried the messages"
 }
 
 # --- the cases ---
