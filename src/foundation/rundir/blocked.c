@@ -3,6 +3,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -64,7 +65,7 @@ bool cairn_blocked_write(const char *path, const cairn_blocked *blocked)
 
         cairn_pack_bytes(&all, &digest, sizeof digest);
     }
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    const int fd = cairn_fs_create(path, O_WRONLY, 0644);
     const bool good =
         cairn_pack_ok(&all) && fd >= 0 && cairn_write_at(fd, all.data, all.bytes, 0, path, NULL) == CAIRN_OK;
 

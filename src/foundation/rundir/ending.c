@@ -3,6 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -23,7 +24,7 @@ static cairn_status write_line(const char *dir, cairn_rundir_entry entry, const 
 
     (void)cairn_rundir_path(path, dir, entry, NULL);
     (void)snprintf(line, sizeof line, "%-*.*s\n", LINE_BYTES - 1, LINE_BYTES - 1, text);
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    const int fd = cairn_fs_create(path, O_WRONLY, 0644);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }

@@ -7,6 +7,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/lines/line_log.h"
 #include "foundation/rundir/paths.h"
 
@@ -57,7 +58,7 @@ static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat,
 {
     char line[CAIRN_HEARTBEAT_BYTES];
     const bool appends = *slot == CAIRN_NO_SLOT;
-    int fd = (int)TEMP_FAILURE_RETRY(open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (appends ? O_APPEND : 0), 0644));
+    int fd = cairn_fs_create(path, O_WRONLY | (appends ? O_APPEND : 0), 0644);
     cairn_status status;
 
     if (fd < 0) {

@@ -3,6 +3,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
@@ -41,7 +42,7 @@ static uint64_t whole_checksum_of(const stored_publication *stored)
 void beat_file_prepare(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(path_of(path, dir, BEAT_ROOT), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = cairn_fs_create(path_of(path, dir, BEAT_ROOT), O_WRONLY, 0644);
 
     cairn_close(&fd);
 }
@@ -50,7 +51,7 @@ void beat_file_write(const char *dir, uint32_t rank, const beat_publication *pub
 {
     char path[CAIRN_PATH_BYTES];
     stored_publication stored = {.shortage = publication->shortage};
-    int fd = open(path_of(path, dir, rank), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = cairn_fs_create(path_of(path, dir, rank), O_WRONLY, 0644);
 
     memcpy(stored.magic, MAGIC, sizeof stored.magic);
     memcpy(stored.publication, publication, sizeof stored.publication);

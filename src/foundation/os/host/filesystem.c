@@ -4,8 +4,10 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "foundation/os/time.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -95,6 +97,23 @@ void cairn_fs_revalidate(int base, const char *path)
 double cairn_fs_cache_seconds(const char *path)
 {
     return cairn_fs_type_at(path) == CAIRN_FS_FUSE ? 1.1 : 0;
+}
+
+int cairn_fs_create(const char *path, int flags, mode_t mode)
+{
+    for (int retries = 2;; retries--) { /* the kernel and the daemon each have a cache */
+        char parent[CAIRN_PATH_BYTES];
+        const int fd = (int)TEMP_FAILURE_RETRY(open(path, flags | O_CREAT | O_CLOEXEC, mode));
+        const int failure = errno;
+        const bool may_be_stale = fd < 0 && (failure == ENOENT || failure == ESTALE) && retries > 0;
+        const double seconds = may_be_stale ? cairn_fs_cache_seconds(cairn_path_parent(parent, path)) : 0;
+
+        if (seconds <= 0) {
+            errno = failure;
+            return fd;
+        }
+        cairn_sleep(seconds);
+    }
 }
 
 /* Unless a file system gives libfuse its own numbers, as GlusterFS and MooseFS do and sshfs does

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* The types that callers single out. */
 #define CAIRN_FS_FUSE   0x65735546U
@@ -33,6 +34,9 @@ void cairn_fs_revalidate(int base, const char *path);
 /* How long the client of a path's file system usually answers from a cache that
  * cairn_fs_revalidate does not reach. */
 double cairn_fs_cache_seconds(const char *path);
+/* open(2) with O_CREAT and O_CLOEXEC, for a file that another host may just have removed. A client
+ * that still knows the name fails to open it, and does not create it; this waits for its cache. */
+int cairn_fs_create(const char *path, int flags, mode_t mode);
 /* Whether the client of a directory's file system makes up inode numbers, which then differ between
  * hosts and mounts. */
 bool cairn_fs_invents_inodes(const char *directory);

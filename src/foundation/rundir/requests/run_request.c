@@ -2,6 +2,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -26,7 +27,7 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
         text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx32 "%s",
         request->launch, request->snapshots, request->stop ? 1 : 0, request->stacks, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = cairn_fs_create(path, O_WRONLY, 0644);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }

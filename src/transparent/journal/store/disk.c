@@ -149,7 +149,7 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     }
     int failure = examine(at.directory, at.rest, flags, fresh, state);
 
-    while (failure == 0 && fresh && context != NULL && jn_await_second_name(context, state)) {
+    while (failure == 0 && fresh && context != NULL && jn_await_stale_name(context, at.directory, at.rest, state)) {
         const uint64_t inode = state->inode;
 
         cairn_fs_revalidate(at.directory, at.rest);

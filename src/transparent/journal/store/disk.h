@@ -24,8 +24,9 @@ typedef struct jn_disk {
     bool revalidates;     /* a fresh look empties the caches, as other hosts have changed files */
     double cache_seconds; /* for which it may still miss such a change */
     jn_table names;       /* how many of each inode it has seen meanwhile */
-    uint32_t waits;
-    bool lends; /* until jn_return_permissions */
+    uint32_t waits;       /* for second names */
+    double waited;        /* for removed directories */
+    bool lends;           /* until jn_return_permissions */
     jn_lent *lent;
     size_t lent_count, lent_capacity;
 } jn_disk;
@@ -40,9 +41,9 @@ void jn_disk_forget(jn_disk *disk);
 bool jn_lend_permissions(jn_disk *disk, const char *path, uint32_t mode);
 void jn_return_permissions(jn_disk *disk);
 
-/* stale_names.c: if the inode was seen before under another name, waits until its cache has
- * expired, and returns true: the name must be looked up again. */
-bool jn_await_second_name(jn_disk *disk, const jn_state *state);
+/* stale_names.c: if `state` may come from an outdated cache, waits until that has expired, and
+ * returns true: the name must be looked up again. */
+bool jn_await_stale_name(jn_disk *disk, int directory, const char *name, const jn_state *state);
 /* Ends `revalidates`. */
 void jn_trust_caches(jn_disk *disk);
 

@@ -1,21 +1,25 @@
-/* A client of GlusterFS answers the lookup of a name that it has once known from its cache of that
- * name's inode. So a name that another host has removed or replaced still leads to the old file
- * whenever the file has just been examined under its new name. An undo that believed this would
- * remove the only name of the file. */
+/* Names that another host has removed or replaced, and that a FUSE client still shows after
+ * cairn_fs_revalidate. An undo that believed them could remove the only name of a file.
+ *
+ * GlusterFS answers the lookup of a name that it has once known from its cache of that name's inode.
+ * So the name leads to the old file whenever that has just been examined under its new name.
+ * sshfs remembers a directory for 20 s, but passes statfs on to its server. */
+#include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/store/disk.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 
 /* After so many waits, a file's count of links is trusted, so that a tree of hard links does not
  * take hours. */
-#define WAITS_MAX 8
+#define WAITS_MAX     8
+#define SSHFS_SECONDS 22
 
-bool jn_await_second_name(jn_disk *disk, const jn_state *state)
+static bool await_second_name(jn_disk *disk, const jn_state *state)
 {
-    if (disk->cache_seconds <= 0 || state->mode == 0) {
-        return false;
-    }
     const uint32_t names = jn_table_get(&disk->names, state->device, state->inode) + 1;
     const bool is_counted = jn_table_set(&disk->names, state->device, state->inode, names);
     const bool is_possible = !S_ISDIR(state->mode) && names <= state->links;
@@ -28,11 +32,35 @@ bool jn_await_second_name(jn_disk *disk, const jn_state *state)
     return true;
 }
 
+static bool is_gone_on_server(int directory, const char *name)
+{
+    int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    const bool is_gone = fd >= 0 && cairn_fs_type(fd) == 0 && errno == ENOENT;
+
+    cairn_close(&fd);
+    return is_gone;
+}
+
+bool jn_await_stale_name(jn_disk *disk, int directory, const char *name, const jn_state *state)
+{
+    bool has_waited = false;
+
+    if (disk->cache_seconds <= 0) {
+        return false;
+    }
+    while (!S_ISREG(state->mode) && disk->waited < SSHFS_SECONDS && is_gone_on_server(directory, name)) {
+        cairn_sleep(disk->cache_seconds);
+        disk->waited += disk->cache_seconds;
+        has_waited = true;
+    }
+    return has_waited || await_second_name(disk, state);
+}
+
 void jn_trust_caches(jn_disk *disk)
 {
     free(disk->names.cells);
     disk->names = (jn_table){0};
     disk->revalidates = false;
-    disk->cache_seconds = 0;
+    disk->cache_seconds = disk->waited = 0;
     disk->waits = 0;
 }
