@@ -102,16 +102,25 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     return status;
 }
 
+/* The host's user namespace maps all ids. Set-uid Apptainer and Singularity make none of their own,
+ * but both set that variable. */
+static bool is_in_container(void)
+{
+    char ids[128];
+
+    return getenv("SINGULARITY_CONTAINER") != NULL ||
+           (cairn_file_read_start("/proc/self/uid_map", ids, sizeof ids) >= 0 && strstr(ids, "4294967295") == NULL);
+}
+
 /* A container that hides DIR may still let a rank create it. Snapshots and output would then vanish
- * with the container. The host's user namespace maps all ids. `cairn run` writes the record before
- * each launch, but this host may have cached its absence. */
+ * with the container. `cairn run` writes the record before each launch, but this host may have
+ * cached its absence. */
 static bool is_dir_hidden(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
-    char ids[128];
 
-    if (!cairn_config_is_set(CONFIG_RANKS) || cairn_file_read_start("/proc/self/uid_map", ids, sizeof ids) < 0 ||
-        strstr(ids, "4294967295") != NULL || cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL) != CAIRN_OK) {
+    if (!cairn_config_is_set(CONFIG_RANKS) || !is_in_container() ||
+        cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL) != CAIRN_OK) {
         return false;
     }
     cairn_fs_refresh(AT_FDCWD, dir);
