@@ -129,7 +129,7 @@ static void record_round_trip(void)
     begin();
     CU_ASSERT_EQUAL(cairn_group_read(dir, &back, &error), CAIRN_E_NOT_FOUND);
     for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
-        CU_ASSERT_EQUAL_FATAL(cairn_group_write(dir, &groups[i], &error), CAIRN_OK);
+        CU_ASSERT_EQUAL_FATAL(cairn_group_write(dir, &groups[i], NULL, NULL, &error), CAIRN_OK);
         memset(&back, 0xff, sizeof back);
         CU_ASSERT_EQUAL_FATAL(cairn_group_read(dir, &back, &error), CAIRN_OK);
         CU_ASSERT_EQUAL(back.epoch, groups[i].epoch);
@@ -184,7 +184,7 @@ static void bad_records(void)
     char path[PATH_ROOM];
 
     begin();
-    CU_ASSERT_EQUAL_FATAL(cairn_group_write(dir, &group, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_group_write(dir, &group, NULL, NULL, &error), CAIRN_OK);
     (void)snprintf(path, sizeof path, "%.4000s/consensus/group.json", dir);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         sample_save(path, bad[i], strlen(bad[i]));

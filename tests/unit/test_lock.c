@@ -338,6 +338,26 @@ static void copied_or_removed(void)
     sample_remove(folder);
 }
 
+/* A taker moves the logs of a consensus group, and removes their directories. */
+static void removed_during_pause(void)
+{
+    begin(WORKS);
+    const pid_t child = cairn_fork(SIGKILL);
+    if (child == 0) {
+        cairn_lock *const lock = hold("a", SHORT);
+
+        (void)raise(SIGSTOP);
+        _exit((int)cairn_lock_verify(lock, NULL));
+    }
+    await_stop(child);
+    cairn_lock *lock = NULL;
+    CU_ASSERT_EQUAL(contend("b", SHORT, &lock, NULL), CAIRN_OK);
+    cairn_lock_release(lock);
+    sample_remove(folder);
+    CU_ASSERT_EQUAL(kill(child, SIGCONT), 0);
+    CU_ASSERT_EQUAL(cairn_child_wait(child), CAIRN_E_STATE);
+}
+
 static void leftovers(void)
 {
     cairn_lock *lock = NULL;
@@ -549,6 +569,7 @@ UNIT_MAIN("lock", {"a live holder", live_holder}, {"a killed holder", killed_hol
           {"a holder that is stopped on this host", stopped_on_this_host},
           {"a flock that outlives its host", flock_outlives_host}, {"racing takers", racing_takers},
           {"lost replies", lost_replies}, {"a directory that is copied or removed", copied_or_removed},
-          {"leftovers", leftovers}, {"an earlier release", earlier_release}, {"a later release", later_release},
+          {"a directory that is removed during a pause", removed_during_pause}, {"leftovers", leftovers},
+          {"an earlier release", earlier_release}, {"a later release", later_release},
           {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
           {"paused acceptors", paused_acceptors})

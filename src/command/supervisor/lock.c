@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
@@ -15,6 +16,8 @@
 #define PROBE_SECONDS  0.3 /* for a process that only tests the lock */
 #define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor to end */
 #define POLL_SECONDS   0.05
+#define BEAT_SECONDS   3.0 /* RUNDIR_ALIVE changes every second */
+#define BEAT_BYTES     128 /* of its start, which has the time */
 #define JOB_BYTES      200
 
 typedef struct holder {
@@ -104,11 +107,60 @@ static cairn_status refuse(const holder *other, const cairn_run_options *options
                       options->dir, other->text, cure != NULL ? cure + 1 : " end that");
 }
 
-static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
-                               const cairn_identity *identity, cairn_console *console, cairn_error *error)
+static bool has_recorded_end(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    cairn_run_events events = {0};
+    bool has = true;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
+        cairn_run_events_read(dir, record->run, &events, NULL) == CAIRN_OK && events.count > 0) {
+        has = events.of[events.count - 1].kind == RUN_EVENT_END;
+    }
+    cairn_run_events_free(&events);
+    cairn_run_record_free(record);
+    return has;
+}
+
+/* Release 0.2.0 keeps no lease on GPFS, whose flock is local to a node. Only its heartbeat shows that
+ * it runs on another one. */
+static bool runs_without_lease(const char *dir, const char *path, const holder *other)
+{
+    const double deadline = cairn_monotonic() + BEAT_SECONDS;
+    char alive[CAIRN_PATH_BYTES];
+    char first[BEAT_BYTES];
+    char later[BEAT_BYTES];
+
+    if (other->process.pid == 0 || other->process.is_local || cairn_lock_has_lease(path)) {
+        return false;
+    }
+    (void)cairn_rundir_path(alive, dir, RUNDIR_ALIVE, NULL);
+    (void)cairn_file_read_start(alive, first, sizeof first);
+    while (!has_recorded_end(dir) && cairn_monotonic() < deadline) {
+        cairn_sleep(2 * POLL_SECONDS);
+        if (cairn_file_read_start(alive, later, sizeof later) > 0 && strcmp(first, later) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* CAIRN_E_BUSY: it is held. CAIRN_E_AGAIN: it was held on another host, and may still be. */
+static cairn_status try_lock(cairn_dir_lock *lock, const char *dir, const holder *other, cairn_error *error)
 {
     char job[JOB_BYTES];
     const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT, .note = describe_own_job(job)};
+
+    if (!lock->has_checked_heartbeat && runs_without_lease(dir, lock->path, other)) {
+        return cairn_fail(error, CAIRN_E_BUSY, "%s: held; end that process", lock->path);
+    }
+    lock->has_checked_heartbeat = true;
+    return cairn_lock_take_with(&lock->lease, lock->path, &request, error);
+}
+
+static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
+                               const cairn_identity *identity, cairn_console *console, cairn_error *error)
+{
     const double started = cairn_monotonic();
     holder other = read_holder(path);
     bool has_asked = false;
@@ -116,8 +168,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
     double busy_since = started;
     cairn_status status;
 
-    while ((status = cairn_lock_take_with(&lock->lease, path, &request, error)) == CAIRN_E_BUSY ||
-           status == CAIRN_E_AGAIN) {
+    while ((status = try_lock(lock, options->dir, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         other = read_holder(path);
         const bool is_orphaned = other.process.is_local && kill(other.process.pid, 0) != 0 && errno == ESRCH;
         const double now = cairn_monotonic();
@@ -157,10 +208,15 @@ static void end_at_once(void *context)
     for (size_t i = 0; i < count; i++) {
         (void)kill(job[i], SIGKILL);
     }
-    (void)dprintf(STDERR_FILENO,
-                  "cairn: run: another `cairn run` (%s) has taken over %s while this one was unresponsive: "
-                  "the job is killed here, and continues there\n",
-                  other.text, lock->path);
+    if (other.process.pid == 0 || (other.process.is_local && other.process.pid == getpid())) {
+        (void)dprintf(STDERR_FILENO, "cairn: run: the lease of %s was removed or taken over: the job is killed\n",
+                      lock->path);
+    } else {
+        (void)dprintf(STDERR_FILENO,
+                      "cairn: run: another `cairn run` (%s) has taken over %s while this one seemed dead: "
+                      "the job is killed here, and continues there\n",
+                      other.text, lock->path);
+    }
     _exit(CAIRN_EXIT_STOPPED);
 }
 
@@ -174,5 +230,12 @@ cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *
         return status;
     }
     lock->file = cairn_lock_file(lock->lease);
+    cairn_run_record_fence(lock->lease);
     return cairn_lock_guard(lock->lease, end_at_once, lock, error);
+}
+
+void cairn_dir_lock_release(cairn_dir_lock *lock)
+{
+    cairn_run_record_fence(NULL);
+    cairn_lock_release(lock->lease);
 }

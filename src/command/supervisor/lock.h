@@ -16,12 +16,14 @@ typedef struct cairn_dir_lock {
     char path[CAIRN_PATH_BYTES];
     int file; /* has the flock, which the launcher inherits; or -1 */
     cairn_lock *lease;
-    char previous_holder[400]; /* "": unknown */
+    bool has_checked_heartbeat; /* of a holder without a lease */
+    char previous_holder[400];  /* "": unknown */
 } cairn_dir_lock;
 
 /* CAIRN_E_STATE: another supervisor holds it. If one takes it over later, this process kills its job
  * and exits with CAIRN_EXIT_STOPPED, before the calling thread can write to DIR again. */
 cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
                                  cairn_console *console, cairn_error *error);
+void cairn_dir_lock_release(cairn_dir_lock *lock);
 
 #endif

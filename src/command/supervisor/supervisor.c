@@ -592,7 +592,7 @@ int cairn_supervise(const cairn_run_options *options)
     }
     cairn_job_input_release(&s.input);
     cairn_monitor_control_close(options->dir, s.lock.lease);
-    cairn_lock_release(s.lock.lease);
+    cairn_dir_lock_release(&s.lock);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);
     cairn_nodelist_free(&s.hosts.lost);

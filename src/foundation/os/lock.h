@@ -30,6 +30,8 @@ cairn_status cairn_lock_take(cairn_lock **out, const char *path, double timeout,
 /* Checks the lock without taking it. CAIRN_OK: the lock is free; otherwise as cairn_lock_take.
  * `holder` gets the holder's description of itself, or "". */
 cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes);
+/* Whether the holder that PATH describes has a lease, alive or not. One of an earlier release has none. */
+bool cairn_lock_has_lease(const char *path);
 /* Whether the lock is known to have been taken over. Does no I/O. False for NULL. */
 bool cairn_lock_is_lost(cairn_lock *lock);
 /* Safe with NULL. */
@@ -55,17 +57,23 @@ cairn_status cairn_lock_take_with(cairn_lock **out, const char *path, const cair
 /* Asks the file system whether the lock is still held; CAIRN_E_STATE if not. After CAIRN_OK, any
  * later holder sees all that was synced before the call, and fences the files that were open. */
 cairn_status cairn_lock_verify(cairn_lock *lock, cairn_error *error);
+/* Verifies after I/O whose result is `status`, and returns the result of both. NFS fails on a file
+ * that a taker has replaced, which the loss of the lock explains better. */
+cairn_status cairn_lock_conclude(cairn_lock *lock, cairn_status status, cairn_error *error);
 /* Gives a path for a temporary file, in a directory that a taker removes. So no rename from or to
  * that path succeeds after a takeover. `name` must be unique among the holder's threads. */
 cairn_status cairn_lock_stage(cairn_lock *lock, const char *name, char path[static CAIRN_PATH_BYTES],
                               cairn_error *error);
+/* cairn_replace_file by way of that directory. */
+cairn_status cairn_lock_replace_file(cairn_lock *lock, const char *path, const void *data, size_t bytes,
+                                     cairn_error *error);
 /* For `fence`: replaces a file with a synced copy, so that descriptors of an earlier holder lead to
  * a dead file. The caller syncs the directory. */
 cairn_status cairn_lock_detach_file(cairn_lock *lock, const char *path, cairn_error *error);
 /* For a command that writes in too many places to verify each. After any pause in which the lease
  * may have expired, the calling thread is held in a signal handler until the lease is renewed. If it
- * is lost, another thread calls `on_loss`, which must end the process. One lock of a process can be
- * guarded, and that thread must not verify or stage. */
+ * is lost, the thread that notices calls `on_loss`, which must end the process. One lock of a process
+ * can be guarded. */
 cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error);
 
 #endif

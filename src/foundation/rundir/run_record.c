@@ -19,6 +19,13 @@
 #define TRANSPARENT_FORMAT 2
 #define RECORD_BYTES_MAX   ((off_t)64 << 20)
 
+static cairn_lock *dir_lock;
+
+void cairn_run_record_fence(cairn_lock *lock)
+{
+    dir_lock = lock;
+}
+
 /* The member is optional. */
 static bool take_digest(const json_t *root, const char *name, char text[CAIRN_DIGEST_TEXT_BYTES])
 {
@@ -220,7 +227,8 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     status =
         text != NULL ? cairn_make_directories(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     if (text != NULL && status == CAIRN_OK) {
-        status = cairn_replace_file(path, text, strlen(text), error);
+        status = dir_lock != NULL ? cairn_lock_replace_file(dir_lock, path, text, strlen(text), error)
+                                  : cairn_replace_file(path, text, strlen(text), error);
     }
     free(text);
     json_decref(root);
@@ -243,8 +251,9 @@ static bool finish_in_place(const char *dir, const cairn_run_record *record)
         return false;
     }
     const uint64_t offset = (uint64_t)(found + length - start) - strlen("false");
-    const bool is_written =
-        cairn_write_at(fd, "true ", strlen("false"), offset, path, NULL) == CAIRN_OK && fsync(fd) == 0;
+    const bool is_written = (dir_lock == NULL || cairn_lock_verify(dir_lock, NULL) == CAIRN_OK) &&
+                            cairn_write_at(fd, "true ", strlen("false"), offset, path, NULL) == CAIRN_OK &&
+                            fsync(fd) == 0;
     return close(fd) == 0 && is_written;
 }
 

@@ -9,6 +9,7 @@
 #define CAIRN_RUNDIR_RUN_RECORD_H
 
 #include "foundation/base/limits.h"
+#include "foundation/os/lock.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -49,6 +50,9 @@ cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cair
 cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *record, cairn_error *error);
 /* Sets `finished`, and writes the record. On a full disk only that member is stored. */
 cairn_status cairn_run_record_finish(const char *dir, cairn_run_record *record, cairn_error *error);
+/* From now on this process writes records only while it holds `lock`, that of their DIR. NULL ends
+ * that, before the lock is released. */
+void cairn_run_record_fence(cairn_lock *lock);
 void cairn_run_record_free(cairn_run_record *record);
 
 #endif

@@ -91,7 +91,10 @@ typedef struct image_task {
 
 static void write_image(cairn_process *p, cairn_task *task)
 {
-    task->status = cairn_image_write(p->consensus->folder, &((image_task *)(void *)task)->image, &task->error);
+    task->status = cairn_disk_verify(&p->consensus->disk, &task->error);
+    if (task->status == CAIRN_OK) {
+        task->status = cairn_image_write(p->consensus->folder, &((image_task *)(void *)task)->image, &task->error);
+    }
 }
 
 static void image_written(cairn_process *p, cairn_task *task)

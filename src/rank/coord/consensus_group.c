@@ -10,6 +10,16 @@ typedef struct group_facts {
     char text[400];
 } group_facts;
 
+static void end_if_superseded(const void *process)
+{
+    cairn_end_if_superseded(process);
+}
+
+static cairn_status write_group(const cairn_process *p, const cairn_group *group, cairn_error *error)
+{
+    return cairn_group_write(p->dir, group, end_if_superseded, p, error);
+}
+
 /* The snapshot with which a new run begins has no log yet. */
 static bool began_from_snapshot(const char *dir)
 {
@@ -39,7 +49,7 @@ static cairn_status begin_group(cairn_process *p, const cairn_group *group, cair
                 "with an intact commit record count as committed\n",
                 p->dir);
     }
-    return cairn_group_write(p->dir, group, error);
+    return write_group(p, group, error);
 }
 
 /* The ranks may be on other hosts than when the group was chosen. */
@@ -57,6 +67,8 @@ static cairn_status find_group(cairn_process *p, cairn_group *group, cairn_error
 {
     cairn_group old;
     mp_options options;
+
+    cairn_group_fence(p->dir);
     cairn_status status = cairn_group_read(p->dir, &old, error);
 
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
@@ -75,7 +87,7 @@ static cairn_status find_group(cairn_process *p, cairn_group *group, cairn_error
     /* Also when it never formed: what was moved into it is nowhere else. */
     options = consensus_paxos_options(p, &old);
     status = cairn_group_move(p->dir, &old, group, &options, error);
-    return status == CAIRN_OK ? cairn_group_write(p->dir, group, error) : status;
+    return status == CAIRN_OK ? write_group(p, group, error) : status;
 }
 
 cairn_status consensus_agree_on_group(cairn_process *p, cairn_error *error)
@@ -159,7 +171,7 @@ cairn_status consensus_form_group(cairn_process *p, cairn_status own, cairn_erro
     }
     c->group.formed = true;
     if (status == CAIRN_OK && p->self == 0) {
-        status = cairn_group_write(p->dir, &c->group, error);
+        status = write_group(p, &c->group, error);
         if (status == CAIRN_OK) {
             cairn_group_remove_older(p->dir, &c->group);
         }

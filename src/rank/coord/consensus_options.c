@@ -127,6 +127,9 @@ cairn_status consensus_open_replica(cairn_process *p, cairn_error *error)
         status = cairn_disk_open(&c->disk, c->folder, error);
         c->has_disk = status == CAIRN_OK;
     }
+    if (c->has_disk) {
+        cairn_end_if_superseded(p); /* the log is free also after a later launch has ended */
+    }
     options.paxos.window = acceptor ? WINDOW : LEARNER_WINDOW;
     options.disk = acceptor ? &c->disk : NULL;
     if (status == CAIRN_OK) {

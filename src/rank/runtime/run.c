@@ -48,6 +48,7 @@ static cairn_status lock_dir(cairn_process *p, cairn_error *error)
     while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_TIMEOUT, error)) == CAIRN_E_AGAIN) {
         cairn_sleep(0.2); /* whether its holder lives is known after a while */
     }
+    cairn_run_record_fence(own->dir_lock);
     return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is using this directory", p->dir)
                                   : status;
 }
@@ -234,19 +235,23 @@ bool cairn_is_superseded(cairn_process *p)
 {
     runtime *own = runtime_of(p);
     char path[CAIRN_PATH_BYTES];
-    struct stat now;
+    struct statx now = {0};
 
+    if (p->dir[0] == '\0' || p->run[0] == '\0') {
+        return false;
+    }
+    /* NFS would answer from its cache for up to a minute, and may still reach a replaced file. */
     (void)cairn_rundir_path(path, p->dir, RUNDIR_RECORD, NULL);
-    if (p->dir[0] == '\0' || p->run[0] == '\0' || stat(path, &now) != 0 ||
-        (now.st_ino == own->record_inode && now.st_mtim.tv_sec == own->record_changed.tv_sec &&
-         now.st_mtim.tv_nsec == own->record_changed.tv_nsec)) {
+    if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_INO | STATX_MTIME | STATX_NLINK, &now) == 0 &&
+        now.stx_nlink > 0 && now.stx_ino == own->record_inode && now.stx_mtime.tv_sec == own->record_changed.tv_sec &&
+        now.stx_mtime.tv_nsec == own->record_changed.tv_nsec) {
         return false;
     }
     if (has_successor(p)) {
         return true;
     }
-    own->record_inode = now.st_ino;
-    own->record_changed = now.st_mtim;
+    own->record_inode = now.stx_ino;
+    own->record_changed = (struct timespec){.tv_sec = now.stx_mtime.tv_sec, .tv_nsec = now.stx_mtime.tv_nsec};
     return false;
 }
 
@@ -254,6 +259,7 @@ void cairn_unlock_run(cairn_process *p)
 {
     runtime *own = runtime_of(p);
 
+    cairn_run_record_fence(NULL);
     cairn_lock_release(own->dir_lock);
     own->dir_lock = NULL;
 }

@@ -102,6 +102,7 @@ typedef struct number_task {
 
 static void write_number(cairn_process *p, cairn_task *base)
 {
+    cairn_end_if_superseded(p);
     cairn_store_note_number(p->dir, ((const number_task *)base)->number);
 }
 

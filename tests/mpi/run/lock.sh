@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 120
 # wide
-# Two runs on different hosts in one DIR, on a file system whose flock does not exclude other hosts:
-# the second one is refused.
+# Two runs on different hosts in one DIR, on a file system whose flock is local to a host (GPFS) or
+# absent (Lustre with noflock): the second one is refused. fence.sh has hosts that seem dead.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
@@ -57,4 +57,28 @@ echo "- it has let go"
 # shellcheck disable=SC2046
 run mpirun --oversubscribe -n 2 $(on_host second) "$tools/program_endings" steps
 expect_code 0 "a run after it"
+
+export CAIRN_RENUMBER_STEPS=1
+for kind in local absent; do
+    echo "- cairn run where flock is $kind"
+    dir=$room/$kind
+    command=(env CLUSTER_FLOCK="$kind" "$cairn" run -n 2 --dir "$dir" --interval 0.2 -- "$tools/program_endings" steps)
+    # shellcheck disable=SC2046
+    begin $(on_host first) "${command[@]}"
+    until_true 30 has_committed "$dir" || give_up "$kind: no snapshot"
+    # shellcheck disable=SC2046
+    expect_text <($(on_host second) CLUSTER_FLOCK="$kind" "$cairn" status "$dir") ': running' "$kind: status"
+    for host in first second; do
+        # shellcheck disable=SC2046
+        run $(on_host "$host") "${command[@]}"
+        expect_code 2 "$kind: another run on the $host host"
+        expect_text "$err" 'is in use by another .cairn run. \(process [0-9]+ on first\)' "$kind"
+    done
+    must_kill "$pid"
+    touch "$dir/enough"
+    # shellcheck disable=SC2046
+    run $(on_host first) "${command[@]}"
+    expect_code 0 "$kind: resuming on the same host"
+    expect_no_text "$err" 'checking for up to' "$kind: resuming on the same host"
+done
 report

@@ -49,9 +49,10 @@ check_operations() {
     expect_between '^open-write log/alive$' 0 $((ticks + 1))
     expect_between '^open-read snapshot-requests$' 0 $((ticks / 2 + 1))
     expect_between '^rename(at2?)? lock.holder/' 0 $((ticks / 5 + 1)) # every 2 s
+    expect_between '^pread64 lock$' 0 $((ticks / 5 + 1))
     # A leader that loses the CPU causes an election, which writes to the acceptors' logs.
     grep -Ev ' (status|status/(summary|wish|host-N)|log/alive|run.json|stop|transactions/N.log|seconds)$' \
-        "$room/counts" | grep -Ev ' (snapshot-requests$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
+        "$room/counts" | grep -Ev ' (snapshot-requests$|lock$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
     [ ! -s "$room/others" ] || show=$room/others fail "$what: other files are used"
 }
 

@@ -50,6 +50,7 @@ cairn_status tables_open_log(cairn_process *p)
         fprintf(stderr, "cairn: rank %u: %s\n", p->self, said);
     }
     if (status == CAIRN_OK) {
+        cairn_end_if_superseded(p); /* the log is free also after a later launch has ended */
         status = cairn_log_thread_start(p, &l->thread, write_group, p, &error);
         if (status != CAIRN_OK) {
             redo_close(l->redo);

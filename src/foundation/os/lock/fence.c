@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -45,15 +46,29 @@ static cairn_status verify(cairn_lock *lock, cairn_error *error)
             return cairn_fail_errno(error, failure, lock->path, "renew the lease");
         }
     }
+    cairn_lock_end_if_lost(lock);
     return lock->is_lost ? cairn_lock_fail_lost(lock, error) : CAIRN_OK;
 }
 
 cairn_status cairn_lock_verify(cairn_lock *lock, cairn_error *error)
 {
-    (void)pthread_mutex_lock(&lock->mutex);
+    sigset_t mask;
+
+    cairn_lock_enter(lock, &mask);
     const cairn_status status = verify(lock, error);
-    (void)pthread_mutex_unlock(&lock->mutex);
+    cairn_lock_leave(lock, &mask);
     return status;
+}
+
+cairn_status cairn_lock_conclude(cairn_lock *lock, cairn_status status, cairn_error *error)
+{
+    cairn_error why;
+    const cairn_status held = cairn_lock_verify(lock, &why);
+
+    if (held == CAIRN_OK || (status != CAIRN_OK && held != CAIRN_E_STATE)) {
+        return status;
+    }
+    return cairn_fail(error, held, "%s", why.text);
 }
 
 static const char *stage_of(const cairn_lock *lock, char path[static CAIRN_PATH_BYTES])
@@ -68,17 +83,37 @@ cairn_status cairn_lock_stage(cairn_lock *lock, const char *name, char path[stat
                               cairn_error *error)
 {
     char stage[CAIRN_PATH_BYTES];
+    sigset_t mask;
 
-    (void)pthread_mutex_lock(&lock->mutex);
+    cairn_lock_enter(lock, &mask);
     (void)stage_of(lock, stage);
     const bool exists = !lock->is_lost && (mkdir(stage, 0777) == 0 || errno == EEXIST);
     lock->has_stage = lock->has_stage || exists;
     cairn_status status = verify(lock, error);
-    if (status == CAIRN_OK) {
+    if (status == CAIRN_OK && lock->is_removed) {
+        status = cairn_path_format(path, error, "%s-%s", lock->path, name);
+    } else if (status == CAIRN_OK) {
         status = cairn_path_format(path, error, "%s%c%s", stage, exists ? '/' : '-', name);
     }
-    (void)pthread_mutex_unlock(&lock->mutex);
+    cairn_lock_leave(lock, &mask);
     return status;
+}
+
+cairn_status cairn_lock_replace_file(cairn_lock *lock, const char *path, const void *data, size_t bytes,
+                                     cairn_error *error)
+{
+    const char *const slash = strrchr(path, '/');
+    char staged[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_lock_stage(lock, slash != NULL ? slash + 1 : path, staged, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const int fd = open(staged, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
+    status = fd < 0 ? cairn_fail_errno(error, errno, path, "create")
+                    : cairn_publish_file(fd, staged, path, cairn_write_at(fd, data, bytes, 0, path, error), error);
+    return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(staged, path), error)
+                              : cairn_lock_conclude(lock, status, error);
 }
 
 void cairn_lock_remove_stage(cairn_lock *lock)

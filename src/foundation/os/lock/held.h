@@ -7,6 +7,7 @@
 #include "foundation/os/lock/lease.h"
 
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 
 struct cairn_lock {
@@ -25,16 +26,23 @@ struct cairn_lock {
     bool is_ending;
     cairn_lease_name lease; /* as it is named now; id 0: there is none */
     double renewed;         /* when the last successful renewal began */
+    bool is_removed;        /* the user has removed PATH and the lease */
     bool has_stage;
     void (*on_loss)(void *context); /* NULL: the lock is not guarded */
     void *context;
 };
 
-/* These two need the mutex once the thread runs. */
+/* Take and release the mutex. The guard's handler waits for a renewal, so it is blocked meanwhile. */
+void cairn_lock_enter(cairn_lock *lock, sigset_t *mask);
+void cairn_lock_leave(cairn_lock *lock, const sigset_t *mask);
+
+/* These three need the mutex once the thread runs. */
 
 /* Renames the lease to `next` with a higher count. Returns 0 or an errno, and notes a loss. */
 int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next);
 bool cairn_lock_is_overdue(const cairn_lock *lock);
+/* Does not return if the lock is guarded and lost. */
+void cairn_lock_end_if_lost(cairn_lock *lock);
 
 cairn_status cairn_lock_start_renewing(cairn_lock *lock, cairn_error *error);
 void cairn_lock_stop_renewing(cairn_lock *lock);

@@ -163,7 +163,7 @@ static cairn_status take(cairn_lock *lock, const char *path, const cairn_lock_op
     char text[CAIRN_LOCK_TEXT_BYTES];
     cairn_lock_survey survey;
 
-    lock->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666);
+    lock->file = cairn_lock_open(path, O_RDWR | O_CREAT | O_NOFOLLOW);
     if (lock->file < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }

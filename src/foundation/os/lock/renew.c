@@ -2,6 +2,8 @@
 #include "foundation/os/lock/held.h"
 
 #include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/os/thread.h"
@@ -10,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #define RENEWALS     4   /* of a lease within one timeout, at least */
@@ -33,11 +36,15 @@ bool cairn_lock_is_overdue(const cairn_lock *lock)
     return now() - lock->renewed > lock->timeout / 2;
 }
 
-/* A taker leaves PATH in place. Without PATH, the user has removed the files that the lock guards. */
+/* A taker leaves PATH in place. Without PATH, the user has removed the files that the lock guards,
+ * unless there was time for a takeover: then the taker may have moved their contents elsewhere. */
 static bool is_removed(const cairn_lock *lock)
 {
     char parent[CAIRN_PATH_BYTES];
 
+    if (!lock->is_removed && now() - lock->renewed >= lock->timeout) {
+        return false;
+    }
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, lock->path));
     return access(lock->path, F_OK) != 0 && (errno == ENOENT || errno == ESTALE);
 }
@@ -66,8 +73,10 @@ int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next)
     if (failure == 0) {
         lock->lease = next;
         lock->renewed = began;
-    } else if (failure == ENOENT && !is_removed(lock)) {
-        lock->is_lost = true;
+        lock->is_removed = false;
+    } else if (failure == ENOENT) {
+        lock->is_removed = is_removed(lock);
+        lock->is_lost = lock->is_lost || !lock->is_removed;
     }
     return failure;
 }
@@ -94,20 +103,66 @@ static void set_guard(double deadline)
     (void)syscall(SYS_timer_settime, guard_timer, TIMER_ABSTIME, &at, NULL);
 }
 
+static sigset_t guard_signals(void)
+{
+    sigset_t signals;
+
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, GUARD_SIGNAL);
+    return signals;
+}
+
+/* Only the guarded thread sets `on_loss`, so it is read without the mutex. */
+void cairn_lock_enter(cairn_lock *lock, sigset_t *mask)
+{
+    if (lock->on_loss != NULL) {
+        const sigset_t signals = guard_signals();
+
+        (void)pthread_sigmask(SIG_BLOCK, &signals, mask);
+    }
+    (void)pthread_mutex_lock(&lock->mutex);
+}
+
+void cairn_lock_leave(cairn_lock *lock, const sigset_t *mask)
+{
+    (void)pthread_mutex_unlock(&lock->mutex);
+    if (lock->on_loss != NULL) {
+        (void)pthread_sigmask(SIG_SETMASK, mask, NULL);
+    }
+}
+
+/* Where flock is local to a host, an earlier release may see neither it nor the lease, and then
+ * writes its own description into PATH. */
+static bool has_intruder(const cairn_lock *lock)
+{
+    char line[CAIRN_LOCK_TEXT_BYTES] = "";
+
+    (void)cairn_pread_all(lock->file, line, sizeof line - 1, 0);
+    line[strcspn(line, "\n")] = '\0';
+    return cairn_starts_with(line, "process ") && cairn_lease_digest(line) != lock->lease.text;
+}
+
+void cairn_lock_end_if_lost(cairn_lock *lock)
+{
+    if (lock->on_loss != NULL && (lock->is_lost || has_intruder(lock))) {
+        lock->is_lost = true;
+        set_guard(now());
+        lock->on_loss(lock->context);
+    }
+}
+
 cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error)
 {
     struct sigaction action = {.sa_handler = hold_thread, .sa_flags = SA_RESTART};
     struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = GUARD_SIGNAL};
-    sigset_t signals;
+    const sigset_t signals = guard_signals();
 
     event._sigev_un._tid = cairn_thread_id();
     if (sigaction(GUARD_SIGNAL, &action, NULL) != 0 ||
         syscall(SYS_timer_create, CLOCK_BOOTTIME, &event, &guard_timer) != 0) {
         return cairn_fail_errno(error, errno, lock->path, "create a timer for its lease");
     }
-    (void)sigemptyset(&signals);
-    (void)sigaddset(&signals, GUARD_SIGNAL);
-    (void)pthread_sigmask(SIG_BLOCK, &signals, NULL); /* the handler must not run with the mutex */
+    (void)pthread_sigmask(SIG_BLOCK, &signals, NULL);
     (void)pthread_mutex_lock(&lock->mutex);
     const bool is_lost = lock->is_lost;
     if (!is_lost) {
@@ -128,10 +183,8 @@ static void renew(cairn_lock *lock, double period)
     if (cairn_lock_renew_as(lock, lock->lease) == 0 && cairn_lock_is_overdue(lock)) {
         (void)cairn_lock_renew_as(lock, lock->lease); /* a pause may have followed the rename */
     }
-    if (lock->on_loss != NULL && lock->is_lost) {
-        set_guard(now());
-        lock->on_loss(lock->context);
-    } else if (lock->on_loss != NULL) {
+    cairn_lock_end_if_lost(lock);
+    if (lock->on_loss != NULL) {
         set_guard(cairn_lock_is_overdue(lock) ? now() + (2 * period) : lock->renewed + (lock->timeout / 2));
     }
 }
@@ -176,6 +229,7 @@ void cairn_lock_stop_renewing(cairn_lock *lock)
     (void)pthread_join(lock->thread, NULL);
     if (lock->on_loss != NULL) {
         (void)syscall(SYS_timer_delete, guard_timer);
+        lock->on_loss = NULL;
     }
 }
 

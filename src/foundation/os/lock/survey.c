@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -237,10 +238,31 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
                                                                                                   : status;
 }
 
+/* A client of NFS remembers for up to a minute that PATH or its lease was missing. */
+int cairn_lock_open(const char *path, int flags)
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, path));
+    return open(path, flags | O_CLOEXEC, 0666);
+}
+
+bool cairn_lock_has_lease(const char *path)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char holder[CAIRN_LOCK_TEXT_BYTES];
+    char name[LEASE_NAME_BYTES];
+    cairn_lease_name lease;
+
+    (void)cairn_path_format(directory, NULL, "%s" LEASE_DIRECTORY, path);
+    return cairn_file_read_line(path, holder, sizeof holder) && cairn_lease_find(directory, name) == 0 &&
+           cairn_lease_parse(name, &lease) && lease.text == cairn_lease_digest(holder);
+}
+
 cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes)
 {
     cairn_lock_survey survey;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = cairn_lock_open(path, O_RDONLY);
 
     holder[0] = '\0';
     if (fd < 0) {

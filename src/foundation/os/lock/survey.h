@@ -25,6 +25,8 @@ typedef struct cairn_lock_survey {
     bool is_flock_only; /* nothing but its flock shows that there is a holder */
 } cairn_lock_survey;
 
+/* Opens PATH for cairn_lock_look. Returns -1 with errno set. */
+int cairn_lock_open(const char *path, int flags);
 /* Tries `operation`, LOCK_EX or LOCK_SH, on `file`, which is PATH, and looks at the leases. An
  * exclusive flock is kept. CAIRN_OK: the holder is gone, and a flock that is busy has outlived it.
  * Otherwise as cairn_lock_take; `error` is set only for failures of I/O. */

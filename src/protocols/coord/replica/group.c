@@ -7,6 +7,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,9 +100,27 @@ bool cairn_group_has_logs(const char *dir)
     return false;
 }
 
-cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_error *error)
+static const char *draft_of(char draft[CAIRN_PATH_BYTES], const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
+    (void)cairn_path_format(draft, NULL, "%s.tmp", path);
+    return draft;
+}
+
+void cairn_group_fence(const char *dir)
+{
+    char draft[CAIRN_PATH_BYTES];
+
+    (void)unlink(draft_of(draft, dir));
+}
+
+cairn_status cairn_group_write(const char *dir, const cairn_group *group, void (*check)(const void *context),
+                               const void *context, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char draft[CAIRN_PATH_BYTES];
     char folder[CAIRN_PATH_BYTES];
     json_t *acceptors = json_array();
     json_t *root;
@@ -121,10 +140,18 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_
     (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
     status = cairn_make_directories(cairn_path_parent(folder, path), error);
     if (status == CAIRN_OK) {
-        status = cairn_replace_file(path, text, strlen(text), error);
+        const int fd = open(draft_of(draft, dir), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+
+        status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, draft, "create");
+        if (check != NULL) {
+            check(context);
+        }
+        if (fd >= 0) {
+            status = cairn_publish_file(fd, draft, path, cairn_write_at(fd, text, strlen(text), 0, draft, error), error);
+        }
     }
     free(text);
-    return status;
+    return status == CAIRN_OK ? cairn_sync_directory(folder, error) : status;
 }
 
 void cairn_group_remove_older(const char *dir, const cairn_group *group)

@@ -28,8 +28,11 @@ void cairn_group_folder(char path[CAIRN_PATH_BYTES], const char *dir, const cair
 cairn_status cairn_group_read(const char *dir, cairn_group *group, cairn_error *error);
 /* There is a folder of some group. */
 bool cairn_group_has_logs(const char *dir);
-/* Durably. Makes DIR/consensus. */
-cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_error *error);
+/* Durably. Makes DIR/consensus. `check` is called once the temporary file exists, and may be NULL. */
+cairn_status cairn_group_write(const char *dir, const cairn_group *group, void (*check)(const void *context),
+                               const void *context, cairn_error *error);
+/* Makes the write of a process fail that has passed its `check`, and was paused then. */
+void cairn_group_fence(const char *dir);
 /* Remove the folders of earlier epochs: their state is in this one's. What cannot be removed stays. */
 void cairn_group_remove_older(const char *dir, const cairn_group *group);
 /* Choose `wanted` (1, 3, 5, 7; 0: 5 on five hosts or more, else 3, and 1 of two processes) of count processes: the

@@ -43,6 +43,8 @@ cairn_status cairn_disk_open(cairn_disk *disk, const char *folder, cairn_error *
  * call this on a real disk. */
 cairn_status cairn_disk_replace(const cairn_disk *disk, const char *name, const void *data, size_t bytes,
                                 cairn_error *error);
+/* CAIRN_E_STATE: the folder of a real disk was taken over. Call it before writing an image otherwise. */
+cairn_status cairn_disk_verify(const cairn_disk *disk, cairn_error *error);
 void cairn_disk_close(cairn_disk *disk);
 
 #endif

@@ -117,16 +117,9 @@ static void forget(posix_disk *disk, const char *name)
     }
 }
 
-/* NFS fails on a file that a taker has replaced; the loss of the lock explains that better. */
 static cairn_status conclude(const posix_disk *disk, cairn_status status, cairn_error *error)
 {
-    cairn_error why;
-    const cairn_status held = cairn_lock_verify(disk->lock, &why);
-
-    if (held == CAIRN_OK || (status != CAIRN_OK && held != CAIRN_E_STATE)) {
-        return status;
-    }
-    return cairn_fail(error, held, "%s", why.text);
+    return cairn_lock_conclude(disk->lock, status, error);
 }
 
 static cairn_status sync_file(const posix_disk *disk, int fd, const char *path, cairn_error *error)
@@ -447,34 +440,43 @@ cairn_status cairn_disk_replace(const cairn_disk *disk, const char *name, const 
 {
     const posix_disk *real = disk->context;
     char path[CAIRN_PATH_BYTES];
-    char staged[CAIRN_PATH_BYTES];
-    cairn_status status = path_of(real, path, name, error);
+    const cairn_status status = path_of(real, path, name, error);
 
-    status = status == CAIRN_OK ? cairn_lock_stage(real->lock, name, staged, error) : status;
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    const int fd = open(staged, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
-    status = fd < 0 ? cairn_fail_errno(error, errno, path, "create")
-                    : cairn_publish_file(fd, staged, path, cairn_write_at(fd, data, bytes, 0, path, error), error);
-    return status == CAIRN_OK ? cairn_sync_directory(real->folder, error) : conclude(real, status, error);
+    return status == CAIRN_OK ? cairn_lock_replace_file(real->lock, path, data, bytes, error) : status;
 }
 
-static bool is_written_in_place(const char *name)
+cairn_status cairn_disk_verify(const cairn_disk *disk, cairn_error *error)
 {
-    return name[0] != '.' && !cairn_starts_with(name, LOCK_NAME) && !cairn_starts_with(name, IMAGE_NAME);
+    return conclude(disk->context, CAIRN_OK, error);
+}
+
+static bool is_temporary(const char *name)
+{
+    return strstr(name, ".tmp") != NULL;
+}
+
+/* A finished image is never written again. */
+static bool may_be_open(const char *name)
+{
+    return name[0] != '.' && !cairn_starts_with(name, LOCK_NAME) &&
+           (!cairn_starts_with(name, IMAGE_NAME) || is_temporary(name));
 }
 
 static cairn_status detach_files(cairn_lock *lock, void *context, cairn_error *error)
 {
     const posix_disk *disk = context;
     cairn_names files;
-    cairn_status status = cairn_dir_list(disk->folder, is_written_in_place, &files, error);
+    cairn_status status = cairn_dir_list(disk->folder, may_be_open, &files, error);
 
     for (size_t i = 0; status == CAIRN_OK && i < files.count; i++) {
         char path[CAIRN_PATH_BYTES];
 
-        status = cairn_lock_detach_file(lock, cairn_path_join(path, disk->folder, files.names[i]), error);
+        (void)cairn_path_join(path, disk->folder, files.names[i]);
+        if (is_temporary(files.names[i])) {
+            (void)unlink(path);
+        } else {
+            status = cairn_lock_detach_file(lock, path, error);
+        }
     }
     cairn_names_free(&files);
     return status == CAIRN_OK ? cairn_sync_directory(disk->folder, error) : status;

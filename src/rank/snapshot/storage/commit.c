@@ -285,6 +285,7 @@ static void forget_key(cairn_process *p, uint64_t number)
 typedef struct prune_task {
     cairn_task base; /* first */
     uint32_t keep;
+    uint64_t newest;   /* of this launch; higher numbers may be a later one's */
     uint64_t *removed; /* the snapshots that went, malloc'ed */
     size_t removed_count;
     uint64_t oldest; /* with captured state: that is left in DIR; 0: not known */
@@ -294,8 +295,9 @@ static void prune(cairn_process *p, cairn_task *base)
 {
     prune_task *t = (prune_task *)base;
 
-    base->status =
-        cairn_store_prune(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, &t->removed, &t->removed_count, &base->error);
+    cairn_end_if_superseded(p);
+    base->status = cairn_store_prune_up_to(p->dir, p->run, t->newest, t->keep, CAIRN_DEPTH_SEALS, &t->removed,
+                                           &t->removed_count, &base->error);
     if (p->checkpoint->captured != NULL) {
         t->oldest = cairn_store_oldest(p->dir, p->run);
     }
@@ -339,6 +341,7 @@ void cairn_commit_prune(cairn_process *p)
     if (t != NULL) {
         t->base = (cairn_task){.work = prune, .done = pruned};
         t->keep = p->checkpoint->keep;
+        t->newest = p->checkpoint->newest_shared;
         p->checkpoint->prunes++;
         cairn_writer_post(&p->writer, &t->base);
         if (p->checkpoint->files != NULL) {

@@ -139,8 +139,12 @@ static void remove_part(cairn_process *p, cairn_task *base)
     const remove_task *t = (const remove_task *)base;
     char path[CAIRN_PATH_BYTES];
 
-    cairn_store_remove_file(cairn_store_snapshot_path(path, p->dir, t->attempt), t->process, t->host,
-                            &p->checkpoint->unfreed);
+    /* The number of an attempt that has written nothing may be a later launch's. */
+    if (access(cairn_store_snapshot_path(path, p->dir, t->attempt), F_OK) != 0) {
+        return;
+    }
+    cairn_end_if_superseded(p);
+    cairn_store_remove_file(path, t->process, t->host, &p->checkpoint->unfreed);
     (void)rmdir(path); /* succeeds for the last file */
 }
 

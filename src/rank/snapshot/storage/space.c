@@ -268,6 +268,13 @@ static void read_dir(cairn_process *p, cairn_task *base)
 {
     judge_task *t = (judge_task *)base;
 
+    /* A later launch changes run.json and then reads the number. So it never uses one whose parts
+     * this launch may still write, however long a rank is paused. */
+    if (!t->is_local) {
+        cairn_end_if_superseded(p);
+        cairn_store_note_number(p->dir, t->round / 2);
+        cairn_end_if_superseded(p);
+    }
     if (t->reads_dir) {
         (void)cairn_space_read(p->dir, &t->dir);
     }
