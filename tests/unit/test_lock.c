@@ -5,9 +5,11 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/lock.h"
+#include "foundation/os/lock/lease.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "protocols/paxos/log/disk.h"
+#include "released/lease.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -27,6 +29,7 @@ typedef enum flock_kind { WORKS, ABSENT, NO_EFFECT } flock_kind;
 
 static flock_kind flocks;
 static const char *host;
+static const char *boot;             /* NULL: the name of the host */
 static pthread_barrier_t *at_rename; /* the next rename waits there */
 static void (*before_rename)(void);  /* runs once */
 static bool loses_replies;
@@ -52,8 +55,9 @@ int open(const char *name, int flags, ...)
         return openat(AT_FDCWD, name, flags, mode);
     }
     const int fd = memfd_create("boot_id", MFD_CLOEXEC);
+    const char *const id = boot != NULL ? boot : host;
 
-    return pwrite(fd, host, strlen(host), 0) > 0 ? fd : -1;
+    return pwrite(fd, id, strlen(id), 0) > 0 ? fd : -1;
 }
 
 int flock(int fd, int operation)
@@ -221,6 +225,21 @@ static void killed_holder(void)
         CU_ASSERT_EQUAL(count_files(), 1);
         sample_remove(folder);
     }
+}
+
+static void rebooted_host(void)
+{
+    const struct timespec long_ago[] = {{.tv_sec = 1}, {.tv_sec = 1}};
+
+    begin(ABSENT);
+    end(start_stopped_holder("a"));
+    boot = "another";
+    CU_ASSERT_EQUAL(try_once("a"), CAIRN_E_AGAIN); /* another host of that name */
+    CU_ASSERT_EQUAL(utimensat(AT_FDCWD, inside("lock.holder"), long_ago, 0), 0);
+    CU_ASSERT_EQUAL(try_once("b"), CAIRN_E_AGAIN); /* a clock that is behind */
+    CU_ASSERT_EQUAL(try_once("a"), CAIRN_OK);
+    boot = NULL;
+    sample_remove(folder);
 }
 
 static void stopped_on_this_host(void)
@@ -412,6 +431,16 @@ static void earlier_release(void)
     sample_remove(folder);
 }
 
+static void stored_lease(void)
+{
+    char name[LEASE_NAME_BYTES];
+    cairn_lease_name lease;
+
+    CU_ASSERT_FATAL(cairn_lease_parse(RELEASED_LEASE_1, &lease));
+    CU_ASSERT(lease.count == 7 && lease.flags == LEASE_HAS_FLOCK && lease.pid == 29523);
+    CU_ASSERT_STRING_EQUAL(cairn_lease_format(name, &lease), RELEASED_LEASE_1);
+}
+
 static void later_release(void)
 {
     char first[CAIRN_PATH_BYTES];
@@ -566,10 +595,10 @@ static void paused_acceptors(void)
 }
 
 UNIT_MAIN("lock", {"a live holder", live_holder}, {"a killed holder", killed_holder},
-          {"a holder that is stopped on this host", stopped_on_this_host},
+          {"a host that was rebooted", rebooted_host}, {"a holder that is stopped on this host", stopped_on_this_host},
           {"a flock that outlives its host", flock_outlives_host}, {"racing takers", racing_takers},
           {"lost replies", lost_replies}, {"a directory that is copied or removed", copied_or_removed},
           {"a directory that is removed during a pause", removed_during_pause}, {"leftovers", leftovers},
-          {"an earlier release", earlier_release}, {"a later release", later_release},
+          {"an earlier release", earlier_release}, {"a stored lease", stored_lease}, {"a later release", later_release},
           {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
           {"paused acceptors", paused_acceptors})

@@ -17,15 +17,6 @@
 
 #define COPY_BYTES ((size_t)1 << 20)
 
-cairn_status cairn_lock_fail_lost(const cairn_lock *lock, cairn_error *error)
-{
-    char holder[CAIRN_LOCK_TEXT_BYTES];
-
-    return cairn_fail(error, CAIRN_E_STATE, "%s: taken over by %s while this process was unresponsive", lock->path,
-                      cairn_file_read_line(lock->path, holder, sizeof holder) && holder[0] != '\0' ? holder
-                                                                                                   : "another process");
-}
-
 static bool is_lease_visible(const cairn_lock *lock)
 {
     char name[LEASE_NAME_BYTES];

@@ -81,6 +81,15 @@ int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next)
     return failure;
 }
 
+cairn_status cairn_lock_fail_lost(const cairn_lock *lock, cairn_error *error)
+{
+    char holder[CAIRN_LOCK_TEXT_BYTES];
+
+    return cairn_fail(error, CAIRN_E_STATE, "%s: taken over by %s while this process was unresponsive", lock->path,
+                      cairn_file_read_line(lock->path, holder, sizeof holder) && holder[0] != '\0' ? holder
+                                                                                                   : "another process");
+}
+
 /* ---------------------------------------------------------------- the guard */
 
 static void hold_thread(int signal)

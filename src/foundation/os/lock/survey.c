@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define OLD_LEASE_BYTES 256
@@ -110,6 +111,21 @@ static bool has_ended(const cairn_lease_name *lease)
     return (kill(pid, 0) != 0 && errno == ESRCH) ||
            (cairn_proc_read_stat(pid, pid, &process) == CAIRN_OK &&
             (process.ended || (lease->started != 0 && process.started != lease->started)));
+}
+
+/* Whether the holder ran on this host before its last boot. Names of hosts need not be unique, nor
+ * clocks right, so both must say so, and the holder is fenced like any silent one. */
+static bool predates_boot(const cairn_lock_survey *survey, const char *directory)
+{
+    const double booted = cairn_clock_seconds(CLOCK_REALTIME) - cairn_clock_seconds(CLOCK_BOOTTIME);
+    const char *const host = strrchr(survey->holder, ' ');
+    char here[CAIRN_HOST_NAME_BYTES];
+    struct stat about;
+
+    return survey->lease.kernel != 0 && survey->self.kernel != 0 && survey->lease.kernel != survey->self.kernel &&
+           !survey->has_old_lease && survey->lease.text == cairn_lease_digest(survey->holder) && host != NULL &&
+           strcmp(host + 1, cairn_host_name(here)) == 0 && stat(directory, &about) == 0 &&
+           (double)about.st_mtime + 1 < booted;
 }
 
 static verdict judge_lease(const cairn_lock_survey *survey)
@@ -230,9 +246,11 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
         cairn_lock_forget(path);
         return CAIRN_OK;
     }
-    const cairn_status status =
-        watch(path, cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease), began, timeout);
+    cairn_status status = watch(path, cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease), began, timeout);
 
+    if (status == CAIRN_E_AGAIN && predates_boot(survey, directory)) {
+        status = CAIRN_OK;
+    }
     survey->has_expired = status == CAIRN_OK;
     return survey->has_expired && survey->name[0] != '\0' && is_outdated(directory, survey->name) ? CAIRN_E_BUSY
                                                                                                   : status;
