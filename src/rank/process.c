@@ -59,12 +59,13 @@ static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, 
 /* Gives every rank the error of the rank `failed`, since only rank 0 prints one. */
 static cairn_status learn_cause(cairn_process *p, uint32_t failed, cairn_status own)
 {
-    uint64_t words[1 + (sizeof p->error.text / sizeof(uint64_t))] = {0};
+    enum { TEXT_WORDS = 60 };
+    uint64_t words[1 + TEXT_WORDS] = {0}; /* the status, and the text */
     cairn_error error;
 
     if (p->self == failed) {
         words[0] = (uint64_t)own;
-        memcpy(words + 1, p->error.text, sizeof words - sizeof *words);
+        (void)snprintf((char *)(words + 1), TEXT_WORDS * sizeof *words, "%.460s", p->error.text);
     }
     if (cairn_link_max_each(p->link, words, CAIRN_COUNT_OF(words), p->deadline, "cairn_init", &error) != CAIRN_OK) {
         p->error = error;

@@ -4,7 +4,7 @@
 #
 #   clients.sh [glusterfs|moosefs|sshfs [MODE:FAULT,FAULT...]...]     SEED=n chooses the workload
 #
-# A spare must be the last fault: a job with spares recovers from a later kill in place too.
+# Kills and spares must be the last faults: such a launch would recover from a later one too.
 #
 # timeout: 900
 # long: glusterfs
@@ -19,8 +19,8 @@ runs=0
 if [ $# -eq 0 ]; then
     set -- glusterfs transparent:kill undo:kill
 elif [ $# -eq 1 ]; then
-    set -- "$1" transparent:kill,swap,swap,crash transparent:spare,spare \
-        undo:kill,swap,swap,crash named:kill,swap,crash named:spare
+    set -- "$1" transparent:swap,swap,crash,kill transparent:spare,spare \
+        undo:swap,swap,crash,kill named:swap,crash,kill named:spare
 fi
 start_hosts "$1"
 shift
