@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # timeout: 400
+# long: all
 # Snapshots on a disk that is nearly full: one that does not fit is not written, the program's own
 # writes succeed, the user is told, and snapshots resume when there is space.
 #
-#   space.sh [SECTION...]      default: all
+#   space.sh [all | SECTION...]      default: the sections that CI runs
 # shellcheck source=tests/sites/disk.sh
 . "$(dirname "$0")/disk.sh"
 # shellcheck source=tests/mpi/run/status.bash
@@ -203,7 +204,8 @@ hidden_quota() {
     umount "$room/small"
 }
 
-[ $# -gt 0 ] || set -- named_state undo_files transparent libraries incremental last_snapshot local_and_flush \
+[ $# -gt 0 ] || set -- named_state transparent last_snapshot local_and_flush taken_meanwhile
+[ "$1" != all ] || set -- named_state undo_files transparent libraries incremental last_snapshot local_and_flush \
     taken_meanwhile close_fit inodes hidden_quota
 for what; do
     echo "- ${what//_/ }"
