@@ -28,7 +28,7 @@ check() {
     expect_no_scratch "$dir" "/proc/${host_of[one]}/root"{/tmp,"$room/local"}
 }
 
-check "all is ok" "$dir"
+check "all is ok" --timeout "$patience" "$dir"
 expect_line ok launcher 'on 2 hosts'
 expect_line ok ports 'pass between the hosts'
 expect_line ok visibility 'another host'

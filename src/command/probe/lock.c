@@ -81,7 +81,8 @@ static cairn_lock *take_free_lock(probe *p, const char *path, const char *which)
         cairn_sleep(PROBE_RETRY_SECONDS);
     }
     if (is_held(status)) {
-        SITE_ADD_WEAKER(p->results, "lock", "allow more time between two runs in one DIR",
+        SITE_ADD_WEAKER(p->results, "lock",
+                        "mount DIR's file system with shorter caches, or pause between two runs in one DIR",
                         "a %s lease still appears to be held after %.0f s", which, p->timeout);
     } else if (status != CAIRN_OK) {
         SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "a %s lease cannot be taken: %s", which,

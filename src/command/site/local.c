@@ -83,7 +83,7 @@ typedef struct memory_limit {
     const char *source, *cure;
 } memory_limit;
 
-static uint64_t resource_limit(int resource)
+static uint64_t resource_limit(unsigned resource)
 {
     struct rlimit limit;
 

@@ -9,7 +9,7 @@ checks() {
     echo "- $what"
     mkdir "$dir"
     hand_in --nodes=2 --ntasks-per-node=2 --mem=60 --output="$dir.log" \
-        --wrap "cairn check --launcher $* --memory 1M --timeout $((60 * slowness)) $dir; echo \$? >$dir.status"
+        --wrap "cairn check --launcher $* --memory 1M --timeout $patience $dir; echo \$? >$dir.status"
     await 90 "$what" is_over
     code=$(<"$dir.status")
     read_report "$dir.log"

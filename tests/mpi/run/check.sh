@@ -15,7 +15,7 @@ prefix=() # precedes `cairn check`, once
 check() {
     what=$1
     echo "- $what"
-    run "${prefix[@]}" "$cairn" check "${@:2}"
+    run "${prefix[@]}" "$cairn" check --timeout "$patience" "${@:2}"
     prefix=()
     read_report "$out"
     expect_no_scratch "$dir" "$TMPDIR"
@@ -104,7 +104,7 @@ expect_code 1 "$what"
 
 with_fault stale
 prefix+=(CAIRN_LIVENESS_PORTS=some)
-check "a removed file stays visible, and the range of ports is none" "${small[@]}" "$dir"
+check "a removed file stays visible, and the range of ports is none" "${small[@]}" --timeout 60 "$dir"
 expect_line weaker visibility '\(removed\) are still stale'
 expect_line impossible ports 'some is not a range'
 expect_verdicts 'weaker visibility|impossible ports|not tried named'
