@@ -32,6 +32,8 @@ survives() {
     run "$cairn" run --dir "$dir" --hostfile "$room/hosts" -n 4 --interval 0.05 \
         --mpirun-args "--map-by node --mca pml_base_verbose 10 ${options[$pml]}" "${@:4}"
     expect_code 0 "$what"
+    # A relaunch, which libfabric may need, repeats what the program prints before its restore.
+    [ "$pml" != cm ] || sed -i '1!{/ processes begin$/d}' "$out"
     cmp -s "$out" "$room/$2" || show=$out fail "$what: other output"
     expect_text "$err" "done in .* $3" "$what"
     expect_no_text "$err" 'UCX|libfabric|^\[' "$what"
