@@ -18,9 +18,8 @@ static void file_systems(void)
     CU_ASSERT(cairn_fs_type(-1) == 0 && cairn_fs_kind_of(0) == CAIRN_FS_OTHER);
     CU_ASSERT(cairn_fs_kind_of(CAIRN_FS_PROC) == CAIRN_FS_VIRTUAL);
     CU_ASSERT(cairn_fs_kind_of(CAIRN_FS_NFS) == CAIRN_FS_OTHER);
-    CU_ASSERT(cairn_fs_kind_of(0x2fc12fc1) == CAIRN_FS_LOCAL);   /* ZFS */
-    CU_ASSERT(cairn_fs_kind_of(0xf2f52010) == CAIRN_FS_LOCAL);   /* F2FS */
-    CU_ASSERT(cairn_fs_kind_of(0x47504653) == CAIRN_FS_CLUSTER); /* GPFS */
+    CU_ASSERT(cairn_fs_kind_of(0x2fc12fc1) == CAIRN_FS_LOCAL); /* ZFS */
+    CU_ASSERT(cairn_fs_kind_of(0xf2f52010) == CAIRN_FS_LOCAL); /* F2FS */
 }
 
 /* The second page is protected: only the reader of ranges may get past its start. */

@@ -7,8 +7,8 @@
  *                    all hosts, and a host that is frozen keeps it, as a dead one does on NFS 3.
  *   CLUSTER_FS_TYPE  what fstatfs reports, by which release 0.2.0 chooses its lock.
  *   CLUSTER_FREEZE   "CALL COUNT PATTERN": a process stops itself just before its COUNTth mkdir,
- *                    rename (to a path) or listing that matches, having written its id into the
- *                    file CLUSTER_BOOT_ID.frozen. Only one process does. */
+ *                    rename (to a path), listing or pwrite that matches, having written
+ *                    its id into the file CLUSTER_BOOT_ID.frozen. Only one process does. */
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -22,6 +22,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -181,6 +182,29 @@ int rename(const char *from, const char *to)
 {
     freeze_before("rename", to);
     return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+static void freeze_before_write(int fd)
+{
+    char link[32];
+    char path[PATH_BYTES] = "";
+
+    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, sizeof path - 1) > 0) {
+        freeze_before("write", path);
+    }
+}
+
+ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset)
+{
+    freeze_before_write(fd);
+    return syscall(SYS_pwrite64, fd, data, bytes, offset);
+}
+
+ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int flags)
+{
+    freeze_before_write(fd);
+    return syscall(SYS_pwritev2, fd, parts, count, offset, 0, flags);
 }
 
 /* The thread that has frozen the process gets time to do harm, before another one ends it. */

@@ -21,18 +21,18 @@ is_stopped() {
     grep -q '^State:.T' "/proc/$1/status"
 }
 
-has_snapshots() {
+count_snapshots() {
     local records=("$dir"/snapshots/*/snapshot.h5)
-    [ "${#records[@]}" -ge "$1" ]
+    snapshots=${#records[@]}
 }
 
 # Heartbeats are a launch's own, and the unfinished parts of the first host count for nothing.
 contents() {
     local record
     cksum "$dir"/{run.json,last-number,lock,log/events.jsonl}
-    find "$dir/consensus" -type f ! -name '*.tmp' -exec cksum {} + | sort -k 3
+    find "$dir" -regextype egrep -regex '.*/(consensus|tables)/.*' -type f ! -name '*.tmp' -exec cksum {} + | sort -k 3
     for record in "$dir"/snapshots/*/snapshot.h5; do
-        cksum "${record%/*}"/*
+        [ ! -e "$record" ] || cksum "${record%/*}"/*
     done
 }
 
@@ -42,8 +42,9 @@ on_host() {
     CLUSTER_BOOT_ID=$here/$1 LD_PRELOAD=$tools/preload_cluster.so exec "${@:2}" >"$here/$1.log" 2>&1 </dev/null
 }
 
+# supervised [RANKS [KEEP]]: a removal that has begun is finished, so only one case prunes.
 supervised() {
-    on_host first "$cairn" run -n "${1:-1}" --dir "$dir" --interval 0.1 --keep 1 -- "${job[@]}"
+    on_host first "$cairn" run -n "${1:-1}" --dir "$dir" --interval 0.1 --keep "${2:-1000}" -- "${job[@]}"
 }
 
 finishing_unsupervised() {
@@ -51,9 +52,31 @@ finishing_unsupervised() {
     CAIRN_DIR=$dir on_host first mpirun -n 1 "${job[@]}"
 }
 
+put() {
+    "$cairn" kv --dir "$dir" --timeout 1 --table t put "$1" 1
+}
+
+# Writes until the host freezes. `acknowledged` gets the keys that must be there afterwards.
+write_table() {
+    local key=0
+    until_true 30 "$cairn" kv --dir "$dir" table create t --eager --primary
+    while [ ! -e "$here/first.frozen" ] && [ $((key += 1)) -le 100 ]; do
+        ! put "$key" || echo "$key" >>"$here/acknowledged"
+    done
+}
+
+has_progressed() {
+    if [ "$what" = table ]; then
+        [[ $(<"$dir/log/events.jsonl") == *'on second'*'"computing"'* ]] && put later
+    else
+        count_snapshots
+        [ "$snapshots" -ge "$wanted" ]
+    fi
+}
+
 # take_over NAME FLOCK FREEZE FIRST_RUN...
 take_over() {
-    local what=$1 here=$room/$1 dir=$room/$1/dir first second frozen family=() id
+    local what=$1 here=$room/$1 dir=$room/$1/dir first second frozen family=() id snapshots wanted
     export CLUSTER_FLOCK=$2
     trap 'kill -KILL "${family[@]}" ${first-} ${second-} 2>/dev/null' EXIT
     mkdir "$here"
@@ -61,22 +84,30 @@ take_over() {
     CLUSTER_FREEZE=$3 "${@:4}" &
     first=$!
     show=$here/first.log
+    [ "$what" != table ] || write_table >/dev/null 2>&1
     until_true 30 test -s "$here/first.frozen" || give_up "$what: it does not freeze"
     frozen=$(<"$here/first.frozen")
     until_true 10 is_stopped "$frozen"
     mapfile -t family < <(family_of "$first")
     kill -STOP "${family[@]}"
     rm -f "$dir/enough"
+    count_snapshots
+    wanted=$((snapshots + 4))
 
     on_host second "$cairn" run -n 2 --dir "$dir" --interval 0.1 --keep 1000 --grace "$patience" -- "${job[@]}" &
     second=$!
     show=$here/second.log
-    until_true 40 eval "has_snapshots 5 || ! still_lives $second"
-    has_snapshots 5 || give_up "$what: the second run takes no snapshots"
+    until_true 40 eval "has_progressed || ! still_lives $second"
+    has_progressed >/dev/null || give_up "$what: the second run makes no progress"
+    if [ "$what" = table ]; then
+        "$cairn" kv --dir "$dir" --table t list | cut -f 1 >"$here/keys"
+        [ -s "$here/acknowledged" ] || fail "$what: nothing was written"
+        ! grep -vxFf "$here/keys" "$here/acknowledged" || fail "$what: these keys are lost"
+    fi
     kill -TERM "$second"
     pid=$second finish
     second=
-    expect_code 85 "$what: the second run"
+    [ "$what" = table ] || expect_code 85 "$what: the second run"
     contents >"$here/before"
 
     # The supervisor would kill the ranks at once, so it continues last.
@@ -100,7 +131,7 @@ take_over() {
 
     contents | diff "$here/before" - >"$here/changes" || show=$here/changes fail "$what: DIR has changed"
     show=$here/verified
-    "$cairn" verify "$dir" >"$show" 2>&1 || fail "$what: a snapshot is damaged"
+    [ "$what" = table ] || "$cairn" verify "$dir" >"$show" 2>&1 || fail "$what: a snapshot is damaged"
     exit "$failures"
 }
 
@@ -112,10 +143,15 @@ in_background() {
 in_background part shared 'mkdir 2 */snapshots/0*' supervised
 in_background commit local 'rename 2 */snapshot.h5.proposed' supervised 3
 in_background starting absent 'listing 3 */snapshots' supervised 2
-in_background pruning absent 'listing 12 */snapshots' supervised
+in_background pruning absent 'listing 12 */snapshots' supervised 1 1
 in_background group local 'rename 1 */group.json' supervised
 in_background record shared 'rename 1 */run.json' supervised
 in_background finished absent 'rename 2 */run.json' finishing_unsupervised
+in_background vote shared 'write 12 */acceptor-*/log-*' supervised
+if "$cairn" kv --help >/dev/null 2>&1; then
+    job=("$jobs/coord" --quiet)
+    in_background table local 'write 8 */tables/*/log-*' supervised
+fi
 for id in "${cases[@]}"; do
     wait "$id" || failures=$((failures + 1))
 done

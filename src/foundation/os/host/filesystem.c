@@ -46,11 +46,6 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type)
     case 0x794c7630: /* overlayfs */
     case CAIRN_FS_TMPFS:
         return CAIRN_FS_LOCAL;
-    case 0x47504653: /* GPFS */
-    case 0x00c36400: /* Ceph */
-    case 0x01161970: /* GFS2 */
-    case 0x7461636f: /* OCFS2 */
-        return CAIRN_FS_CLUSTER;
     case 0x62656572: /* sysfs */
     case 0x0027e0eb: /* cgroup */
     case 0x63677270: /* cgroup2 */

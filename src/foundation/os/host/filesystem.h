@@ -8,7 +8,6 @@
 
 /* The types that callers single out. */
 #define CAIRN_FS_FUSE   0x65735546U
-#define CAIRN_FS_LUSTRE 0x0bd00bd0U
 #define CAIRN_FS_MQUEUE 0x19800202U
 #define CAIRN_FS_NFS    0x6969U
 #define CAIRN_FS_PROC   0x9fa0U
@@ -17,7 +16,6 @@
 typedef enum cairn_fs_kind {
     CAIRN_FS_OTHER,   /* other hosts may see it: NFS, Lustre, FUSE and all unknown ones */
     CAIRN_FS_LOCAL,   /* no other host sees it */
-    CAIRN_FS_CLUSTER, /* shared, and flock always excludes the other hosts */
     CAIRN_FS_VIRTUAL, /* its files hold no data, as in /proc */
 } cairn_fs_kind;
 

@@ -101,11 +101,12 @@ static protection protection_of(const char *dir)
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error)
 {
-    return cairn_store_prune_up_to(dir, run, UINT64_MAX, keep, depth, removed, removed_count, error);
+    return cairn_store_prune_checked(dir, run, keep, depth, NULL, NULL, removed, removed_count, error);
 }
 
-cairn_status cairn_store_prune_up_to(const char *dir, const char *run, uint64_t newest, uint32_t keep,
-                                     cairn_depth depth, uint64_t **removed, size_t *removed_count, cairn_error *error)
+cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_t keep, cairn_depth depth,
+                                       void (*check)(const void *context), const void *context, uint64_t **removed,
+                                       size_t *removed_count, cairn_error *error)
 {
     const protection spared = protection_of(dir);
     uint64_t *numbers = NULL;
@@ -130,7 +131,7 @@ cairn_status cairn_store_prune_up_to(const char *dir, const char *run, uint64_t 
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         bool any = false;
 
-        if (numbers[i] > newest || cairn_store_is_kept(dir, numbers[i]) || cairn_run_has_left(&spared.back, numbers[i])) {
+        if (cairn_store_is_kept(dir, numbers[i]) || cairn_run_has_left(&spared.back, numbers[i])) {
             continue;
         }
         /* Once enough usable ones were met, older ones go whatever they are, and need not be read. */
@@ -143,6 +144,9 @@ cairn_status cairn_store_prune_up_to(const char *dir, const char *run, uint64_t 
                 usable += entry.use == CAIRN_USE_YES;
                 continue;
             }
+        }
+        if (check != NULL) {
+            check(context);
         }
         status = numbers[i] == spared.previous ? CAIRN_OK : cairn_store_remove(dir, numbers[i], &any, error);
         status = status == CAIRN_E_VERSION || status == CAIRN_E_STATE ? CAIRN_OK : status;

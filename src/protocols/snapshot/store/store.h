@@ -244,9 +244,10 @@ void cairn_store_note_number(const char *dir, uint64_t number);
  * Kept snapshots stay, and are not counted. removed/removed_count: numbers, malloc'ed; may be NULL. */
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error);
-/* The same, as if there were no snapshots above the number `newest`. */
-cairn_status cairn_store_prune_up_to(const char *dir, const char *run, uint64_t newest, uint32_t keep,
-                                     cairn_depth depth, uint64_t **removed, size_t *removed_count, cairn_error *error);
+/* The same, but calls `check` before each removal, when the snapshots have been listed. */
+cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_t keep, cairn_depth depth,
+                                       void (*check)(const void *context), const void *context, uint64_t **removed,
+                                       size_t *removed_count, cairn_error *error);
 
 /* The oldest snapshot in dir that is not known to be of another run, in whatever condition; 0: there is none, or the
  * directory cannot be read. */

@@ -291,13 +291,17 @@ typedef struct prune_task {
     uint64_t oldest; /* with captured state: that is left in DIR; 0: not known */
 } prune_task;
 
+static void end_if_superseded(const void *process)
+{
+    cairn_end_if_superseded(process);
+}
+
 static void prune(cairn_process *p, cairn_task *base)
 {
     prune_task *t = (prune_task *)base;
 
-    cairn_end_if_superseded(p);
-    base->status = cairn_store_prune_up_to(p->dir, p->run, t->newest, t->keep, CAIRN_DEPTH_SEALS, &t->removed,
-                                           &t->removed_count, &base->error);
+    base->status = cairn_store_prune_checked(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, end_if_superseded, p,
+                                             &t->removed, &t->removed_count, &base->error);
     if (p->checkpoint->captured != NULL) {
         t->oldest = cairn_store_oldest(p->dir, p->run);
     }
@@ -341,7 +345,6 @@ void cairn_commit_prune(cairn_process *p)
     if (t != NULL) {
         t->base = (cairn_task){.work = prune, .done = pruned};
         t->keep = p->checkpoint->keep;
-        t->newest = p->checkpoint->newest_shared;
         p->checkpoint->prunes++;
         cairn_writer_post(&p->writer, &t->base);
         if (p->checkpoint->files != NULL) {
