@@ -130,7 +130,7 @@ static void add(jn_plan *plan, const uint8_t *in, uint64_t place)
     static const char bytes[256] = "target";
     const uint32_t flags = in[1] | (uint32_t)in[2] << 8 | (uint32_t)in[3] << 16 | (uint32_t)(in[0] >> 7) << 24;
     jn_entry entry = {.kind = in[0] % 16 % JN_TEMPORARY, /* the kinds of a segment */
-                      .flags = flags | (in[4] >= 192 ? JN_ZEROS | JN_HOLE : 0),
+                      .flags = flags | (in[4] >= 192 ? JN_ZEROS | JN_HOLE : 0) | (seed % 4 == 3 ? JN_BY_PATH : 0),
                       .stamp = in[9] == 255 ? UINT64_MAX : in[9],
                       .node = id_of(in[4]),
                       .parent = id_of(in[4] / 8),
@@ -165,6 +165,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .make = make,
                                    .link = move,
                                    .rename = move,
+                                   .replace = move,
                                    .remove = use,
                                    .sync = use};
     static const jn_log log = {.stamp = stamp, .put = put, .commit = commit};
