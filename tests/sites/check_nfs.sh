@@ -11,6 +11,7 @@
 . "$top/tests/mpi/run/check.bash"
 vm_files+=('libexec/check/*')
 limit=200
+vm_kernel_options='norandmaps highres=off' # these make emulated launches cheaper
 
 vm_boot server a
 vm_processor+=,-rdrand
@@ -19,7 +20,9 @@ vm_serve
 vm_mount vers=4.2 a b
 
 what="cairn check on NFS"
-vm_run a "printf 'a\nb\n' >/tmp/hosts && cairn check --hostfile /tmp/hosts --memory 4M --timeout 600 /nfs/run"
+echo "- $what, after $(vm_cost)"
+vm_run a "printf 'a\nb\n' >/tmp/hosts &&
+    cairn check --hostfile /tmp/hosts --mode transparent --memory 4M --timeout 600 /nfs/run"
 read_report "$out"
 cat "$out"
 expect_line ok directory 'nfs4, and shared'
@@ -27,7 +30,7 @@ expect_line ok visibility 'another host'
 expect_line ok lock 'excludes the other hosts'
 expect_line ok space 'a quota may allow less'
 expect_line weaker processors 'b: a process from a cannot be restored here.* rdrand'
-expect_trials 2
+expect_line ok transparent 'restored on 2 hosts'
 expect_verdicts 'weaker processors'
 [ -z "$(vm_root server 'ls -A /disk/export')" ] || fail "$what: files are left"
 vm_cost

@@ -8,8 +8,9 @@ checks() {
     local what="cairn check by $1" dir=$room/check-$1 lines
     echo "- $what"
     mkdir "$dir"
+    # The library of hand_in and the agent of --transparent would call each other without end.
     hand_in --nodes=2 --ntasks-per-node=2 --mem=60 --output="$dir.log" \
-        --wrap "cairn check --launcher $* --memory 1M --timeout $patience $dir; echo \$? >$dir.status"
+        --wrap "unset LD_PRELOAD; cairn check --launcher $* --memory 1M --timeout $patience $dir; echo \$? >$dir.status"
     await 90 "$what" is_over
     code=$(<"$dir.status")
     read_report "$dir.log"
