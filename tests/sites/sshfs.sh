@@ -51,7 +51,9 @@ touch "$room/1" "$room/2"
 reach a
 begin "${via[@]}" "${job[@]}"
 await_gate 1
+on b ls D/snapshots # which its client then remembers
 on a timeout "$patience" "$cairn" snapshot D >/dev/null || give_up "no snapshot"
+on b "$cairn" verify D 2>&1 | grep -q '^000001 *whole' || fail "the other host does not find the snapshot"
 rm "$room/1"
 await_gate 2
 on a sh -c "kill -KILL $(on a "$top/tests/heartbeats" D 0 | sed -n 's/.* pid \([0-9]*\) .*/\1/p')"

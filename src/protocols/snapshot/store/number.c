@@ -7,9 +7,11 @@
  * It is overwritten in place, which needs no free space, and is not synced: after a power loss the
  * directories of the snapshots and the consensus log still have the number. For the same reason a
  * missing or damaged file is no error. */
+#include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/files.h"
 
@@ -20,7 +22,7 @@
 #include <unistd.h>
 
 #define HEADER "cairn last-number "
-enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64 };
+enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64, UNLISTED_MAX = 64 };
 
 static int open_mark(char path[CAIRN_PATH_BYTES], const char *dir, int flags)
 {
@@ -56,6 +58,39 @@ void cairn_store_note_number(const char *dir, uint64_t number)
         (void)cairn_write_at(fd, text, (size_t)length, 0, path, NULL);
         (void)close(fd);
     }
+}
+
+/* A FUSE client may list a directory from its cache, without the snapshots that another host has
+ * just added. It finds them by their names. */
+static void add_unlisted(const char *dir, uint64_t **numbers, size_t *count)
+{
+    const uint64_t newest = *count > 0 ? (*numbers)[0] : 0;
+    char path[CAIRN_PATH_BYTES];
+    size_t capacity = *count;
+    uint64_t last = 0;
+
+    (void)read_mark(dir, &last, NULL);
+    last = (last > newest ? last : newest) + 1; /* the mark may lag */
+    for (uint64_t number = last; number > newest && last - number < UNLISTED_MAX; number--) {
+        if (cairn_rundir_numbered(path, dir, RUNDIR_SNAPSHOT, number, NULL) == CAIRN_OK && access(path, F_OK) == 0 &&
+            CAIRN_RESERVE(*numbers, capacity, *count + 1)) {
+            (*numbers)[(*count)++] = number;
+            qsort(*numbers, *count, sizeof **numbers, cairn_descending_u64);
+        }
+    }
+}
+
+cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *count, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOTS, NULL);
+    const cairn_status status = cairn_rundir_list(path, RUNDIR_SNAPSHOT, numbers, count, error);
+    *count -= *count > 0 && (*numbers)[*count - 1] == 0; /* snapshots are numbered from 1 */
+    if (status == CAIRN_OK && cairn_fs_cache_seconds(path) > 0) {
+        add_unlisted(dir, numbers, count);
+    }
+    return status;
 }
 
 static cairn_status raise_to_newest(const char *dir, uint64_t *latest, cairn_error *error)

@@ -52,16 +52,6 @@ cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, con
     return CAIRN_OK;
 }
 
-cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *count, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOTS, NULL);
-    const cairn_status status = cairn_rundir_list(path, RUNDIR_SNAPSHOT, numbers, count, error);
-    *count -= *count > 0 && (*numbers)[*count - 1] == 0; /* snapshots are numbered from 1 */
-    return status;
-}
-
 bool cairn_store_is_named(const char *name, cairn_rundir_entry file)
 {
     char stem[CAIRN_RUNDIR_NAME_BYTES];

@@ -54,7 +54,13 @@ static cairn_status fence(jn_undo *u, uint64_t *generation)
     if (status != CAIRN_OK) {
         return status;
     }
-    const int fd = open(jn_fence_path(path, directory, *generation), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    /* A client's list may lack the newest fences. It reads the directory anew after this creation. */
+    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+    int fd;
+
+    while ((fd = open(jn_fence_path(path, directory, *generation), flags, 0600)) < 0 && errno == EEXIST) {
+        ++*generation;
+    }
     return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
 }
 
