@@ -77,6 +77,7 @@ is_computing() {
 advance() {
     local gate=$((8 * $1 + 3))
     if [ "$mode" = named ]; then
+        [ "$1" -eq 0 ] || await 'restarted from|recovered in place' # the last launch's heartbeats are gone
         until_true 60 is_computing
     else
         await "^gate $gate\$"
