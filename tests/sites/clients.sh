@@ -17,7 +17,7 @@ seed=${SEED:-1}
 gates=$room/gates
 runs=0
 if [ $# -eq 0 ]; then
-    set -- glusterfs transparent:kill undo:kill
+    set -- glusterfs transparent:swap undo:kill
 elif [ $# -eq 1 ]; then
     set -- "$1" transparent:swap,swap,crash,kill transparent:spare,spare \
         undo:swap,swap,crash,kill named:swap,crash,kill named:spare
