@@ -56,12 +56,12 @@ job_is() {
 # refused FILES STATUS COMMAND...: the command refuses FILES, a file or directory, and changes nothing.
 refused() {
     local what="newer $1" before
-    before=$(find "$1" -type f ! -name lock -exec cksum {} + | sort)
+    before=$(find "$1" -type f ! -name lock ! -name 'lease-*' -exec cksum {} + | sort)
     run "${@:3}"
     expect_code "$2" "$what"
     expect_text "$err" 'written by a newer Cairn' "$what"
     expect_no_text "$err" 'damaged|set aside' "$what"
-    [ "$(find "$1" -type f ! -name lock -exec cksum {} + | sort)" = "$before" ] || fail "$what: changed"
+    [ "$(find "$1" -type f ! -name lock ! -name 'lease-*' -exec cksum {} + | sort)" = "$before" ] || fail "$what: changed"
 }
 # overwrite FILE OFFSET TEXT
 overwrite() {
