@@ -135,7 +135,32 @@ take_over() {
     exit "$failures"
 }
 
-cases=()
+# Each rank has a host of its own, and a spare takes over the log of an acceptor that is frozen.
+replace_acceptor() {
+    local what=acceptor dir=$room/acceptor/dir pid frozen=
+    trap 'kill -KILL $frozen ${pid-} 2>/dev/null' EXIT
+    mkdir "$room/acceptor"
+    # shellcheck disable=SC2016 # for that shell
+    LINGER_TIMES=200 begin_lasting 100 "$cairn" run -n 3 --spares 1 --dir "$dir" --interval 0.5 -- bash -c '
+        export CLUSTER_BOOT_ID=$0/host-$OMPI_COMM_WORLD_RANK && echo "$CLUSTER_BOOT_ID" >"$CLUSTER_BOOT_ID"
+        LD_PRELOAD=$1:$LD_PRELOAD exec "${@:2}"' "$room/acceptor" "$tools/preload_cluster.so" \
+        "$jobs/heat" --size 16 --steps 5000 --work 100
+    until_true 30 has_committed "$dir" || give_up "$what: no snapshot"
+    frozen=$(rank_pid "$dir" 1)
+    kill -STOP "$frozen"
+    until_true 30 grep -q 'recovered in place' "$err" || give_up "$what: it is not replaced"
+    kill -CONT "$frozen" 2>/dev/null
+    until_true 10 is_dead "$frozen" || fail "$what: it lives on"
+    let_go
+    finish
+    frozen='' pid=''
+    expect_code 0 "$what"
+    expect_deaths 1 "$what"
+    exit "$failures"
+}
+
+replace_acceptor &
+cases=($!)
 in_background() {
     take_over "$@" &
     cases+=($!)
