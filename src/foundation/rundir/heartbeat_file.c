@@ -58,7 +58,7 @@ static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat,
 {
     char line[CAIRN_HEARTBEAT_BYTES];
     const bool appends = *slot == CAIRN_NO_SLOT;
-    int fd = cairn_fs_create(path, O_WRONLY | (appends ? O_APPEND : 0), 0644);
+    int fd = (int)TEMP_FAILURE_RETRY(open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (appends ? O_APPEND : 0), 0644));
     cairn_status status;
 
     if (fd < 0) {
@@ -82,13 +82,17 @@ static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat,
 
 cairn_status cairn_heartbeat_write(const char *dir, const cairn_heartbeat *heartbeat, int64_t *slot)
 {
+    const int64_t known = *slot;
     char path[CAIRN_PATH_BYTES];
+    cairn_status status;
+    int waits = 0;
 
     (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEATS, heartbeat->place, NULL);
-    if (*slot == CAIRN_NO_SLOT) {
-        *slot = find_slot(path, heartbeat->rank);
-    }
-    return write_to(path, heartbeat, slot);
+    do { /* `cairn run` has removed the last launch's file, perhaps on another host */
+        *slot = known != CAIRN_NO_SLOT ? known : find_slot(path, heartbeat->rank);
+        status = write_to(path, heartbeat, slot);
+    } while (status != CAIRN_OK && cairn_fs_outwait_stale_name(path, &waits));
+    return status;
 }
 
 cairn_status cairn_heartbeat_probe(const char *dir)

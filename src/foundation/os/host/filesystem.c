@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define FUSE_UNKNOWN_INODE UINT32_MAX
+#define STALE_WAITS        2 /* the kernel and the daemon each have a cache */
 
 uint32_t cairn_fs_type(int fd)
 {
@@ -94,21 +95,30 @@ double cairn_fs_cache_seconds(const char *path)
     return cairn_fs_type_at(path) == CAIRN_FS_FUSE ? 1.1 : 0;
 }
 
+bool cairn_fs_outwait_stale_name(const char *path, int *waits)
+{
+    char parent[CAIRN_PATH_BYTES];
+    const int failure = errno;
+    const bool may_be_stale = (failure == ENOENT || failure == ESTALE) && *waits < STALE_WAITS;
+    const double seconds = may_be_stale ? cairn_fs_cache_seconds(cairn_path_parent(parent, path)) : 0;
+
+    if (seconds > 0) {
+        cairn_sleep(seconds);
+        ++*waits;
+    }
+    errno = failure;
+    return seconds > 0;
+}
+
 int cairn_fs_create(const char *path, int flags, mode_t mode)
 {
-    for (int retries = 2;; retries--) { /* the kernel and the daemon each have a cache */
-        char parent[CAIRN_PATH_BYTES];
-        const int fd = (int)TEMP_FAILURE_RETRY(open(path, flags | O_CREAT | O_CLOEXEC, mode));
-        const int failure = errno;
-        const bool may_be_stale = fd < 0 && (failure == ENOENT || failure == ESTALE) && retries > 0;
-        const double seconds = may_be_stale ? cairn_fs_cache_seconds(cairn_path_parent(parent, path)) : 0;
+    int waits = 0;
+    int fd;
 
-        if (seconds <= 0) {
-            errno = failure;
-            return fd;
-        }
-        cairn_sleep(seconds);
-    }
+    do {
+        fd = (int)TEMP_FAILURE_RETRY(open(path, flags | O_CREAT | O_CLOEXEC, mode));
+    } while (fd < 0 && cairn_fs_outwait_stale_name(path, &waits));
+    return fd;
 }
 
 /* Unless a file system gives libfuse its own numbers, as GlusterFS and MooseFS do and sshfs does

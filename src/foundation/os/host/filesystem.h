@@ -32,8 +32,11 @@ void cairn_fs_revalidate(int base, const char *path);
 /* How long the client of a path's file system usually answers from a cache that
  * cairn_fs_revalidate does not reach. */
 double cairn_fs_cache_seconds(const char *path);
-/* open(2) with O_CREAT and O_CLOEXEC, for a file that another host may just have removed. A client
- * that still knows the name fails to open it, and does not create it; this waits for its cache. */
+/* A client that still knows the name of a file which another host has removed does not create it
+ * anew. Opening or writing fails instead. If errno may mean that, this waits for the client's cache
+ * and returns true: try again. *waits begins at 0. It keeps errno. */
+bool cairn_fs_outwait_stale_name(const char *path, int *waits);
+/* open(2) with O_CREAT and O_CLOEXEC that does so. */
 int cairn_fs_create(const char *path, int flags, mode_t mode);
 /* Whether the client of a directory's file system makes up inode numbers, which then differ between
  * hosts and mounts. */
