@@ -99,6 +99,12 @@ kill_rank() {
         sed -n 's/.* pid \([0-9]*\) .*/\1/p')" || give_up "$case: rank $rank is not on $host"
 }
 
+# MooseFS blocks a write to what a crashed client has locked for two minutes, even after SIGKILL.
+# Such a rank still holds its consensus log, so a resume is rightly refused.
+has_no_ranks() {
+    ! on "$1" ps -e -L -o stat=,comm= | grep -Eq '^[^Z].* (site_churn|heat|cairn)'
+}
+
 disturb() {
     local fault=${faults[$1]} before
     before=$(got_over)
@@ -113,6 +119,7 @@ disturb() {
         finish
         cat "$out" >>"$room/printed"
         [ "$fault" = swap ] || power_on "$second"
+        until_true 60 has_no_ranks "$first" || give_up "$case: a rank on $first does not end"
         [ "$fault" = crash ] || read -r first second <<<"$second $first"
         launch $(($1 + 1))
         ;;
