@@ -6,8 +6,8 @@
  * bytes, creations of one file, and a change inside a directory that is being renamed. Files are
  * mapped only if the clocks agree, since a mapping counts as a change of all bytes.
  *
- * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a file
- * is not changed while it has several names. */
+ * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a
+ * file is not changed while it has several names. */
 #include "world.h"
 
 #include <inttypes.h>

@@ -225,7 +225,7 @@ static int note_move(jn_recorder *recorder, const slot *found, const char *to, u
     return note_slot(recorder, found, 0, incoming);
 }
 
-/* ---------------------------------------------------------------- moves on a volume with JN_BY_PATH
+/* ---------------------------------------------------------------- moves with JN_BY_PATH
  *
  * No id follows a node to another name. So a move counts as the removal of all that is moved, which
  * the journal copies, and as the arrival of new nodes. */

@@ -128,8 +128,8 @@ static bool is_announced(const jn_plan *plan, uint32_t at, const jn_state *state
             (state->size == item->entry.size && state->mtime <= jn_deadline(&plan->sources[item->source])));
 }
 
-/* Whether the job has moved the node into a slot of a volume with JN_BY_PATH, or has failed to remove it. If
- * the job has written to it since, jn_verify compares it with those entries. */
+/* Whether the job has moved the node into a slot of a volume with JN_BY_PATH, or has failed to
+ * remove it. If the job has written to it since, jn_verify compares it with those entries. */
 static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
 {
     if (slot->left == 0 && slot->arrived == 0) {

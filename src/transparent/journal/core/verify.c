@@ -203,7 +203,7 @@ static void review_undo(review *r)
 
 /* A file system may drop writes while its host stays up, as when a server evicts a client. The file
  * then lags behind the job, whereas a foreign change would have given it a later time. Sets
- * *is_behind if it has an earlier time than the job saw, or lacks only the end of what was written. */
+ * *is_behind if it has an earlier time than the job saw, or lacks only the end of its writes. */
 static bool review_lag(review *r, bool is_chain, bool *is_behind)
 {
     const jn_state *state = &r->node->state;

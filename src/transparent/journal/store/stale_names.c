@@ -1,7 +1,7 @@
 /* Names that another host has removed or replaced, and that a FUSE client still shows after
  * cairn_fs_revalidate. An undo that believed them could remove the only name of a file.
  *
- * GlusterFS answers the lookup of a name that it has once known from its cache of that name's inode.
+ * GlusterFS answers the lookup of a name that it has once known from its cache of the inode.
  * So the name leads to the old file whenever that has just been examined under its new name.
  * sshfs remembers a directory for 20 s, but passes statfs on to its server. */
 #include "foundation/os/file.h"

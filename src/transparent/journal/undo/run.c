@@ -54,7 +54,7 @@ static cairn_status fence(jn_undo *u, uint64_t *generation)
     if (status != CAIRN_OK) {
         return status;
     }
-    /* A client's list may lack the newest fences. It reads the directory anew after this creation. */
+    /* A client's list may lack the newest fences. This creation makes it read the list anew. */
     const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
     int fd;
 
