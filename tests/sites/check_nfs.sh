@@ -22,7 +22,7 @@ vm_mount vers=4.2 a b
 what="cairn check on NFS"
 echo "- $what, after $(vm_cost)"
 vm_run a "printf 'a\nb\n' >/tmp/hosts &&
-    cairn check --hostfile /tmp/hosts --mode transparent --memory 4M --timeout 600 /nfs/run"
+    cairn check --hostfile /tmp/hosts --memory 4M --timeout 600 /nfs/run"
 read_report "$out"
 cat "$out"
 expect_line ok directory 'nfs4, and shared'
@@ -30,7 +30,7 @@ expect_line ok visibility 'another host'
 expect_line ok lock 'excludes the other hosts'
 expect_line ok space 'a quota may allow less'
 expect_line weaker processors 'b: a process from a cannot be restored here.* rdrand'
-expect_line ok transparent 'restored on 2 hosts'
+expect_trials 2
 expect_verdicts 'weaker processors'
 [ -z "$(vm_root server 'ls -A /disk/export')" ] || fail "$what: files are left"
 vm_cost
