@@ -103,13 +103,14 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     return status;
 }
 
-/* The host's user namespace maps all ids. Set-uid Apptainer and Singularity make none of their own,
- * but both set that variable. */
+/* The host's user namespace maps all ids. Privileged runtimes make none of their own, but leave a
+ * mark: Apptainer and Singularity the variable, Docker and Podman a file. */
 static bool is_in_container(void)
 {
     char ids[128];
 
-    return getenv("SINGULARITY_CONTAINER") != NULL ||
+    return getenv("SINGULARITY_CONTAINER") != NULL || access("/.dockerenv", F_OK) == 0 ||
+           access("/run/.containerenv", F_OK) == 0 ||
            (cairn_file_read_start("/proc/self/uid_map", ids, sizeof ids) >= 0 && strstr(ids, "4294967295") == NULL);
 }
 
