@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Faults on hosts that share the kernel's NFS; nfs_common.sh explains the words.
+#
+#   nfs.sh             the short selection
+#   nfs.sh MODE        every fault in that mode, on versions 3 and 4.2
+#   nfs.sh WORD...     for example: nfs.sh vers=3 hosts=3 busy seed=7 undo:host,server
+#
+# timeout: 1800
+# alone
+# long: named
+# long: undo
+# long: transparent
+# long: store
+# shellcheck source=tests/sites/nfs_common.sh
+. "$(dirname "$0")/nfs_common.sh"
+
+case ${1-} in
+'')
+    # A client caches names that a rollback removes, by default for less time than an emulated
+    # relaunch may take. NFS 3 keeps a lost host's locks: here those of DIR and of an acceptor.
+    scenarios ranks=2 vers=4.2,actimeo=600 transparent:kill vers=3 undo:head
+    ;;
+named | undo | transparent | store)
+    cases=("$1:kill,swap,server,host,head")
+    [ "$1" = undo ] || cases+=("$1+:kill,kill") # --undo-files excludes spares
+    scenarios vers=3 "${cases[@]}" vers=4.2 "${cases[@]}"
+    ;;
+*) scenarios "$@" ;;
+esac

@@ -1,0 +1,294 @@
+# shellcheck shell=bash
+# Faults on emulated hosts that share the kernel's NFS. `scenarios WORD...` takes its words in order:
+#
+#   vers=3[,OPTION...]   mounts anew with these options; must come first
+#   MODE:FAULT,FAULT...  one run that meets these faults. It must end as an undisturbed run does.
+#   busy                 from here on, faults strike in mid-step and during a snapshot
+#   hosts=N, ranks=N     2 or 3 hosts (default 2); default 3 ranks, all of which are acceptors
+#   seed=N               chooses the workload
+#
+# MODE is named, undo, transparent or store. With "+" after it, the job recovers in place.
+#
+#   kill     a rank is killed: the last, and the next time the first
+#   host     the last host loses power, and stays off until the job has recovered
+#   head     the same for the host of `cairn run`; the run is resumed on the others
+#   cut      that host is only cut off, and comes back when the run has been resumed
+#   swap     `cairn run` is killed, and the run is resumed with the hosts in another order
+#   server   the server loses power, and boots again
+# shellcheck source=tests/sites/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+# shellcheck source=tests/sites/vm/cluster.sh
+. "$(dirname "${BASH_SOURCE[0]}")/vm/cluster.sh"
+
+limit=120
+# With the same addresses in every launch, qemu translates the code of a program only once.
+# Coarse timers make the polling of idle ranks cheap.
+vm_kernel_options="norandmaps highres=off"
+gates=$shared/gates
+hosts=(a b) # `cairn run` and rank 0 are on the first that is on
+ranks=3 seed=1 is_busy='' runs=0 clients=0 messages=()
+
+# --- hosts ---
+
+power_on() {
+    local host off=()
+    for host; do
+        vm_is_on "$host" || off+=("$host")
+    done
+    [ ${#off[@]} -gt 0 ] || return 0
+    vm_boot "${off[@]}"
+    vm_mount "$mount" "${off[@]}"
+}
+
+mount_all() {
+    mount=$1
+    if ! vm_is_on server; then
+        vm_boot server "${hosts[@]}"
+        vm_serve
+        install -m 755 "$top/tests/heartbeats" "$shared"
+    fi
+    power_on "${hosts[@]}"
+    vm_mount "$mount" "${hosts[@]}"
+}
+
+# on_server COMMAND: in the run's working directory. It leaves the caches of the clients alone.
+on_server() {
+    vm_on server "cd /disk/export/$runs && $1"
+}
+
+# find_rank RANK: sets $rank_pid and $rank_host.
+find_rank() {
+    read -r rank_pid rank_host < <(on_server "$shared/heartbeats D $1" |
+        sed -n 's/.* pid \([0-9]*\) host \([a-z]*\) .*/\1 \2/p') || give_up "$case: no rank $1"
+}
+
+# --- the job ---
+
+# Rank 0 is alone on its host if possible, and spares are on the last.
+write_hostfile() {
+    local host left=$ranks
+    for host in "${@:1:$#-1}"; do
+        echo "$host slots=1"
+        left=$((left - 1))
+    done
+    echo "${*: -1} slots=$((left + spares))"
+}
+
+# launch HOST...
+launch() {
+    used=("$@")
+    write_hostfile "$@" >"$shared/hosts"
+    vm_begin "$1" "cd /nfs/$runs && echo \$\$ >/tmp/supervisor &&
+        exec cairn run -n $ranks --dir D --hostfile $shared/hosts ${options[*]} -- ${program[*]}"
+    outputs+=("$out") messages+=("$err")
+}
+
+show_messages() {
+    grep -hvE '^(step|gate|cairn: run: step) ' /dev/null "${messages[@]}" | sed 's/^/    /'
+    messages=()
+}
+
+clean_up_more() {
+    show_messages
+    vm_end
+}
+
+holds_or_has_ended() {
+    "$@" || ! still_lives "$pid"
+}
+
+# await COMMAND...
+await() {
+    until_true "$limit" holds_or_has_ended "$@"
+    "$@" || give_up "$case, fault $((turn + 1)): in vain: $*"
+}
+
+has_said() {
+    grep -Eq "$1" "$err"
+}
+
+# --- churn: before fault N it waits at gate 8 N + 3 for a snapshot, and at 8 N + 8 for the fault ---
+
+prepare_churn() {
+    local steps=$((8 * ${#faults[@]} + 4)) workload=$seed turn
+    [ "$mode" != named ] || workload=0
+    program=(site_churn_named "$steps" 0 "$workload" "$gates")
+    [ "$mode" != transparent ] || program[0]=site_churn options+=(--transparent)
+    [ "$mode" != undo ] || options+=(--undo-files)
+    [ -z "$in_place" ] || spares=$((${#faults[@]} + 1)) options+=(--spares ${#faults[@]})
+    [ -n "$is_busy" ] || options+=(--interval off) # a later snapshot would leave nothing to undo
+    rm -rf "$shared/plain" "$gates"
+    install -d -m 755 "$shared/plain" "$gates"
+    run env -C "$shared/plain" mpirun "${raw[@]}" --allow-run-as-root --oversubscribe -n "$ranks" \
+        "$tools/site_churn" "$steps" 0 "$workload"
+    expect_code 0 "$case: the undisturbed run"
+    cp "$out" "$room/expected"
+    chmod -R a+rX "$shared/plain"
+    for turn in "${!faults[@]}"; do
+        touch "$gates/$((8 * turn + 3))" "$gates/$((8 * turn + 8))"
+    done
+    touch "$gates/$((steps - 1))"
+}
+
+churn_works() {
+    await has_said "^gate $((8 * turn + 3))\$"
+}
+
+advance_churn() {
+    local command="cairn snapshot /nfs/$runs/D"
+    vm_on "${used[0]}" "$command" >"$room/snapshot" 2>&1 || give_up "$case: $(<"$room/snapshot")"
+    find_rank "$victim"
+    rm "$gates/$((8 * turn + 3))"
+    if [ -n "$is_busy" ]; then
+        await has_said "^step $((8 * turn + 3 + RANDOM % 2))\$"
+        vm_on "${used[0]}" "$command --timeout 0" >/dev/null
+        nap "0.$((RANDOM % 10))"
+    else
+        await has_said "^gate $((8 * turn + 8))\$"
+    fi
+}
+
+# Lines are repeated by named state, and where `cairn run` could not record what it has shown.
+conclude_churn() {
+    local filter=(cat)
+    rm "$gates"/*
+    finish
+    expect_code 0 "$case"
+    [[ ! $case =~ named|head|cut|swap ]] || filter=(awk '!seen[$0]++')
+    "${filter[@]}" "${outputs[@]}" | diff "$room/expected" - || fail "$case: the output differs"
+    on_server "diff -rq $shared/plain/out out" || fail "$case: the files differ"
+}
+
+# --- the store: a client writes the keys 1, 2, 3... through all faults, each until it succeeds ---
+
+prepare_store() {
+    program=(coord --quiet)
+    [ -z "$in_place" ] || options+=(--survive)
+    install -m 666 /dev/null "$shared/acknowledged"
+}
+
+start_client() {
+    local vm_job
+    echo "$((++clients))" >"$shared/client"
+    vm_submit "${used[0]}" "$vm_user" "while [ \$(<$shared/client) = $clients ]; do
+        key=\$((\$(wc -l <$shared/acknowledged) + 1))
+        revision=\$(cairn kv --dir /nfs/$runs/D put key/\$key \$key) &&
+            echo \$revision >>$shared/acknowledged || sleep 1
+    done"
+    client=("${used[0]}" "$vm_job")
+}
+
+stop_client() {
+    echo 0 >"$shared/client"
+    vm_wait "${client[@]}"
+}
+
+has_keys() {
+    [ "$(wc -l <"$shared/acknowledged")" -ge "$1" ]
+}
+
+store_works() {
+    [ "$turn" -eq 0 ] || stop_client
+    start_client
+    await has_keys $(($(wc -l <"$shared/acknowledged") + 3))
+}
+
+advance_store() {
+    find_rank "$victim"
+}
+
+conclude_store() {
+    stop_client
+    sort -cnu "$shared/acknowledged" || fail "$case: revisions have gone back"
+    vm_on "${used[0]}" "cairn kv --dir /nfs/$runs/D --timeout $patience list key/" >"$room/keys"
+    seq "$(wc -l <"$shared/acknowledged")" | sed 's|.*|key/&\t&|' | grep -vxFf "$room/keys" &&
+        fail "$case: these acknowledged keys are missing"
+    vm_on "${used[0]}" "cairn stop /nfs/$runs/D --timeout $patience" >/dev/null 2>&1
+    finish
+    expect_code 0 "$case"
+}
+
+# --- faults ---
+
+strike() {
+    local head=${used[0]}
+    case $fault in
+    kill) vm_on "$rank_host" "kill -KILL $rank_pid" || give_up "$case: rank $victim has ended" ;;
+    host) vm_power_off "${used[-1]}" ;;
+    head) vm_power_off "$head" ;;
+    cut) vm_cut "$head" ;;
+    swap) vm_on "$head" 'kill -KILL $(</tmp/supervisor)' && finish ;;
+    server) vm_power_off server ;;
+    *) give_up "no such fault: $fault" ;;
+    esac
+    rm -f "$gates/$((8 * turn + 8))"
+}
+
+has_got_over() {
+    [ "$(got_over)" -gt "$1" ]
+}
+
+# A host that the job has lost is not used again before the next `cairn run`.
+meet_fault() {
+    local head=${used[0]} old=$pid deaths others
+    deaths=$(got_over)
+    read -ra others <<<"$(printf '%s\n' "${hosts[@]}" | grep -vx "$head" | xargs)"
+    [[ $fault != @(head|cut|swap) ]] || power_on "${others[@]}"
+    strike
+    case $fault in
+    kill | host) await has_got_over "$deaths" ;;
+    head | cut) launch "${others[@]}" ;;
+    swap) launch "${others[@]}" "$head" ;;
+    server) vm_serve ;;
+    esac
+    turn=$((turn + 1))
+    "${kind}_works"
+    case $fault in
+    kill)
+        victim=$((ranks - 1 - victim))
+        [ -z "$in_place" ] || expect_text "$err" 'recovered in place|others continue' "$case"
+        ;;
+    host) unset 'used[-1]' ;;
+    cut)
+        vm_heal "$head"
+        until_true "$limit" is_dead "$old" || fail "$case: the run that was cut off continues"
+        ;;
+    esac
+}
+
+scenario() {
+    local mode=${case%:*} kind=churn in_place='' options=() spares=0 outputs=()
+    local turn=0 victim=$((ranks - 1)) begun=$SECONDS fault faults
+    [[ $mode != *+ ]] || mode=${mode%+} in_place=yes
+    [ "$mode" != store ] || kind=store
+    IFS=, read -ra faults <<<"${case#*:}"
+    echo "- $mount, ${#hosts[@]} hosts, $ranks ranks, seed $seed${is_busy:+, busy}: $case"
+    power_on "${hosts[@]}"
+    vm_on "${hosts[0]}" "mkdir /nfs/$((++runs))"
+    "prepare_$kind"
+    launch "${hosts[@]}"
+    "${kind}_works"
+    for fault in "${faults[@]}"; do
+        "advance_$kind"
+        echo "  $((SECONDS - begun)) s: $fault"
+        meet_fault
+    done
+    "conclude_$kind"
+    show_messages
+    echo "  $((SECONDS - begun)) s; processor time since the boots: $(vm_cost)"
+}
+
+scenarios() {
+    local names=(a b c)
+    for case; do
+        case $case in
+        vers=*) mount_all "$case" ;;
+        busy) is_busy=yes ;;
+        hosts=*) hosts=("${names[@]:0:${case#*=}}") ;;
+        ranks=*) ranks=${case#*=} ;;
+        seed=*) seed=${case#*=} RANDOM=$seed ;;
+        *) scenario ;;
+        esac
+    done
+    report
+}
