@@ -112,6 +112,8 @@ typedef struct jn_files {
     int (*classify)(void *context, const char *path, uint32_t *flags);
     /* A number up to JN_END that changes when the file system is mounted anew. May be NULL. */
     uint64_t (*mount_id)(const char *path);
+    /* Makes the next read of this range ask the server of a network file system. May be NULL. */
+    void (*uncache)(void *context, const char *path, jn_range range);
     /* Of a regular file, or the target of a symbolic link. Fewer bytes are read only at the end. */
     int (*read)(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got);
     /* The first range from `offset` on that is no hole. If there is none, it is empty and at the

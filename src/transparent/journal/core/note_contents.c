@@ -82,6 +82,15 @@ static int identify(jn_recorder *recorder, const jn_target *target, jn_known **k
     return failure;
 }
 
+/* While a host has a file open for writing, NFS keeps its cached pages, also those that other hosts
+ * have changed since. An undo must not bring such bytes back. */
+static void uncache(const jn_files *files, const char *access, const jn_known *known, jn_range range)
+{
+    if (known->is_remote && files->uncache != NULL) {
+        files->uncache(files->context, access, range);
+    }
+}
+
 static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, jn_state *state)
 {
     const jn_files *files = recorder->files;
@@ -90,6 +99,11 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     if (failure != 0 || state->inode != target->state.inode || !S_ISREG(state->mode)) {
         return failure != 0 ? failure : ESTALE;
     }
+    jn_range samples[2];
+
+    jn_sample(state->size, recorder->limits.sample, samples);
+    uncache(files, target->access, known, samples[0]);
+    uncache(files, target->access, known, samples[1]);
     jn_describe(recorder, target->access, state, known->id, target->path == NULL && !known->is_born ? JN_NAMELESS : 0);
     known->is_touched = true;
     known->floor = state->size;
@@ -167,6 +181,7 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
     known->last_save = range;
     recorder->must_sync = true;
     while (jn_ranges_gap(&known->saved, range, &gap)) {
+        uncache(recorder->files, access, known, gap);
         const int failure = save_gap(recorder, access, known->id, gap);
 
         if (failure != 0 || !jn_ranges_add(&known->saved, gap)) {

@@ -227,6 +227,19 @@ static int read_file(void *context, const char *path, uint64_t offset, void *dat
     return result < 0 ? errno : 0;
 }
 
+/* The kernel drops only whole pages, and keeps those that are dirty or mapped. */
+static void uncache(void *context, const char *path, jn_range range)
+{
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t from = range.from / page * page;
+    const uint64_t to = (range.to + page - 1) / page * page;
+    jn_disk *disk = context;
+
+    if (range.from < range.to && open_file(disk, path, false) == 0) {
+        (void)posix_fadvise(disk->fd, (off_t)from, (off_t)(to - from), POSIX_FADV_DONTNEED);
+    }
+}
+
 static int write_file(void *context, const char *path, uint64_t offset, const void *data, size_t bytes)
 {
     jn_disk *disk = context;
@@ -480,6 +493,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .look = look,
                              .classify = classify,
                              .mount_id = cairn_fs_mount_id,
+                             .uncache = uncache,
                              .read = read_file,
                              .find_data = find_data,
                              .clear = clear,
