@@ -337,14 +337,13 @@ static void open_files(void)
 }
 
 #ifdef NAMED
-static void restore(void)
+static void protect(void)
 {
     cairn_process *process = cairn_mpi_process();
 
     cairn_mpi_check(cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &state.step, NULL));
     cairn_mpi_check(cairn_protect_replicated(process, "turn", CAIRN_U64, 0, NULL, &state.turn, NULL));
     cairn_mpi_check(cairn_protect_array(process, "value", CAIRN_U64, 0, NULL, &state.value, NULL));
-    cairn_mpi_check(cairn_mpi_restore(process, NULL));
 }
 #endif
 
@@ -367,7 +366,8 @@ int main(int argc, char **argv)
     absorb((uint64_t)rank << 32);
     open_files();
 #ifdef NAMED
-    restore();
+    protect();
+    cairn_mpi_check(cairn_mpi_restore(cairn_mpi_process(), NULL));
 #endif
     for (; state.step < steps; state.turn++) {
 #ifdef NAMED

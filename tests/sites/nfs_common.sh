@@ -15,6 +15,7 @@
 #   cut      that host is only cut off, and comes back when the run has been resumed
 #   swap     `cairn run` is killed, and the run is resumed with the hosts in another order
 #   server   the server loses power, and boots again
+#   none     only the snapshot that precedes each fault
 # shellcheck source=tests/sites/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 # shellcheck source=tests/sites/vm/cluster.sh
@@ -219,6 +220,7 @@ strike() {
     cut) vm_cut "$head" ;;
     swap) vm_on "$head" 'kill -KILL $(</tmp/supervisor)' && finish ;;
     server) vm_power_off server ;;
+    none) ;;
     *) give_up "no such fault: $fault" ;;
     esac
     rm -f "$gates/$((8 * turn + 8))"
