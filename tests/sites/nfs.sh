@@ -7,6 +7,7 @@
 #
 # timeout: 1800
 # alone
+# long
 # long: named
 # long: undo
 # long: transparent
