@@ -93,7 +93,8 @@ static void kills_in_a_write(void)
 
         for (int i = 0; i < 6; i++) {
             bed_kill_job(kill_while_writing);
-            USER("echo mine >>log");
+            /* An append within a tick of the clock leaves the file's time as it was. */
+            USER(i % 2 == 0 ? "echo mine >>log" : "touch -r log ../time; echo mine >>log; touch -r ../time log");
             CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "work/log "));
             USER("truncate -s -5 log");
             CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));

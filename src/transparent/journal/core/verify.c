@@ -227,7 +227,7 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
     }
     *is_behind = state->mtime < seen;
     if (*is_behind || !(r->lacks_end || state->size < last->size ||
-                        (has(last, JN_WRITE) && state->size < last->offset + last->length))) {
+                        (has(last, JN_WRITE) && has(last, JN_DONE) && state->size < last->offset + last->length))) {
         return true;
     }
     r->why = NULL;
