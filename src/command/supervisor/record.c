@@ -278,7 +278,8 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
                           status == CAIRN_E_CORRUPT ? ": restore an intact copy, or start a new run with --start-over"
                                                     : "");
     }
-    cairn_processes_kill(run->record->run); /* left by a supervisor that was killed */
+    /* A supervisor that was killed may have left some. */
+    cairn_processes_kill((cairn_run_key){run->record->run, run->options->dir});
     if (is_done_already(run, identity, previous_holder)) {
         return CAIRN_OK;
     }

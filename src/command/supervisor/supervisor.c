@@ -520,7 +520,7 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     }
     const cairn_verdict verdict = cairn_monitor_watch(monitor, launch);
     if (verdict.outcome != CAIRN_OUTCOME_DONE || evidence->wait_status != 0) {
-        cairn_processes_kill(evidence->plan->run_id);
+        cairn_processes_kill(cairn_run_key_of(evidence->plan));
         while (waitpid(-1, NULL, WNOHANG) > 0) {
         }
     }

@@ -102,6 +102,17 @@ mv "$room/copy" "$room/moved"
 run "$cairn" resume "$room/moved/cairn-solver"
 launches 'in .*/moved' 'input second'
 
+what="a process of the original, beside a copy of DIR"
+CAIRN_RUN=$(sed -n 's/.*"run": "\(.*\)".*/\1/p' "$dir/run.json") CAIRN_DIR=$dir sleep 600 &
+original=$!
+started+=("$original")
+until_true 10 grep -q CAIRN_RUN= "/proc/$original/environ" || fail "$what: it does not start"
+run "$cairn" resume "$room/moved/cairn-solver"
+grep -q CAIRN_RUN= "/proc/$original/environ" || fail "$what: the copy has killed it"
+run "$cairn" resume
+wait "$original"
+[ $? = 137 ] || fail "$what: the original has not killed it"
+
 what="another allocation"
 dir=$work/slurm
 first=(env SLURM_JOB_ID=7 'SLURM_JOB_NODELIST=a[1-2]' 'SLURM_TASKS_PER_NODE=3(x2)' SLURM_CPUS_PER_TASK=4)

@@ -85,7 +85,7 @@ cairn_status cairn_prune_host(const char *local, cairn_local_freed *freed, cairn
 
         if (cairn_take_text(&run, "cairn-") && strlen(run) == RUN_DIGITS &&
             strspn(run, "0123456789abcdef") == RUN_DIGITS && is_own(dir.fd, dir.name, S_IFDIR, &info) &&
-            !cairn_processes_exist(run)) {
+            !cairn_processes_exist((cairn_run_key){.id = run})) {
             status = cairn_store_prune_local(local, run, UINT64_MAX, freed, error);
         }
     }

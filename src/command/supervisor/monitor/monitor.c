@@ -125,7 +125,7 @@ static void kill_launch(const cairn_monitor *m)
 {
     (void)kill(-m->launch->pid, SIGKILL);
     (void)kill(m->launch->pid, SIGKILL);
-    cairn_processes_kill(m->evidence.plan->run_id);
+    cairn_processes_kill(cairn_run_key_of(m->evidence.plan));
 }
 
 /* ---------------------------------------------------------------- requests from outside */
@@ -152,7 +152,7 @@ static void forward_sigusr1(const cairn_monitor *m)
 {
     const cairn_launch_plan *const plan = m->evidence.plan;
 
-    if (cairn_processes_ranks_catch(plan->run_id, SIGUSR1)) {
+    if (cairn_processes_ranks_catch(cairn_run_key_of(plan), SIGUSR1)) {
         (void)kill(m->launch->pid, SIGUSR1);
     } else {
         cairn_console_print(m->console,
@@ -176,8 +176,8 @@ static void terminate_ranks(cairn_monitor *m)
     }
     shutdown->phase = CAIRN_SHUTDOWN_SENT;
     (void)kill(m->launch->pid, SIGSTOP);
-    (void)cairn_processes_signal_ranks(plan->run_id, SIGTERM);
-    (void)cairn_processes_signal_ranks(plan->run_id, SIGCONT);
+    (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGTERM);
+    (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGCONT);
 }
 
 static bool has_requests(const cairn_monitor *m)
@@ -220,10 +220,10 @@ static void advance_shutdown(cairn_monitor *m, double now)
     cairn_shutdown *const shutdown = &m->control->shutdown;
 
     if (shutdown->phase == CAIRN_SHUTDOWN_SENT && shutdown->nothing_to_save) {
-        if (cairn_processes_signal_ranks(plan->run_id, 0) == 0) {
+        if (cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
             shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         } else if (m->evidence.ranks.joined == 0) {
-            cairn_processes_end_late_ranks(plan->run_id);
+            cairn_processes_end_late_ranks(cairn_run_key_of(plan));
         }
     }
     if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > plan->options->grace) {

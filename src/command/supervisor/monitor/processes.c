@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/processes.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/limits.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
@@ -9,6 +10,8 @@
 #include "foundation/rundir/requests/run_request.h"
 
 #include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define RANK_VARIABLE "OMPI_COMM_WORLD_RANK"
@@ -19,20 +22,32 @@
 /* One pass over the processes. Only one handle is open at a time, however many ranks there are. */
 typedef struct search {
     cairn_dir all;
-    const char *run_id;
+    cairn_run_key run;
     bool ranks_only;
     cairn_pid_handle found;
 } search;
 
-static search search_for(const char *run_id, bool ranks_only)
+static search search_for(cairn_run_key run, bool ranks_only)
 {
-    return (search){.all = cairn_proc_all(), .run_id = run_id, .ranks_only = ranks_only, .found = {.fd = -1}};
+    return (search){.all = cairn_proc_all(), .run = run, .ranks_only = ranks_only, .found = {.fd = -1}};
+}
+
+/* A copy of DIR has the same id as the original. A DIR that was moved is no longer at its old path. */
+static bool uses_other_dir(pid_t pid, const char *dir)
+{
+    char other[CAIRN_PATH_BYTES];
+    struct stat own;
+    struct stat its;
+
+    return dir != NULL && cairn_proc_getenv(pid, cairn_config_name(CONFIG_DIR), other, sizeof other) &&
+           strcmp(other, dir) != 0 && stat(dir, &own) == 0 && stat(other, &its) == 0 &&
+           (own.st_dev != its.st_dev || own.st_ino != its.st_ino);
 }
 
 static bool matches(const search *s, pid_t pid)
 {
-    return cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), s->run_id) &&
-           (!s->ranks_only || cairn_proc_has_env(pid, RANK_VARIABLE, NULL));
+    return cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), s->run.id) &&
+           (!s->ranks_only || cairn_proc_has_env(pid, RANK_VARIABLE, NULL)) && !uses_other_dir(pid, s->run.dir);
 }
 
 /* Sets s->found. Must be called until it returns false, which frees the search. A process is
@@ -64,20 +79,20 @@ static bool has_loaded_cairn(pid_t pid)
     return cairn_proc_has_mapped(pid, "/memfd:" CAIRN_RUN_MARK);
 }
 
-bool cairn_processes_exist(const char *run_id)
+bool cairn_processes_exist(cairn_run_key run)
 {
-    return signal_all(search_for(run_id, false), 0) > 0;
+    return signal_all(search_for(run, false), 0) > 0;
 }
 
 /* Remembers whom it has killed, because a process that is ending has no environment to be found by.
  * Returns whether there was any. */
-static bool kill_and_wait(const char *run_id, double deadline)
+static bool kill_and_wait(cairn_run_key run, double deadline)
 {
     cairn_pid_handle *killed = NULL;
     size_t count = 0;
     size_t capacity = 0;
 
-    for (search s = search_for(run_id, false); find_next(&s);) {
+    for (search s = search_for(run, false); find_next(&s);) {
         (void)cairn_pid_signal(&s.found, SIGKILL);
         if (CAIRN_RESERVE(killed, capacity, count + 1)) {
             killed[count] = s.found;
@@ -93,37 +108,37 @@ static bool kill_and_wait(const char *run_id, double deadline)
     return count > 0;
 }
 
-void cairn_processes_kill(const char *run_id)
+void cairn_processes_kill(cairn_run_key run)
 {
     const double deadline = cairn_monotonic() + KILL_SECONDS;
 
     /* A process may fork during a round. */
     for (int round = 0; round < KILL_ROUNDS && cairn_monotonic() < deadline; round++) {
-        if (!kill_and_wait(run_id, deadline)) {
+        if (!kill_and_wait(run, deadline)) {
             break;
         }
     }
 }
 
-unsigned cairn_processes_signal_ranks(const char *run_id, int signal)
+unsigned cairn_processes_signal_ranks(cairn_run_key run, int signal)
 {
-    return signal_all(search_for(run_id, true), signal);
+    return signal_all(search_for(run, true), signal);
 }
 
-bool cairn_processes_ranks_catch(const char *run_id, int signal)
+bool cairn_processes_ranks_catch(cairn_run_key run, int signal)
 {
     bool any = false;
     bool all = true;
 
-    for (search s = search_for(run_id, true); find_next(&s); any = true) {
+    for (search s = search_for(run, true); find_next(&s); any = true) {
         all = all && cairn_proc_catches(s.found.pid, signal);
     }
     return any && all;
 }
 
-void cairn_processes_end_late_ranks(const char *run_id)
+void cairn_processes_end_late_ranks(cairn_run_key run)
 {
-    for (search s = search_for(run_id, true); find_next(&s);) {
+    for (search s = search_for(run, true); find_next(&s);) {
         /* Cairn would catch SIGTERM and wait for the launcher, with nothing to save. */
         if (has_loaded_cairn(s.found.pid)) {
             (void)cairn_pid_signal(&s.found, SIGKILL);
@@ -143,11 +158,11 @@ static bool has_started_mpi(pid_t pid)
            stat.threads > 1;
 }
 
-cairn_survey cairn_processes_survey(const char *run_id, pid_t launcher)
+cairn_survey cairn_processes_survey(cairn_run_key run, pid_t launcher)
 {
     cairn_survey survey = {0};
 
-    for (search s = search_for(run_id, false); find_next(&s);) {
+    for (search s = search_for(run, false); find_next(&s);) {
         if (s.found.pid != launcher) {
             const bool has_mpi = has_started_mpi(s.found.pid);
             const bool has_cairn = has_loaded_cairn(s.found.pid);
@@ -160,13 +175,13 @@ cairn_survey cairn_processes_survey(const char *run_id, pid_t launcher)
     return survey;
 }
 
-bool cairn_processes_find_ranks(const char *run_id, pid_t launcher, pid_t *pids, uint32_t count)
+bool cairn_processes_find_ranks(cairn_run_key run, pid_t launcher, pid_t *pids, uint32_t count)
 {
     bool any_with_cairn = false;
     char text[16];
     uint32_t rank;
 
-    for (search s = search_for(run_id, false); find_next(&s);) {
+    for (search s = search_for(run, false); find_next(&s);) {
         if (s.found.pid != launcher && cairn_proc_getenv(s.found.pid, RANK_VARIABLE, text, sizeof text) &&
             cairn_parse_u32(text, 0, count - 1, &rank)) {
             pids[rank] = s.found.pid;

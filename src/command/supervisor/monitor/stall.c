@@ -70,7 +70,7 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
         idle <= (timeout > 0 ? fmin(timeout, SILENT_SECONDS) : SILENT_SECONDS)) {
         return false;
     }
-    const cairn_survey survey = cairn_processes_survey(evidence->plan->run_id, evidence->launcher);
+    const cairn_survey survey = cairn_processes_survey(cairn_run_key_of(evidence->plan), evidence->launcher);
     if (!survey.any || survey.any_with_cairn) { /* nothing is known about ranks on other hosts */
         return false;
     }

@@ -42,7 +42,8 @@ static bool track_ranks(cairn_startup_watch *watch, const cairn_evidence *eviden
         free(found);
         return false;
     }
-    const bool uses_cairn = cairn_processes_find_ranks(evidence->plan->run_id, evidence->launcher, found, count);
+    const bool uses_cairn =
+        cairn_processes_find_ranks(cairn_run_key_of(evidence->plan), evidence->launcher, found, count);
     for (uint32_t i = 0; i < count; i++) {
         if (found[i] != 0) {
             watch->pids[i] = found[i];
@@ -113,7 +114,7 @@ static cairn_verdict check_joining(cairn_startup_watch *watch, const cairn_evide
 static bool runs_mpi_alone(cairn_startup_watch *watch, const cairn_evidence *evidence, double now)
 {
     if (now - fmax(watch->surveyed_at, evidence->started) >= SURVEY_SECONDS) {
-        const cairn_survey survey = cairn_processes_survey(evidence->plan->run_id, evidence->launcher);
+        const cairn_survey survey = cairn_processes_survey(cairn_run_key_of(evidence->plan), evidence->launcher);
 
         watch->surveyed_at = now;
         watch->mpi_alone_seen = survey.any_with_mpi_alone ? watch->mpi_alone_seen + 1 : 0;
