@@ -204,9 +204,30 @@ hidden_quota() {
     umount "$room/small"
 }
 
-[ $# -gt 0 ] || set -- named_state transparent last_snapshot local_and_flush taken_meanwhile
+# The program removes a file to make space for the next one, and ignores errors.
+ignored_error() {
+    fresh
+    head -c 8M /dev/zero >old
+    # shellcheck disable=SC2016 # for the inner shell
+    job=(bash -c 'until [ -e "$0" ]; do sleep 0.05; done; rm old; head -c 8M /dev/zero >new; true' "$gate")
+    rm -f "$gate"
+    begin "$cairn" run --quiet --transparent -n 1 --interval off --dir "$dir" -- "${job[@]}"
+    await_status "$dir" '"phase":"computing"'
+    ask 0 snapshot
+    leave_free 4
+    : >"$gate"
+    finish
+    expect_code 73 "$what"
+    expect_text "$err" "$mnt/new.*No space left.*files that were removed" "$what"
+    rm filler
+    run "$cairn" resume "$dir"
+    expect_code 0 "$what: the resume"
+    [ "$(stat -c %s new)" = $((8 << 20)) ] || fail "$what: the file is not whole"
+}
+
+[ $# -gt 0 ] || set -- named_state transparent ignored_error last_snapshot local_and_flush taken_meanwhile
 [ "$1" != all ] || set -- named_state undo_files transparent libraries incremental last_snapshot local_and_flush \
-    taken_meanwhile close_fit inodes hidden_quota
+    taken_meanwhile close_fit inodes hidden_quota ignored_error
 for what; do
     echo "- ${what//_/ }"
     "$what"

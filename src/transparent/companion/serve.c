@@ -176,14 +176,14 @@ static void fail_on_output(companion *c, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
-/* The program waits in a call whose change cannot be recorded, or its files cannot be synced. */
+/* The program waits in a call whose change cannot be recorded, or what it has written is lost. */
 static void fail_on_journal(companion *c, const cairn_error *cause)
 {
     cairn_ending ending = {.status = cairn_exit_code(cause->status)};
 
     (void)program_end(c, NULL);
     (void)snprintf(ending.text, sizeof ending.text, "rank %u%s: %s", c->rank,
-                   cairn_journal_has_failed_sync(c->journal)
+                   cairn_journal_has_lost_data(c->journal)
                        ? ""
                        : " was ended before a change of a file that could not have been rolled back",
                    cause->text);

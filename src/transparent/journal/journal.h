@@ -108,7 +108,8 @@ bool cairn_journal_save_mapped(cairn_journal *journal);
  * cairn_journal_unwatch. The kernel reports lost data only once. So after such an error every sync,
  * cut and cairn_journal_check fails, until the files are rolled back. These three are thread-safe. */
 cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
-bool cairn_journal_has_failed_sync(const cairn_journal *journal);
+/* Whether a sync has failed, or a write of the program for lack of space in DIR. */
+bool cairn_journal_has_lost_data(const cairn_journal *journal);
 /* Also syncs what was written since the newest cut, for a program that is about to end. */
 cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error);
 /* No snapshot before this one will be restored, so older entries are removed. Only rank 0 acts, for

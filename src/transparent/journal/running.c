@@ -55,6 +55,9 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 
         outcome = is_whole ? JN_SUCCEEDED : JN_FELL_SHORT;
         has_returned |= now.calls != call.before.calls;
+        if (now.calls != call.before.calls && now.bytes - call.before.bytes < call.bytes) {
+            jn_check_short_write(journal, &journal->recorder.known[call.file]);
+        }
     }
     if (!has_returned) {
         if (call.thread == 0 || !jn_has_left(call.thread, call.number)) {

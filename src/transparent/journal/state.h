@@ -1,5 +1,6 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
+ *   full.c      halts the journal when a full disk has cost the program a write
  *   running.c   the calls that have been resumed, until they are known to have returned
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
@@ -85,11 +86,11 @@ struct cairn_journal {
     cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
     atomic_bool is_halted;
 
-    jn_named_list moved;         /* the newest names that this rank has given to nodes */
-    jn_table moved_by_inode;     /* the index in `moved`, plus 1 */
-    bool has_unlisted;           /* some change is missing in `unsynced` */
-    bool has_new_calls;          /* since the last cairn_journal_sync_all */
-    atomic_bool has_failed_sync; /* `halt` says why; a later sync would succeed without the lost data */
+    jn_named_list moved;       /* the newest names that this rank has given to nodes */
+    jn_table moved_by_inode;   /* the index in `moved`, plus 1 */
+    bool has_unlisted;         /* some change is missing in `unsynced` */
+    bool has_new_calls;        /* since the last cairn_journal_sync_all */
+    atomic_bool has_lost_data; /* `halt` says why; a later sync would succeed without the lost data */
 
     jn_mapped *mapped; /* at the last cut, until they are saved */
     size_t mapped_count, mapped_capacity;
@@ -126,6 +127,11 @@ typedef struct jn_request {
 
 bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
 void jn_free_named(jn_named_list *list);
+
+/* full.c: the caller holds `lock`. */
+void jn_check_short_write(cairn_journal *journal, const jn_known *file);
+/* Data of the program is lost, so no snapshot may commit and the run may not finish. */
+void jn_halt_for_loss(cairn_journal *journal, const cairn_error *cause, const char *cure);
 
 /* running.c */
 bool jn_add_running(cairn_journal *journal, jn_running running);

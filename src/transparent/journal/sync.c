@@ -154,7 +154,7 @@ void jn_forget_unsynced(cairn_journal *journal)
     free(journal->moved_by_inode.cells);
     journal->moved_by_inode = (jn_table){0};
     journal->has_unlisted = false;
-    atomic_store(&journal->has_failed_sync, false);
+    atomic_store(&journal->has_lost_data, false);
 }
 
 /* ---------------------------------------------------------------- syncing */
@@ -167,23 +167,13 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
     if (failure == ENOENT || failure == ESTALE) { /* it was out of reach, and nothing is lost */
         return cairn_fail(error, status, "%s", cause.text);
     }
-    if (!atomic_load(&journal->is_halted)) {
-        (void)cairn_fail(&journal->halt, status,
-                         "%.340s. What was written since the last snapshot may be lost; when the storage works again, "
-                         "`cairn resume` repeats that part",
-                         cause.text);
-    }
     if (journal->writer != NULL) { /* so that the undo expects a loss */
         (void)jn_writer_mark(journal->writer, JN_DROPPED);
     }
-    atomic_store(&journal->has_failed_sync, true);
-    atomic_store(&journal->is_halted, true);
+    jn_halt_for_loss(journal, &cause,
+                     "What was written since the last snapshot may be lost; when the storage works again, "
+                     "`cairn resume` repeats that part");
     return cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
-}
-
-bool cairn_journal_has_failed_sync(const cairn_journal *journal)
-{
-    return atomic_load(&journal->has_failed_sync);
 }
 
 /* Returns 0 or an errno; ENOENT if the node is not at the path, or has left it meanwhile. */
@@ -276,10 +266,10 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
     if (failure != 0 || earlier != 0) {
         status =
             cairn_fail_errno(error, failure != 0 ? failure : earlier, journal->directory, "save the temporary files");
-    } else if (!cairn_journal_has_failed_sync(journal)) {
+    } else if (!cairn_journal_has_lost_data(journal)) {
         status = sync_listed(journal, count, error);
     }
-    if (cairn_journal_has_failed_sync(journal)) {
+    if (cairn_journal_has_lost_data(journal)) {
         status = cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
     }
     (void)pthread_mutex_unlock(&journal->lock);

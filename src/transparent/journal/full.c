@@ -1,0 +1,68 @@
+/* A write of the program that has fallen short on DIR's file system. Snapshots and the journal take
+ * space there, and the journal keeps removed files, so the write might have succeeded without Cairn.
+ * Many programs ignore the error, and would finish with a truncated file. */
+#include "foundation/base/fail.h"
+#include "foundation/os/path.h"
+#include "foundation/rundir/config.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TRIAL_BYTES ((off_t)1 << 20)
+
+/* Returns 0 or an errno. Only a trial finds a quota that statfs hides. */
+static int try_space(const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_path_format(path, NULL, "%s/.space-XXXXXX", directory) != CAIRN_OK) {
+        return ENAMETOOLONG;
+    }
+    const int fd = mkostemp(path, O_CLOEXEC);
+
+    if (fd < 0) {
+        return errno;
+    }
+    int failure = posix_fallocate(fd, 0, TRIAL_BYTES);
+
+    failure = close(fd) != 0 && failure == 0 ? errno : failure;
+    (void)unlink(path);
+    return failure;
+}
+
+void jn_check_short_write(cairn_journal *journal, const jn_known *file)
+{
+    struct stat about;
+
+    if (cairn_journal_has_lost_data(journal) || cairn_config_number(CONFIG_DISK_RESERVE, 1.0) <= 0.0 ||
+        stat(journal->directory, &about) != 0 || about.st_dev != file->device) {
+        return;
+    }
+    const int failure = try_space(journal->directory);
+    cairn_error cause;
+
+    if (failure == ENOSPC || failure == EDQUOT) {
+        (void)cairn_fail_errno(&cause, failure, file->path, "write");
+        jn_halt_for_loss(journal, &cause,
+                         "Snapshots take space there, and so do files that were removed or overwritten since. Free "
+                         "some, and `cairn resume` repeats the work since the last snapshot");
+    }
+}
+
+void jn_halt_for_loss(cairn_journal *journal, const cairn_error *cause, const char *cure)
+{
+    if (!atomic_load(&journal->is_halted)) {
+        (void)cairn_fail(&journal->halt, cause->status, "%.300s. %s", cause->text, cure);
+    }
+    atomic_store(&journal->has_lost_data, true);
+    atomic_store(&journal->is_halted, true);
+}
+
+bool cairn_journal_has_lost_data(const cairn_journal *journal)
+{
+    return atomic_load(&journal->has_lost_data);
+}
