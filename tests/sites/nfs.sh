@@ -7,7 +7,6 @@
 #
 # timeout: 1800
 # alone
-# long
 # long: named
 # long: undo
 # long: transparent
