@@ -41,6 +41,10 @@ sort -s -k1,1r "$work/names" | awk -v list="$2" -v source="${3-}" '
                 if (!(directory(path) in lowest)) {
                     lowest[directory(path)] = words[1]
                 }
+                if (directory(directory(path)) == "mpi") { # mpi/back.h is alone in its directory
+                    highest["mpi"] = words[1]
+                    lowest["mpi"] = lowest["mpi"] == "" ? words[1] : lowest["mpi"]
+                }
             }
         }
     }

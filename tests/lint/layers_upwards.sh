@@ -24,7 +24,7 @@ foundation/sealed protocols/snapshot/store/store.h protocols_snapshot
 extras/scan/table extras/scan/read/reader.h extras_scan_read
 foundation/usage command/cli/cli.h command_cli
 rank/runtime mpi/front/front.h mpi_front
-rank/runtime mpi/back.h mpi
+rank/runtime mpi/back.h mpi_match
 mpi/back mpi/front/front.h mpi_front
 rank/runtime rank/hooks.h rank
 rank/coord rank/hooks.h rank
