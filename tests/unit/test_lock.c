@@ -454,6 +454,23 @@ static void later_release(void)
     sample_remove(folder);
 }
 
+/* A dangling link is listed but cannot be opened, like a name in a client's cache. */
+static void cached_list(void)
+{
+    char cached[CAIRN_PATH_BYTES];
+    cairn_lock *lock = NULL;
+
+    begin(ABSENT);
+    CU_ASSERT_EQUAL(mkdir(inside("lock.holder"), 0777), 0);
+    CU_ASSERT_EQUAL(symlink("gone", cairn_path_join(cached, folder, "lock.holder/lease-2-one")), 0);
+    CU_ASSERT_EQUAL(try_once("a"), CAIRN_E_AGAIN);
+    CU_ASSERT_EQUAL(unlink(cached), 0);
+    sample_save(inside("lock.holder/lease-2-last"), "", 0);
+    CU_ASSERT_EQUAL(contend("a", SHORT, &lock, NULL), CAIRN_OK);
+    cairn_lock_release(lock);
+    sample_remove(folder);
+}
+
 /* ---------------------------------------------------------------- fencing */
 
 static cairn_status count_fence(cairn_lock *lock, void *context, cairn_error *error)
@@ -600,5 +617,5 @@ UNIT_MAIN("lock", {"a live holder", live_holder}, {"a killed holder", killed_hol
           {"lost replies", lost_replies}, {"a directory that is copied or removed", copied_or_removed},
           {"a directory that is removed during a pause", removed_during_pause}, {"leftovers", leftovers},
           {"an earlier release", earlier_release}, {"a stored lease", stored_lease}, {"a later release", later_release},
-          {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
+          {"a cached list", cached_list}, {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
           {"paused acceptors", paused_acceptors})

@@ -104,7 +104,8 @@ static cairn_status refuse(const holder *other, const cairn_run_options *options
     const char *const cure = strrchr(why.text, ';');
 
     return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another `cairn run` (%s): use another --dir, or%s",
-                      options->dir, other->text, cure != NULL ? cure + 1 : " end that");
+                      options->dir, other->text[0] != '\0' ? other->text : "unknown process",
+                      cure != NULL ? cure + 1 : " end that");
 }
 
 static bool has_recorded_end(const char *dir)

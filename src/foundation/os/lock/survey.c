@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #define OLD_LEASE_BYTES 256
+#define CACHE_SECONDS   90.0 /* longer than a client keeps the list of a directory */
 
 typedef enum verdict { HOLDER_GONE, HOLDER_ALIVE, HOLDER_UNKNOWN } verdict;
 
@@ -32,6 +33,7 @@ typedef struct observation {
     uint64_t state;
     double since;
     bool has_changed;
+    bool is_from_cache; /* no current state has been seen yet */
     struct observation *next;
 } observation;
 
@@ -62,8 +64,9 @@ void cairn_lock_forget(const char *path)
 }
 
 /* CAIRN_OK: the lease has expired. CAIRN_E_BUSY: it was seen to change. CAIRN_E_AGAIN: neither yet.
- * The time since `began` does not count: while the server stalls, the holder cannot renew either. */
-static cairn_status watch(const char *path, uint64_t state, double began, double timeout)
+ * The time since `began` does not count: while the server stalls, the holder cannot renew either.
+ * A state that is stale at first sight may be from long before the holder's death, and proves nothing. */
+static cairn_status watch(const char *path, uint64_t state, bool is_stale, double began, double timeout)
 {
     const double now = cairn_monotonic();
     cairn_status status = CAIRN_E_BUSY;
@@ -75,8 +78,14 @@ static cairn_status watch(const char *path, uint64_t state, double began, double
         (void)snprintf(seen->path, sizeof seen->path, "%s", path);
         seen->state = state;
         seen->since = now;
+        seen->is_from_cache = is_stale;
         status = CAIRN_E_AGAIN;
-    } else if (seen != NULL && seen->state != state) {
+    } else if (seen != NULL && seen->is_from_cache) {
+        seen->state = state;
+        seen->since = is_stale ? seen->since : now;
+        seen->is_from_cache = is_stale;
+        status = now - seen->since < CACHE_SECONDS ? CAIRN_E_AGAIN : CAIRN_E_BUSY;
+    } else if (seen != NULL && (seen->state != state || is_stale)) {
         seen->state = state;
         seen->since = now;
         seen->has_changed = true;
@@ -246,14 +255,13 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
         cairn_lock_forget(path);
         return CAIRN_OK;
     }
-    cairn_status status = watch(path, cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease), began, timeout);
+    const bool is_stale = survey->name[0] != '\0' && is_outdated(directory, survey->name);
+    const uint64_t state = cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease);
+    const cairn_status status = watch(path, state, is_stale, began, timeout);
 
-    if (status == CAIRN_E_AGAIN && predates_boot(survey, directory)) {
-        status = CAIRN_OK;
-    }
-    survey->has_expired = status == CAIRN_OK;
-    return survey->has_expired && survey->name[0] != '\0' && is_outdated(directory, survey->name) ? CAIRN_E_BUSY
-                                                                                                  : status;
+    survey->has_expired =
+        status == CAIRN_OK || (status == CAIRN_E_AGAIN && !is_stale && predates_boot(survey, directory));
+    return survey->has_expired ? CAIRN_OK : status;
 }
 
 /* A client of NFS remembers for up to a minute that PATH or its lease was missing. */
