@@ -246,6 +246,24 @@ static cairn_status inspect_all(cairn_journal *journal, cairn_error *error)
     return status;
 }
 
+/* Once all ranks are released, one on another host may record the size and the bytes of a file that
+ * this rank has written. So the writes must be at the server by then. NFS sends them when a file is
+ * closed, and before it tells its time. */
+static void flush_open_files(cairn_journal *journal)
+{
+    const jn_files *files = &journal->disk.files;
+
+    for (size_t i = 0; i < journal->open_files.count; i++) {
+        const jn_named *file = &journal->open_files.items[i];
+        jn_state state = {.device = file->device, .inode = file->inode};
+        const jn_known *known = jn_knows(&journal->recorder, &state);
+
+        if (known != NULL && known->is_remote && strcmp(known->path, file->path) != 0) { /* jn_settle has the others */
+            (void)files->look(files->context, file->path, true, &state);
+        }
+    }
+}
+
 static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
@@ -264,6 +282,7 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     status = status == CAIRN_OK ? jn_check_mapped(journal, error) : status;
     status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
     jn_forget_deleted(journal);
+    flush_open_files(journal);
     status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;
     if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
