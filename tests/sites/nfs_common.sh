@@ -243,6 +243,8 @@ meet_fault() {
     swap) launch "${others[@]}" "$head" ;;
     server) vm_serve ;;
     esac
+    # Until then, ranks that the fault has spared may still answer for the store.
+    [ "$pid" = "$old" ] || await has_said 'resuming the unfinished run'
     turn=$((turn + 1))
     "${kind}_works"
     case $fault in
