@@ -23,7 +23,7 @@ expect_between() {
 # The same bounds hold for every number of ranks. The window may cut through a tick of the
 # supervisor, and turns lag behind their round by the depth of the tree.
 check_operations() {
-    local ticks turns=$((4 * (rounds + 4)))
+    local ticks renewals turns=$((4 * (rounds + 4)))
     what="$* ranks"
     echo "- $what"
     rm -rf "$dir"
@@ -48,8 +48,10 @@ check_operations() {
     expect_between '^open-read status/host-N$' $((ticks - 1)) $((ticks + 1))
     expect_between '^open-write log/alive$' 0 $((ticks + 1))
     expect_between '^open-read snapshot-requests$' 0 $((ticks / 2 + 1))
-    expect_between '^rename(at2?)? lock.holder/' 0 $((ticks / 5 + 1)) # every 2 s
-    expect_between '^pread64 lock$' 0 $((ticks / 5 + 1))
+    # A thread renews the lease every 2 s, however slow the ticks are, and reads the lock to its end.
+    renewals=$(awk '$2 == "seconds" { print int($1 / 2) + 2 }' "$room/counts")
+    expect_between '^rename(at2?)? lock.holder/' 0 "$renewals"
+    expect_between '^pread64 lock$' 0 $((2 * renewals))
     # A leader that loses the CPU causes an election, which writes to the acceptors' logs.
     grep -Ev ' (status|status/(summary|wish|host-N)|log/alive|run.json|stop|transactions/N.log|seconds)$' \
         "$room/counts" | grep -Ev ' (snapshot-requests$|lock$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
