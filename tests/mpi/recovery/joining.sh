@@ -16,8 +16,8 @@ run "$cairn" run --quiet -n 1 --spares 1 --dir "$room/dir" -- sh -c \
 expect_code 0 "$what"
 expect_text "$err" 'rank [12] ended before it had joined; restart 1 ' "$what"
 
-# The files of `cairn run` take eleven pages, of which seven are written before the launch.
-for pages in 7 11; do
+# Seven pages are written before the launch, and the ranks need four more to join.
+for pages in 7 10; do
     small_disk $((pages * $(getconf PAGESIZE))) || break
     what="the disk is full at the start, with $pages pages"
     echo "- $what"
