@@ -117,8 +117,12 @@ static cairn_status unpack_run(cairn_run *run, const char *folder, cairn_unpack 
     size_t length, before = inside ? strlen(folder) + 1 : 0;
     const uint8_t *name = cairn_unpack_text(unpack, &length);
 
-    *run = (cairn_run){NULL, cairn_unpack_u64(unpack), cairn_unpack_u64(unpack), cairn_unpack_u64(unpack),
-                       cairn_unpack_u8(unpack) != 0, 0};
+    *run = (cairn_run){NULL,
+                       cairn_unpack_u64(unpack),
+                       cairn_unpack_u64(unpack),
+                       cairn_unpack_u64(unpack),
+                       cairn_unpack_u8(unpack) != 0,
+                       0};
     if (unpack->bad || length == 0 || memchr(name, '\0', length) != NULL) {
         return CAIRN_E_CORRUPT;
     }

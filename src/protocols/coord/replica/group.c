@@ -147,7 +147,8 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, void (
             check(context);
         }
         if (fd >= 0) {
-            status = cairn_publish_file(fd, draft, path, cairn_write_at(fd, text, strlen(text), 0, draft, error), error);
+            status =
+                cairn_publish_file(fd, draft, path, cairn_write_at(fd, text, strlen(text), 0, draft, error), error);
         }
     }
     free(text);

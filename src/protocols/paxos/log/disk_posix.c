@@ -33,7 +33,7 @@
 #define NAME_BYTES  64
 #define ZERO_BYTES  ((size_t)1 << 20)
 #define LOCK_NAME   "lock"
-#define IMAGE_NAME  "image" /* begins the names of files that are never written in place */
+#define IMAGE_NAME  "image"      /* begins the names of files that are never written in place */
 #define MAKING_NAME "making.tmp" /* a file before it is whole; one at a time is made */
 
 #define NOT_OPEN     (-1)
@@ -487,7 +487,8 @@ static cairn_status take_lock(posix_disk *disk, cairn_error *error)
     const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT, .fence = detach_files, .context = disk};
     char path[CAIRN_PATH_BYTES];
     cairn_error why;
-    const cairn_status status = cairn_lock_take_with(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), &options, &why);
+    const cairn_status status =
+        cairn_lock_take_with(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), &options, &why);
 
     if (status != CAIRN_OK) {
         return cairn_fail(error, status == CAIRN_E_AGAIN ? CAIRN_E_BUSY : status, "%s", why.text);
