@@ -24,17 +24,17 @@ set_limit() {
 
 vm_boot a
 inside 0 "load-modules xfs && truncate -s 320M /disk/image && mkfs.xfs -q /disk/image &&
-    mount -t xfs -o loop,usrquota,grpquota,prjquota /disk/image /mnt && install -d -o $vm_user /mnt/work &&
-    xfs_quota -x -c 'project -s -p /mnt/work 7' /mnt"
+    mount -t xfs -o loop,usrquota,grpquota,prjquota /disk/image /mnt && install -d -o $vm_user /mnt/job &&
+    xfs_quota -x -c 'project -s -p /mnt/job 7' /mnt"
 [ "$code" -eq 0 ] || give_up "no XFS with quotas"
-vm_begin a 'cd /mnt/work && cairn run -n 2 --dir dir --interval off -- site_tight_named 6 0 /tmp/end'
-inside "$vm_user" 'until cairn status --json /mnt/work/dir | grep -q computing; do sleep 1; done'
+vm_begin a 'cd /mnt/job && cairn run -n 2 --dir dir --interval off -- site_tight_named 6 0 /tmp/end'
+inside "$vm_user" 'until cairn status --json /mnt/job/dir | grep -q computing; do sleep 1; done'
 
 for quota in "user -u $vm_user" "group -g $vm_user" "project -p 7"; do
     read -r what flag id <<<"$quota"
     echo "- the $what's quota"
     set_limit "$flag bhard=11m $id"
-    inside "$vm_user" 'cairn snapshot /mnt/work/dir'
+    inside "$vm_user" 'cairn snapshot /mnt/job/dir'
     expect_code 73 "$what"
     expect_text "$room/inside" "needs 12.[0-9] MiB, and the $what's quota has [0-9.]+ MiB free" "$what"
     set_limit "$flag bhard=0 $id"
@@ -42,7 +42,7 @@ done
 
 echo "- a soft limit within its grace period"
 set_limit "-u bsoft=1m bhard=20m $vm_user"
-inside "$vm_user" 'cairn snapshot /mnt/work/dir && touch /tmp/end'
+inside "$vm_user" 'cairn snapshot /mnt/job/dir && touch /tmp/end'
 expect_code 0 "a soft limit"
 [ "$code" -eq 0 ] || report
 finish

@@ -18,8 +18,8 @@ start() {
     echo "${what:=scope $scope, --$3: $1}"
     writers=("${@:4}")
     rm -rf "$gates" && mkdir -m 755 "$gates"
-    vm_on a 'rm -rf /tmp/work /tmp/run; mkdir /tmp/work'
-    command="cd /tmp/work; $2 cairn run --$3 -n 1 --dir /tmp/run --interval off -- $tools/$program $gates 3 ${*:4}"
+    vm_on a 'rm -rf /tmp/files /tmp/run; mkdir /tmp/files'
+    command="cd /tmp/files; $2 cairn run --$3 -n 1 --dir /tmp/run --interval off -- $tools/$program $gates 3 ${*:4}"
     vm_begin a "$command"
 }
 
@@ -34,7 +34,7 @@ reach() {
 expect_lines() {
     local writer lines
     for writer in "${writers[@]}"; do
-        lines=$(vm_on a "uniq -c /tmp/work/$writer.0" | xargs)
+        lines=$(vm_on a "uniq -c /tmp/files/$writer.0" | xargs)
         [ "$lines" = "200 1 200 2 200 3" ] || fail "$what: $writer has $lines"
     done
 }
