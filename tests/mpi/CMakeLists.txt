@@ -59,7 +59,8 @@ endforeach()
 # The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
 add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_foundation_base> $<TARGET_OBJECTS:cairn_foundation_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)
-add_library(loopback_mpi MODULE libcairnmpi/loopback.c $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi_match>)
+add_library(loopback_mpi MODULE libcairnmpi/loopback.c $<TARGET_OBJECTS:cairn_mpi_front>
+            $<TARGET_OBJECTS:cairn_mpi_match>)
 target_link_libraries(loopback_mpi PRIVATE ground_floor cairn_flags MPI::MPI_C Threads::Threads m rt ${CMAKE_DL_LIBS})
 if(NOT CAIRN_SANITIZE) # clang leaves the sanitizers' functions to the program
   target_link_options(loopback_mpi PRIVATE LINKER:--no-undefined)

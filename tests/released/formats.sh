@@ -61,7 +61,8 @@ refused() {
     expect_code "$2" "$what"
     expect_text "$err" 'written by a newer Cairn' "$what"
     expect_no_text "$err" 'damaged|set aside' "$what"
-    [ "$(find "$1" -type f ! -name lock ! -name 'lease-*' -exec cksum {} + | sort)" = "$before" ] || fail "$what: changed"
+    [ "$(find "$1" -type f ! -name lock ! -name 'lease-*' -exec cksum {} + | sort)" = "$before" ] ||
+        fail "$what: changed"
 }
 # overwrite FILE OFFSET TEXT
 overwrite() {

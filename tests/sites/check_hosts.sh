@@ -50,7 +50,8 @@ heal two
 on one iptables -A INPUT -p tcp --dport 20000:20099 -j DROP
 on two iptables -A INPUT -p tcp --dport 20000:20099 -j DROP
 check "a firewall drops MPI's messages" --mode named --timeout 20 \
-    --mpirun-args '--mca pml ob1 --mca btl self,tcp --mca btl_tcp_port_min_v4 20000 --mca btl_tcp_port_range_v4 100' "$dir"
+    --mpirun-args '--mca pml ob1 --mca btl self,tcp --mca btl_tcp_port_min_v4 20000 --mca btl_tcp_port_range_v4 100' \
+    "$dir"
 expect_text "$lines" '^impossible (mpi|launcher) .*(no MPI message|hangs)' "$what"
 expect_code 1 "$what"
 heal one

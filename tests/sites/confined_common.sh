@@ -26,7 +26,8 @@ begin_confined() {
 }
 
 snapshot_confined() {
-    "${as_user[@]}" "$cairn" snapshot "$dir" >"$room/snapshot" 2>&1 || give_up "$what: no snapshot: $(<"$room/snapshot")"
+    "${as_user[@]}" "$cairn" snapshot "$dir" >"$room/snapshot" 2>&1 ||
+        give_up "$what: no snapshot: $(<"$room/snapshot")"
 }
 
 # Each writer's file has each line once.

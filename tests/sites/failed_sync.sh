@@ -58,7 +58,8 @@ without_syncs_of_directories() {
 run_if_case "$@"
 if [ "${1-}" = all ]; then
     for mode in undo transparent; do
-        side_by_side "ext4 $mode "{in_snapshot,"at_end "{result,at-exit},of_standard_output,without_syncs_of_directories}
+        side_by_side \
+            "ext4 $mode "{in_snapshot,"at_end "{result,at-exit},of_standard_output,without_syncs_of_directories}
     done
 else
     side_by_side "ext4 transparent in_snapshot" "ext4 undo at_end at-exit" "ext4 undo of_standard_output"

@@ -58,7 +58,8 @@ expect_text "$err" "warning: check of the memory: 100.0 MiB \(Slurm's limit\).*;
 expect_text "$room/other/log/site.json" '"verdict": "weaker"' "$what"
 
 limited '-f 65536 && export SLURM_MEM_PER_NODE=300'
-check "--json, the advice for the memory limit, and a DIR that does not exist" --json --mode named --mtbf 2h "$dir/new/run"
+check "--json, the advice for the memory limit, and a DIR that does not exist" \
+    --json --mode named --mtbf 2h "$dir/new/run"
 [ ! -e "$dir/new" ] || fail "$what: DIR was created"
 sed 's/^ *//; s/": /":/' "$out" | tr -d '\n' >"$room/json"
 for text in '^\{"format":1,.*\}$' '"modes":\{"named":"(ok|weaker)"\}' '"untried":\[\]' '"pidfd":(true|false)' \
@@ -159,7 +160,8 @@ fi
 
 what="the trial notices files that do not roll back"
 echo "- $what"
-run "$cairn" run -n 1 --dir "$room/trial" --interval 0.2 -- "$build/libexec/check/cairn-trial" "$room/trial" "$room/file"
+run "$cairn" run -n 1 --dir "$room/trial" --interval 0.2 -- \
+    "$build/libexec/check/cairn-trial" "$room/trial" "$room/file"
 expect_code 3 "$what"
 expect_text "$err" 'has not rolled back' "$what"
 

@@ -30,7 +30,8 @@ expect_nothing_left() {
 
 # with_mpirun COMMANDS OPTION...: a launcher that does only that.
 with_mpirun() {
-    printf '#!/bin/sh\n%s\n%s\n' "[ \"\$1\" != --version ] || exec $(command -v mpirun) --version" "$1" >"$room/path/mpirun"
+    printf '#!/bin/sh\n%s\n%s\n' "[ \"\$1\" != --version ] || exec $(command -v mpirun) --version" "$1" \
+        >"$room/path/mpirun"
     chmod +x "$room/path/mpirun"
     run env "PATH=$room/path:$PATH" "${check[@]}" "${@:2}"
     read_report "$out"

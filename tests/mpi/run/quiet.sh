@@ -54,7 +54,8 @@ check_operations() {
     expect_between '^pread64 lock$' 0 $((2 * renewals))
     # A leader that loses the CPU causes an election, which writes to the acceptors' logs.
     grep -Ev ' (status|status/(summary|wish|host-N)|log/alive|run.json|stop|transactions/N.log|seconds)$' \
-        "$room/counts" | grep -Ev ' (snapshot-requests$|lock$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
+        "$room/counts" |
+        grep -Ev ' (snapshot-requests$|lock$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
     [ ! -s "$room/others" ] || show=$room/others fail "$what: other files are used"
 }
 

@@ -40,7 +40,8 @@ __attribute__((constructor)) static void start(void)
         IF(BPF_JEQ, SYS_prctl, 5), LOAD(args[0]), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PR_SET_PTRACER, 2, 0),
             IF(BPF_JGE, FIRST_PRCTL, 1), FAIL(EINVAL), ALLOW,
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_setsockopt, 1, 0), IF(BPF_JEQ, SYS_getsockopt, 5),
-            LOAD(args[1]), IF(BPF_JEQ, SOL_SOCKET, 3), LOAD(args[2]), IF(BPF_JGE, FIRST_SOCKET_OPTION, 1), FAIL(ENOPROTOOPT),
+            LOAD(args[1]), IF(BPF_JEQ, SOL_SOCKET, 3),
+            LOAD(args[2]), IF(BPF_JGE, FIRST_SOCKET_OPTION, 1), FAIL(ENOPROTOOPT),
         ALLOW,
     };
     /* clang-format on */

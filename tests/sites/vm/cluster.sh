@@ -52,7 +52,8 @@ vm_write_etc() {
 vm_write_settings() {
     printf '%s=%q\n' build "$build" shared "$shared" user "$vm_user" >vm/settings
     {
-        printf 'export PATH=%q\n' "$build/bin:$jobs:$tools:/vm/bin:/usr/bin:/usr/sbin:$(echo /vm/tools{/usr,}/{s,}bin | tr ' ' :)"
+        printf 'export PATH=%q\n' \
+            "$build/bin:$jobs:$tools:/vm/bin:/usr/bin:/usr/sbin:$(echo /vm/tools{/usr,}/{s,}bin | tr ' ' :)"
         printf 'export shared=%q HOME=/home/user\n' "$shared"
         export -p | grep -E ' (FI_PROVIDER|HWLOC_[A-Z_]*|CAIRN_CHECK|OMPI_MCA_mpi_yield_when_idle)='
         echo 'export OMPI_MCA_pml=ob1 OMPI_MCA_btl=self,vader,tcp'
@@ -131,9 +132,10 @@ vm_start() {
     done
     # These only save time, or keep the kernel from taking a busy machine for a broken one.
     options='mitigations=off init_on_alloc=0 cryptomgr.notests no_timer_check tsc=reliable nosoftlockup'
+    options+=' ipv6.disable=1'
     env -C "$vm_state" "${vm_spawn[@]}" qemu-system-x86_64 -accel tcg,tb-size=256 -nodefaults -display none \
         -no-reboot -cpu "$vm_processor" -smp "$vm_cores" -m "$vm_megabytes" -kernel /dev/fd/3 -initrd "$name.initrd" \
-        -append "console=ttyS0 quiet panic=-1 ipv6.disable=1 $options name=$name address=10.77.0.$number $vm_kernel_options" \
+        -append "console=ttyS0 quiet panic=-1 $options name=$name address=10.77.0.$number $vm_kernel_options" \
         -serial "file:$name.console" -serial "pipe:$name" "${shares[@]}" \
         -drive "file=$name.disk,format=raw,if=virtio,cache=unsafe" \
         -netdev stream,id=net,server=off,addr.type=unix,addr.path=switch \
@@ -159,7 +161,8 @@ vm_boot() {
         vm_start "$guest"
     done
     for guest; do
-        until_true 60 vm_has_booted "$guest" && vm_is_on "$guest" || show=$vm_state/$guest.log give_up "$guest does not boot"
+        until_true 60 vm_has_booted "$guest" && vm_is_on "$guest" ||
+            show=$vm_state/$guest.log give_up "$guest does not boot"
     done
 }
 
