@@ -28,6 +28,7 @@
 #define CAIRN_SNAPSHOT_PART_H
 
 #include "foundation/base/limits.h"
+#include "foundation/base/byte_source.h"
 #include "foundation/sealed/seal.h"
 #include "foundation/sealed/unfreed.h"
 
@@ -51,6 +52,8 @@ typedef struct cairn_state {
     uint64_t offset[CAIRN_DIMENSIONS_MAX];
     const void *data; /* borrowed for writing; NULL from a reader */
     uint64_t bytes;   /* product of shape times element size      */
+    /* If this is not NULL, a writer takes the bytes from it, and not from `data`. */
+    const cairn_byte_source *source;
 } cairn_state;
 
 typedef struct cairn_in_flight {
