@@ -131,6 +131,14 @@ void cairn_config_set_default(cairn_config variable, const char *value)
     (void)setenv(definitions[variable].name, value, 0);
 }
 
+double cairn_config_end_time(void)
+{
+    double slurm = 0;
+
+    (void)cairn_parse_real(getenv("SLURM_JOB_END_TIME"), 0, 1e12, &slurm);
+    return cairn_config_number(CONFIG_END_TIME, slurm);
+}
+
 void cairn_choose_checks(void)
 {
     cairn_cores_are_checked = cairn_cores_are_checked || cairn_config_equals(CONFIG_CHECK, "1");

@@ -3,12 +3,10 @@
  * The job may request a stop too, and ask whether one is due. */
 #include "rank/snapshot/checkpoint_parts.h"
 
-#include "foundation/base/parse.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 static bool is_lost(const void *context, uint32_t rank)
 {
@@ -84,8 +82,8 @@ cairn_status cairn_stop_start(cairn_process *p, cairn_error *error)
 {
     stopping *own = &p->checkpoint->stopping;
 
-    (void)cairn_parse_real(getenv("SLURM_JOB_END_TIME"), 0, 1e12, &own->end_time);
-    return cairn_config_read(CONFIG_END_TIME, &own->end_time, error);
+    own->end_time = cairn_config_end_time();
+    return cairn_config_read(CONFIG_END_TIME, &own->end_time, error); /* for an invalid value */
 }
 
 double cairn_seconds_left(const cairn_process *p)

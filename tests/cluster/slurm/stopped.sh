@@ -55,6 +55,21 @@ cancelled() {
     took "in the same DIR"
 }
 
+slow_snapshots() {
+    local what="slow snapshots: the last one begins early, by Slurm's limit"
+    echo "- $what"
+    snapshot_of bank --time=10 -- "${slow[@]}"
+    stop_from head
+    await 20 "$what" is_over
+    run "$cairn" stop --withdraw "$dir"
+    sed -i '/"event":"snapshot"/s/"count":[0-9]*/"count":1/; s/"duration":[^,}]*/"duration":600/' \
+        "$dir/log/events.jsonl"
+    CAIRN_REQUEUES=0 CAIRN_DIR=$dir submit bank --time=10 -- "${slow[@]}"
+    await 40 "$what" says 'stopped after a last snapshot; not requeued: .* CAIRN_REQUEUES is 0'
+    expect_text "$log" 'the allocation ends in [0-9]+ min.*, and a snapshot has taken 10 min' "$what"
+    took "$what"
+}
+
 service() {
     echo "- the coordination service"
     submit coord --
@@ -74,4 +89,5 @@ beside requeued ""
 beside requeued by_srun
 beside told_to_stop
 beside cancelled
+beside slow_snapshots
 beside service

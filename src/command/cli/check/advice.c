@@ -1,6 +1,7 @@
 /* From the speed of DIR to the time of a snapshot, and from that to the options of a run. */
 #include "command/cli/check/check.h"
 
+#include "command/supervisor/monitor/stop/time_limit.h"
 #include "foundation/base/duration.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"
@@ -10,8 +11,6 @@
 #define MTBF_DEFAULT 86400.0
 /* A stop completes the snapshot that is under way, and then takes the last one. A third is for
  * times when others use the file system. */
-#define GRACE_SNAPSHOTS    3
-#define STEP_SECONDS       30      /* to reach a safe point */
 #define REQUEUE_SECONDS    30      /* for the ranks to exit, and the script to requeue the job */
 #define SIGNAL_SECONDS_MAX 65535.0 /* Slurm's limit */
 
@@ -59,7 +58,7 @@ void check_advise(check *c)
     if (written == 0) {
         return;
     }
-    const double grace = round_up(GRACE_SNAPSHOTS * cost + STEP_SECONDS);
+    const double grace = round_up(cairn_time_limit_advice(cost));
     /* The memory limit is only an upper bound of what a job saves, so it decides no verdict. */
     const bool is_slow = c->settings->memory > 0 && (cairn_interval_floor(cost, limits.share) >
                                                          fmax(cairn_interval_daly(cost, mtbf), limits.shortest) ||
@@ -99,6 +98,6 @@ void check_print_advice(const json_t *advice)
            json_is_true(json_object_get(advice, "memory_is_limit")) ? " (the limit; see --memory)" : "", cost, speed);
     printf("  %-21s  for cairn run, if the job fails once in %s (see --mtbf)\n", option[0], mtbf);
     printf("  %-21s  for cairn run, or CAIRN_GRACE in the batch scripts: %d snapshots + %d s\n", option[1],
-           GRACE_SNAPSHOTS, STEP_SECONDS);
+           CAIRN_GRACE_SNAPSHOTS, CAIRN_GRACE_STEP_SECONDS);
     printf("  %-21s  for sbatch: the grace + %d s\n", option[2], REQUEUE_SECONDS);
 }

@@ -4,9 +4,12 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <math.h>
 
 #define JOB_NAME_BYTES 64
 
@@ -93,6 +96,27 @@ bool cairn_slurm_parse_failed_node(const char *line, char name[CAIRN_HOST_NAME_B
     return take_word(&line, name, CAIRN_HOST_NAME_BYTES) && take_word(&line, state, CAIRN_NODE_STATE_BYTES) &&
            line[strspn(line, " \t\r\n")] == '\0' &&
            (strchr(state, '*') != NULL || cairn_starts_with(state, "down") || cairn_starts_with(state, "fail"));
+}
+
+bool cairn_slurm_parse_time_left(const char *text, double *seconds)
+{
+    uint64_t number = 0;
+    double sum = 0;
+
+    if (cairn_starts_with(text, "UNLIMITED")) {
+        *seconds = HUGE_VAL;
+        return true;
+    }
+    for (bool has_colon = false; cairn_take_u64(&text, &number); text++) {
+        sum += (double)number;
+        if (*text != '-' && *text != ':') {
+            *seconds = sum;
+            return has_colon && (*text == '\0' || isspace((unsigned char)*text));
+        }
+        has_colon = *text == ':';
+        sum *= has_colon ? 60 : 24;
+    }
+    return false;
 }
 
 /* "pmix" and "pmix_v4" count as words of their own, but not inside the path in an error message. */
@@ -210,6 +234,21 @@ bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts 
         find_unresponsive(hosts, console);
     }
     return hosts->lost.count > known;
+}
+
+double cairn_allocation_seconds_left(void)
+{
+    char job[JOB_NAME_BYTES];
+    char *const output = name_job(job) ? query(CAIRN_ARGV("squeue", "--noheader", "--jobs", job, "--format=%L")) : NULL;
+    double left = 0;
+    const bool has_responded = output != NULL && cairn_slurm_parse_time_left(output, &left);
+
+    free(output);
+    if (has_responded) {
+        return left;
+    }
+    const double end = cairn_config_end_time();
+    return end > 0 ? end - cairn_clock_seconds(CLOCK_REALTIME) : HUGE_VAL;
 }
 
 void cairn_slurm_set_comment(const char *text)

@@ -23,6 +23,10 @@ cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation,
  * Returns whether any of them is new. */
 bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts *hosts, cairn_console *console);
 
+/* The seconds until the allocation ends, as Slurm says now, or else as the environment does.
+ * HUGE_VAL: there is no limit, or it is unknown. */
+double cairn_allocation_seconds_left(void);
+
 /* Whether Slurm has requeued this job at least once. */
 bool cairn_slurm_was_requeued(void);
 /* Sets the job's comment, which squeue shows, unless the user has set one. Does not wait for Slurm:
@@ -33,6 +37,8 @@ void cairn_slurm_set_comment(const char *text);
 #define CAIRN_NODE_STATE_BYTES 64
 bool cairn_slurm_parse_failed_node(const char *line, char name[CAIRN_HOST_NAME_BYTES],
                                    char state[CAIRN_NODE_STATE_BYTES]);
+/* Parses the output of `squeue --format=%L`: [[DAYS-]HOURS:]MINUTES:SECONDS, or UNLIMITED. */
+bool cairn_slurm_parse_time_left(const char *text, double *seconds);
 /* Whether the output of `srun --mpi=list` offers PMIx. */
 bool cairn_slurm_lists_pmix(const char *text);
 

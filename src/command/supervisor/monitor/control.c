@@ -1,11 +1,13 @@
 #include "command/supervisor/monitor/control.h"
 
+#include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stacks_request.h"
 #include "foundation/rundir/requests/stop_request.h"
 
 #include <errno.h>
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -67,6 +69,7 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
         (void)sigaddset(&handled, SIGHUP);
     }
     (void)signal(SIGPIPE, SIG_IGN);
+    control->time_limit.read_seconds_left = cairn_allocation_seconds_left;
     /* Ranks that lose their launcher become children of the supervisor, which reaps them. */
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     control->signals =
@@ -85,6 +88,22 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
     }
 }
 
+static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, double now)
+{
+    return (cairn_time_limit_facts){.now = now,
+                                    .grace = control->options->grace,
+                                    .snapshot_seconds = cairn_snapshot_seconds(&control->console->record.events)};
+}
+
+static void request_shutdown(cairn_monitor_control *control, double now)
+{
+    const cairn_time_limit_facts facts = facts_at(control, now);
+
+    control->shutdown.phase = CAIRN_SHUTDOWN_REQUESTED;
+    control->shutdown.requested_at = now;
+    control->shutdown.grace = cairn_time_limit_grace(&control->time_limit, &facts);
+}
+
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
@@ -95,12 +114,13 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
         if (info.ssi_signo == SIGUSR1) {
             control->snapshot_requested = true;
         } else if (info.ssi_signo != SIGCHLD) {
+            const bool is_expected = shutdown->by_time_limit && !shutdown->by_signal; /* Slurm's --signal */
+
             shutdown->by_signal = true;
             if (shutdown->phase == CAIRN_SHUTDOWN_NONE) {
-                shutdown->phase = CAIRN_SHUTDOWN_REQUESTED;
-                shutdown->requested_at = now;
+                request_shutdown(control, now);
                 is_new = true;
-            } else if (info.ssi_signo != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS) {
+            } else if (!is_expected && info.ssi_signo != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS) {
                 shutdown->phase = CAIRN_SHUTDOWN_FORCED;
             }
         }
@@ -120,16 +140,61 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
     if (kind == CAIRN_STOP_NONE) {
         return false;
     }
-    shutdown->phase = CAIRN_SHUTDOWN_REQUESTED;
-    shutdown->requested_at = now;
+    request_shutdown(control, now);
     shutdown->by_command = kind == CAIRN_STOP_FOR_GOOD;
     (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s (%s); ",
                    shutdown->by_command ? "stop requested by `cairn stop`" : "another `cairn run` is taking over", by);
     return true;
 }
 
+static void warn_of_grace(const cairn_monitor_control *control, double snapshot_seconds)
+{
+    char took[CAIRN_DURATION_BYTES];
+
+    cairn_console_print(control->console,
+                        "warning: a snapshot has taken %s, so the last one may not fit into the grace period of %g s; "
+                        "give --grace %.0f%s",
+                        cairn_format_duration(took, snapshot_seconds), control->options->grace,
+                        cairn_time_limit_advice(snapshot_seconds),
+                        isfinite(control->time_limit.end) ? ". Before the time limit it will begin early enough" : "");
+}
+
+bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+    cairn_time_limit_facts facts = facts_at(control, now);
+    char times[2][CAIRN_DURATION_BYTES];
+
+    facts.is_periodic = is_periodic;
+    switch (shutdown->phase == CAIRN_SHUTDOWN_NONE ? cairn_time_limit_check(&control->time_limit, &facts)
+                                                   : CAIRN_TIME_LIMIT_WAIT) {
+    case CAIRN_TIME_LIMIT_WAIT:
+        break;
+    case CAIRN_TIME_LIMIT_WARN:
+        warn_of_grace(control, facts.snapshot_seconds);
+        break;
+    case CAIRN_TIME_LIMIT_MEASURE:
+        cairn_console_print(control->console, "half of the allocation is over: taking a first snapshot, to measure "
+                                              "how early the last one must begin");
+        control->snapshot_requested = true;
+        break;
+    case CAIRN_TIME_LIMIT_STOP:
+        request_shutdown(control, now);
+        shutdown->by_time_limit = true;
+        (void)snprintf(shutdown->requester, sizeof shutdown->requester,
+                       "the allocation ends in %s, and a snapshot has taken %s; ",
+                       cairn_format_duration(times[0], fmax(control->time_limit.end - now, 0)),
+                       cairn_format_duration(times[1], facts.snapshot_seconds));
+        return true;
+    }
+    return false;
+}
+
 const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
 {
+    if (shutdown->by_time_limit) {
+        return "the time limit was near";
+    }
     if (shutdown->requester[0] != '\0') {
         return shutdown->by_command ? "requested by `cairn stop`" : "another `cairn run` has taken over";
     }
@@ -141,7 +206,7 @@ void cairn_monitor_control_announce(const cairn_monitor_control *control, const 
     const char *const requester = control->shutdown.requester;
     const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
 
-    cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->options->grace,
+    cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->shutdown.grace,
                         requester[0] == '\0' ? "; a second signal kills the job" : "");
 }
 

@@ -1,8 +1,9 @@
 /* Requests that reach the supervisor from outside, during launches and between them: signals, and
- * the file DIR/stop (rundir/requests/stop_request.h). */
+ * the file DIR/stop (rundir/requests/stop_request.h). The end of the allocation acts like one. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
+#include "command/supervisor/monitor/stop/time_limit.h"
 #include "command/supervisor/options.h"
 #include "foundation/os/lock.h"
 
@@ -20,9 +21,11 @@ typedef enum cairn_shutdown_phase {
 typedef struct cairn_shutdown {
     cairn_shutdown_phase phase;
     double requested_at;
+    double grace;         /* seconds from then until it is forced */
     char requester[200];  /* for messages; "" for a signal */
     bool by_signal;       /* which the ranks may have received too */
     bool by_command;      /* `cairn stop`: a batch script does not requeue the job */
+    bool by_time_limit;   /* the end of the allocation is near */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
 } cairn_shutdown;
 
@@ -36,6 +39,7 @@ typedef struct cairn_monitor_control {
     int signals;       /* readable when a signal is pending, SIGCHLD included */
     bool snapshot_requested;
     cairn_shutdown shutdown;
+    cairn_time_limit time_limit;
 } cairn_monitor_control;
 
 /* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */
@@ -48,10 +52,12 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
 /* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
 void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 
-/* These two return true if a shutdown has just been requested. The caller then announces it. */
+/* These three return true if a shutdown has just been requested. The caller then announces it. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
 /* Checks DIR/stop. */
 bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
+/* Call it while the ranks compute. It may also print a warning, or request a snapshot. */
+bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
 

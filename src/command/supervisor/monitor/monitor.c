@@ -226,7 +226,7 @@ static void advance_shutdown(cairn_monitor *m, double now)
             cairn_processes_end_late_ranks(cairn_run_key_of(plan));
         }
     }
-    if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > plan->options->grace) {
+    if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > shutdown->grace) {
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
     }
 }
@@ -329,11 +329,17 @@ static void warn_if_unwatched(cairn_monitor *m, bool is_due)
     }
 }
 
+static bool is_out_of_time(cairn_monitor *m, double now)
+{
+    return m->history.is_computing &&
+           cairn_monitor_control_check_time(m->control, m->evidence.ranks.published.history.period > 0, now);
+}
+
 static void tick(cairn_monitor *m, double now)
 {
     cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
     cairn_launch_events_update(&m->history, &m->evidence, false);
-    if (cairn_monitor_control_poll(m->control, now)) {
+    if (cairn_monitor_control_poll(m->control, now) || is_out_of_time(m, now)) {
         announce_shutdown(m);
     }
     forward_requests(m);

@@ -1,0 +1,105 @@
+#include "command/supervisor/monitor/stop/time_limit.h"
+
+#include <math.h>
+
+#define RECENT_SNAPSHOTS  32    /* incremental snapshots write every block within so many */
+#define STOP_SNAPSHOTS    2     /* one that is under way, and the last one */
+#define KILL_WAIT_SECONDS 30.0  /* Slurm's default, from SIGTERM at the time limit to SIGKILL */
+#define REQUEUE_SECONDS   10.0  /* for the ranks to exit, and the script to requeue the job */
+#define SHORT_JOB_SECONDS 60.0  /* so long a job runs before its end is looked up to measure */
+#define REREAD_SECONDS    600.0 /* an administrator may change the limit */
+
+double cairn_snapshot_seconds(const cairn_run_events *events)
+{
+    double longest = 0;
+    uint64_t seen = 0;
+
+    for (size_t i = events->count; i > 0 && seen < RECENT_SNAPSHOTS; i--) {
+        const cairn_run_event *const event = &events->of[i - 1];
+
+        if (event->kind == RUN_EVENT_SNAPSHOT && event->level == RUN_LEVEL_SHARED && event->count > 0) {
+            longest = fmax(longest, event->duration / (double)event->count);
+            seen += event->count;
+        }
+    }
+    return longest;
+}
+
+double cairn_time_limit_advice(double snapshot_seconds)
+{
+    return ceil((CAIRN_GRACE_SNAPSHOTS * snapshot_seconds) + CAIRN_GRACE_STEP_SECONDS);
+}
+
+/* Faster snapshots fit after the signal that announces the end, so such a job waits for that. */
+static bool is_slow(const cairn_time_limit_facts *facts)
+{
+    return facts->grace > 0 && STOP_SNAPSHOTS * facts->snapshot_seconds > fmin(facts->grace, KILL_WAIT_SECONDS);
+}
+
+/* In a short allocation the job computes for half of the time that one snapshot leaves. Otherwise
+ * each of its starts would stop at once. */
+static double stop_time(const cairn_time_limit *limit, double snapshot_seconds)
+{
+    const double early = limit->end - REQUEUE_SECONDS - cairn_time_limit_advice(snapshot_seconds);
+    const double latest = limit->end - REQUEUE_SECONDS - snapshot_seconds;
+
+    return fmax(early, (limit->began + latest) / 2);
+}
+
+static void read_end(cairn_time_limit *limit, double now)
+{
+    limit->end = now + limit->read_seconds_left();
+    limit->read_at = now;
+}
+
+static bool is_time_to_stop(cairn_time_limit *limit, const cairn_time_limit_facts *facts)
+{
+    if (limit->read_at <= 0 || facts->now - limit->read_at > REREAD_SECONDS ||
+        facts->now >= stop_time(limit, facts->snapshot_seconds)) {
+        read_end(limit, facts->now);
+    }
+    return facts->now >= stop_time(limit, facts->snapshot_seconds);
+}
+
+static bool is_time_to_measure(cairn_time_limit *limit, const cairn_time_limit_facts *facts)
+{
+    if (limit->has_measured || !facts->is_periodic || facts->now - limit->began < SHORT_JOB_SECONDS) {
+        return false;
+    }
+    if (limit->read_at <= 0) {
+        read_end(limit, facts->now);
+    }
+    limit->has_measured = facts->now >= (limit->began + limit->end) / 2;
+    return limit->has_measured;
+}
+
+cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const cairn_time_limit_facts *facts)
+{
+    const double seconds = facts->snapshot_seconds;
+
+    limit->began = limit->began > 0 ? limit->began : facts->now;
+    if (seconds <= 0) {
+        return is_time_to_measure(limit, facts) ? CAIRN_TIME_LIMIT_MEASURE : CAIRN_TIME_LIMIT_WAIT;
+    }
+    if (!is_slow(facts)) {
+        return CAIRN_TIME_LIMIT_WAIT;
+    }
+    if (is_time_to_stop(limit, facts)) {
+        return CAIRN_TIME_LIMIT_STOP;
+    }
+    if (STOP_SNAPSHOTS * seconds > facts->grace && seconds > 2 * limit->warned_of) {
+        limit->warned_of = seconds;
+        return CAIRN_TIME_LIMIT_WARN;
+    }
+    return CAIRN_TIME_LIMIT_WAIT;
+}
+
+double cairn_time_limit_grace(const cairn_time_limit *limit, const cairn_time_limit_facts *facts)
+{
+    if (!is_slow(facts) || limit->read_at <= 0 || !isfinite(limit->end)) {
+        return facts->grace;
+    }
+    const double left = floor(limit->end - REQUEUE_SECONDS - facts->now);
+
+    return fmax(facts->grace, fmin(cairn_time_limit_advice(facts->snapshot_seconds), left));
+}
