@@ -7,6 +7,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "rank/runtime/allowance.h"
 #include "rank/runtime/modules.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
@@ -51,6 +52,7 @@ static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, 
         status = cairn_spawned_join(p);
     }
     if (status == CAIRN_OK) {
+        cairn_allowance_start(p);
         status = cairn_standstill_open(p);
     }
     return status == CAIRN_OK ? cairn_tracing_start(p) : status;
@@ -104,6 +106,7 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
         status = cairn_open_run(p, &latest);
     }
     if (status == CAIRN_OK) {
+        cairn_allowance_start(p);
         status = cairn_standstill_open(p);
     }
     if (status == CAIRN_OK) {

@@ -1,14 +1,17 @@
 /* Goal: a process knows what it may take, on a bare host and under the limits of either version of control groups.
  * Method: small trees that stand for /proc and /sys. */
 #include "foundation/os/durable.h"
-#include "foundation/os/memory/available.h"
+#include "foundation/os/memory/margin.h"
 #include "foundation/os/path.h"
 #include "support/unit.h"
 
 #include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+#define MIB ((uint64_t)1 << 20)
 
 static char root[] = "/tmp/cairn-unit-memory-XXXXXX";
 
@@ -42,6 +45,10 @@ static void groups_of_version_2(void)
     CU_ASSERT(cairn_memory_available(root) == 2000000);
     put("sys/fs/cgroup/job/memory.stat", "anon 1500000\nfile 1500000\ninactive_file 900000\nactive_file 600000\n");
     CU_ASSERT(cairn_memory_available(root) == 3500000);
+    put("sys/fs/cgroup/job/memory.stat", "inactive_file 1500000\nfile_dirty 400000\nfile_writeback 100000\n");
+    CU_ASSERT(cairn_memory_available(root) == 3000000);
+    put("sys/fs/cgroup/job/step/memory.high", "1200000\n");
+    CU_ASSERT(cairn_memory_available(root) == 200000);
     put("sys/fs/cgroup/job/step/memory.max", "900000\n"); /* more than there may be */
     CU_ASSERT(cairn_memory_available(root) == 1);
     put("proc/self/cgroup", "0::/\n");
@@ -61,6 +68,58 @@ static void groups_of_version_1(void)
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "7000000\n");
     put("sys/fs/cgroup/memory/memory.stat", "active_file 1\ntotal_inactive_file 200000\ntotal_active_file 100000\n");
     CU_ASSERT(cairn_memory_available(root) == 6300000);
+    put("sys/fs/cgroup/memory/memory.stat", "hierarchical_memory_limit 5000000\n"); /* of an invisible group */
+    CU_ASSERT(cairn_memory_available(root) == 4000000);
+    put("sys/fs/cgroup/memory/memory.stat", "");
+}
+
+static void other_mount_points(void)
+{
+    put("proc/self/cgroup", "0::/pod/job/step\n");
+    put("proc/self/mountinfo", "1 0 0:1 / /v1 rw - cgroup cgroup rw,memory\n"
+                               "2 0 0:2 /po /other rw - cgroup2 cgroup2 rw\n"
+                               "3 0 0:2 /pod /my\\040groups rw shared:9 - cgroup2 cgroup2 rw\n"
+                               "4 0 0:2 /pod/job/step /step rw - cgroup2 cgroup2 rw\n");
+    put("my groups/job/memory.max", "700\n");
+    put("my groups/job/memory.current", "200\n");
+    CU_ASSERT(cairn_memory_available(root) == 500);
+    put("proc/self/cgroup", "4:memory:/job\n0::/pod/job/step\n");
+    put("v1/job/memory.limit_in_bytes", "900\n");
+    put("v1/job/memory.usage_in_bytes", "100\n");
+    CU_ASSERT(cairn_memory_available(root) == 800);
+    put("proc/self/cgroup", "4:memory:/../v1/job\n"); /* outside the namespace */
+    CU_ASSERT(cairn_memory_available(root) == UINT64_C(8192000000));
+    put("proc/self/mountinfo", "");
+}
+
+static cairn_memory_spare spare_for(uint32_t ranks)
+{
+    const cairn_memory_bounds bounds = cairn_memory_bounds_read(root, &(cairn_memory_group){0});
+
+    return cairn_memory_spare_of(&bounds, ranks);
+}
+
+static void margins(void)
+{
+    put("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 4194304 kB\nDirty: 1048576 kB\n");
+    CU_ASSERT(spare_for(4).resident == (3072 - 1024 - 64) * MIB && !spare_for(4).is_short);
+    CU_ASSERT(spare_for(4).mappable == UINT64_MAX);
+    CU_ASSERT(spare_for(64).step * 64 == 512 * MIB);
+    put("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 1048576 kB\n");
+    CU_ASSERT(spare_for(4).resident == 0 && !spare_for(4).is_short);
+    put("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 262144 kB\n"
+                        "CommitLimit: 8388608 kB\nCommitted_AS: 4194304 kB\n");
+    CU_ASSERT(spare_for(4).is_short && spare_for(4).mappable == UINT64_MAX);
+    put("proc/sys/vm/overcommit_memory", "2\n");
+    CU_ASSERT(spare_for(4).mappable == (4096 - 512 - 64) / 8 * MIB);
+    put("proc/sys/vm/overcommit_memory", "0\n");
+
+    /* So high that a sanitizer's mappings still fit. */
+    const struct rlimit limit = {.rlim_cur = (rlim_t)1 << 60, .rlim_max = RLIM_INFINITY};
+
+    put("proc/self/status", "VmSize: 562949953421312 kB\n"); /* half of that */
+    CU_ASSERT_FATAL(setrlimit(RLIMIT_AS, &limit) == 0);
+    CU_ASSERT(spare_for(4).mappable == ((limit.rlim_cur / 16 * 7) - (16 * MIB)) / 2);
 }
 
 static void kills(void)
@@ -80,6 +139,11 @@ static void kills(void)
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
     put("sys/fs/cgroup/memory/job/memory.oom_control", "oom_kill_disable 0\nunder_oom 0\noom_kill 1\n");
     CU_ASSERT(cairn_memory_kills_read(root).count == 1 && cairn_memory_kills_read(root).limit == 0);
+
+    put("proc/vmstat", "pgfault 7\noom_kill 4\n");
+    CU_ASSERT(cairn_memory_kills_read(root).count == 1);
+    put("proc/self/cgroup", "0::/\n"); /* no group counts them */
+    CU_ASSERT(cairn_memory_kills_read(root).count == 4);
 }
 
 static int remove_one(const char *path, const struct stat *about, int type, struct FTW *where)
@@ -102,4 +166,5 @@ static void end(void)
 }
 
 UNIT_MAIN("memory", {"a folder", begin}, {"a bare host", a_bare_host}, {"groups of version 2", groups_of_version_2},
-          {"groups of version 1", groups_of_version_1}, {"kills", kills}, {"this host, and the end", end})
+          {"groups of version 1", groups_of_version_1}, {"other mount points", other_mount_points},
+          {"margins", margins}, {"kills", kills}, {"this host, and the end", end})

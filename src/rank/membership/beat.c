@@ -14,6 +14,7 @@
 #include "rank/coord/consensus.h"
 #include "rank/membership/launch_history.h"
 #include "rank/membership/result.h"
+#include "rank/runtime/allowance.h"
 
 #include <errno.h>
 #include <math.h>
@@ -351,7 +352,8 @@ void cairn_report_memory_kill(const cairn_process *p)
 {
     char text[CAIRN_MEMORY_KILL_BYTES];
 
-    if (cairn_memory_kill_claim(p->dir, text)) {
+    if (cairn_memory_kill_claim(p->dir, p->run, text)) {
+        cairn_allowance_note_failure();
         fprintf(stderr, "cairn: %s\n", text);
     }
 }
@@ -393,7 +395,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     if (p->incarnation > 0) {
         cairn_report_memory_kill(p);
     } else { /* a kill from before the first launch is not this run's */
-        (void)cairn_memory_kill_claim(p->dir, (char[CAIRN_MEMORY_KILL_BYTES]){0});
+        cairn_memory_kill_ignore(p->dir);
     }
     state.process = p;
     cairn_beat_at_exit();

@@ -1,5 +1,6 @@
 /* Who this process is and how it stands: what the modules above read in cairn_process, and change by
  * these functions only; and the way in and out. */
+#include "rank/runtime/allowance.h"
 #include "rank/runtime/runtime_parts.h"
 
 #include "foundation/rundir/paths.h"
@@ -139,6 +140,7 @@ void cairn_set_rank(cairn_process *p, uint32_t peer, uint32_t rank)
 void cairn_set_incarnation(cairn_process *p, uint32_t incarnation)
 {
     p->incarnation = incarnation;
+    cairn_allowance_note_failure();
 }
 
 void cairn_set_started(cairn_process *p)

@@ -82,7 +82,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     }
     m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
     beat_file_prepare(options->dir);
-    (void)cairn_memory_kill_claim(options->dir, (char[CAIRN_MEMORY_KILL_BYTES]){0}); /* not this launch's */
+    cairn_memory_kill_ignore(options->dir);
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
     return m;
 }
@@ -523,7 +523,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
-    if (cairn_memory_kill_claim(monitor->requests.dir, memory_kill)) {
+    if (cairn_memory_kill_claim(monitor->requests.dir, monitor->evidence.plan->run_id, memory_kill)) {
         cairn_console_print(monitor->console, "%s", memory_kill);
     }
 

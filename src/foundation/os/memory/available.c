@@ -1,168 +1,208 @@
 #include "foundation/os/memory/available.h"
 
 #include "foundation/base/checksum.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 
-#include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 
-/* How the two versions of control groups call the same things. */
-typedef struct kind {
-    const char *mount, *limit, *usage;
-    const char *files[2]; /* of memory.stat: pages of files, which the kernel gives back first */
-    const char *events;   /* has the line oom_kill, since Linux 4.13 */
-} kind;
+#define KIB               1024
+#define NO_LIMIT          (UINT64_C(1) << 62) /* and above, in version 1 */
+#define STRICT_OVERCOMMIT 2
 
-static const kind v1 = {"/sys/fs/cgroup/memory",
-                        "memory.limit_in_bytes",
-                        "memory.usage_in_bytes",
-                        {"total_active_file", "total_inactive_file"},
-                        "memory.oom_control"};
-static const kind v2 = {
-    "/sys/fs/cgroup", "memory.max", "memory.current", {"active_file", "inactive_file"}, "memory.events"};
+/* How the two versions of control groups name the same things. */
+typedef struct group_files {
+    const char *limit, *usage;
+    const char *other_limit, *other_usage; /* with swap space; or where the group is throttled */
+    const char *cache[2], *unwritten[2];   /* lines of memory.stat */
+    const char *events;                    /* has the line oom_kill, since Linux 4.13 */
+} group_files;
 
-#define V1_NO_LIMIT (UINT64_C(1) << 62) /* and above */
+static const group_files versions[] = {[1] = {"memory.limit_in_bytes",
+                                              "memory.usage_in_bytes",
+                                              "memory.memsw.limit_in_bytes",
+                                              "memory.memsw.usage_in_bytes",
+                                              {"total_active_file", "total_inactive_file"},
+                                              {"total_dirty", "total_writeback"},
+                                              "memory.oom_control"},
+                                       [2] = {"memory.max",
+                                              "memory.current",
+                                              "memory.high",
+                                              "memory.current",
+                                              {"active_file", "inactive_file"},
+                                              {"file_dirty", "file_writeback"},
+                                              "memory.events"}};
 
-/* The number behind a name, or with NULL at the beginning. false: there is none, or "max". */
-static bool read_number(const char *path, const char *name, uint64_t *number)
+static uint64_t minus(uint64_t a, uint64_t b)
 {
-    char text[8192];
-    const char *at = text;
-
-    (void)cairn_file_read_start(path, text, sizeof text);
-    while (name != NULL && at != NULL && !(cairn_take_text(&at, name) && (cairn_take_text(&at, ":") || *at == ' '))) {
-        at = strchr(at, '\n');
-        at = at == NULL ? NULL : at + 1;
-    }
-    return cairn_take_spaces(&at) && cairn_take_u64(&at, number);
+    return a > b ? a - b : 0;
 }
 
-static bool read_of_group(const char *group, const char *file, const char *name, uint64_t *number)
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void read_counters(const char *directory, const char *file, char text[static CAIRN_COUNTERS_BYTES])
 {
     char path[CAIRN_PATH_BYTES];
 
-    return read_number(cairn_path_join(path, group, file), name, number);
+    (void)cairn_file_read_start(cairn_path_join(path, directory, file), text, CAIRN_COUNTERS_BYTES);
 }
 
-/* ---------------------------------------------------------------- this process's groups */
-
-typedef void group_visitor(const char *group, const kind *k, bool is_own, void *context);
-
-/* A group and all above it. In a container the path may be the host's, of which only the upper end is there. */
-static void visit_upwards(const char *root, const kind *k, const char *path, group_visitor *visit, void *context)
+static uint64_t read_limit(const cairn_memory_group *group, const char *file, const char *name)
 {
-    char group[CAIRN_PATH_BYTES];
-    size_t top = strlen(root) + strlen(k->mount);
-    bool is_own = true;
+    uint64_t limit = 0;
 
-    if (cairn_path_format(group, NULL, "%s%s%s", root, k->mount, path) != CAIRN_OK) {
-        return;
-    }
-    for (char *slash = group + strlen(group); slash != NULL && slash >= group + top; slash = strrchr(group, '/')) {
-        *slash = '\0';
-        visit(group, k, is_own, context);
-        is_own = false;
-    }
+    return cairn_counter_read(group->path, file, name, &limit) && limit < NO_LIMIT ? limit : UINT64_MAX;
 }
 
-/* Of lines "4:cpu,memory:/path", and "0::/path" for v2. */
-static const kind *kind_of(const char *controllers, size_t bytes)
+/* In a container, version 1 still tells the limit of the groups above the mount point. */
+static uint64_t hard_limit(const cairn_memory_group *group)
 {
-    const char *at = strstr(controllers, "memory");
+    const uint64_t own = read_limit(group, versions[group->version].limit, NULL);
 
-    return bytes == 0 ? &v2 : at != NULL && at < controllers + bytes ? &v1 : NULL;
+    return group->version == 1 && group->path[group->mount_bytes] == '\0'
+               ? smaller(own, read_limit(group, "memory.stat", "hierarchical_memory_limit"))
+               : own;
 }
 
-static void visit_groups(const char *root, group_visitor *visit, void *context)
+/* ---------------------------------------------------------------- bounds */
+
+static void add_bound(cairn_memory_bounds *bounds, cairn_bound_kind kind, uint64_t limit, uint64_t used)
 {
-    char path[CAIRN_PATH_BYTES], line[CAIRN_PATH_BYTES];
-    FILE *file = fopen(cairn_path_join(path, root, "proc/self/cgroup"), "re");
-
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        char *controllers = strchr(line, ':'), *group = controllers == NULL ? NULL : strchr(controllers + 1, ':');
-        const kind *k = group == NULL ? NULL : kind_of(controllers + 1, (size_t)(group - controllers - 1));
-
-        if (k != NULL) {
-            group[strcspn(group, "\n")] = '\0';
-            visit_upwards(root, k, group + 1, visit, context);
-        }
-    }
-    if (file != NULL) {
-        (void)fclose(file);
+    if (bounds->count < CAIRN_BOUNDS_MAX) {
+        bounds->of[bounds->count++] = (cairn_memory_bound){.kind = kind, .limit = limit, .left = minus(limit, used)};
     }
 }
 
-/* ---------------------------------------------------------------- what they tell */
-
-static void lower_to_what_is_left(const char *group, const kind *k, bool is_own, void *context)
+static void add_group_limit(cairn_memory_bounds *bounds, const cairn_memory_group *group, uint64_t limit,
+                            const char *usage_file)
 {
-    uint64_t *most = context;
-    uint64_t limit, usage, files, sum = 0;
+    const group_files *files = &versions[group->version];
+    char stat[CAIRN_COUNTERS_BYTES];
+    uint64_t usage = 0;
 
-    (void)is_own;
-    if (!read_of_group(group, k->limit, NULL, &limit) || !read_of_group(group, k->usage, NULL, &usage)) {
-        return;
+    if (limit != UINT64_MAX && cairn_counter_read(group->path, usage_file, NULL, &usage)) {
+        read_counters(group->path, "memory.stat", stat);
+        const uint64_t clean =
+            minus(cairn_counter_in(stat, files->cache[0]) + cairn_counter_in(stat, files->cache[1]),
+                  cairn_counter_in(stat, files->unwritten[0]) + cairn_counter_in(stat, files->unwritten[1]));
+
+        add_bound(bounds, CAIRN_BOUND_RESIDENT, limit, minus(usage, clean));
     }
-    for (int i = 0; i < 2; i++) {
-        sum += read_of_group(group, "memory.stat", k->files[i], &files) ? files : 0;
-    }
-    usage -= sum < usage ? sum : usage;
-    uint64_t left = limit > usage ? limit - usage : 1;
-    *most = left < *most ? left : *most;
 }
 
-static uint64_t of_host(const char *root, const char *name)
+static void add_host(cairn_memory_bounds *bounds, const char *root)
 {
-    uint64_t kibibytes = 0;
+    char text[CAIRN_COUNTERS_BYTES];
+    uint64_t mode = 0;
 
-    return read_of_group(root, "proc/meminfo", name, &kibibytes) ? kibibytes * 1024 : 0;
+    read_counters(root, "proc/meminfo", text);
+    const uint64_t total = cairn_counter_in(text, "MemTotal");
+    const uint64_t left = minus(cairn_counter_in(text, "MemAvailable"),
+                                cairn_counter_in(text, "Dirty") + cairn_counter_in(text, "Writeback"));
+
+    if (total != 0) {
+        add_bound(bounds, CAIRN_BOUND_RESIDENT, total * KIB, minus(total, left) * KIB);
+    }
+    if (cairn_counter_read(root, "proc/sys/vm/overcommit_memory", NULL, &mode) && mode == STRICT_OVERCOMMIT) {
+        add_bound(bounds, CAIRN_BOUND_COMMIT, cairn_counter_in(text, "CommitLimit") * KIB,
+                  cairn_counter_in(text, "Committed_AS") * KIB);
+    }
+}
+
+static void add_process_limit(cairn_memory_bounds *bounds, const char *root, int resource, const char *counter)
+{
+    struct rlimit limit;
+    uint64_t used = 0;
+
+    if (getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY &&
+        cairn_counter_read(root, "proc/self/status", counter, &used)) {
+        add_bound(bounds, CAIRN_BOUND_PROCESS, limit.rlim_cur, used * KIB);
+    }
+}
+
+cairn_memory_bounds cairn_memory_bounds_read(const char *root, const cairn_memory_group *group)
+{
+    cairn_memory_bounds bounds = {0};
+
+    add_host(&bounds, root);
+    add_process_limit(&bounds, root, RLIMIT_AS, "VmSize");
+    add_process_limit(&bounds, root, RLIMIT_DATA, "VmData");
+    for (cairn_memory_group at = *group; at.version != 0; cairn_memory_group_ascend(&at)) {
+        const group_files *files = &versions[at.version];
+
+        add_group_limit(&bounds, &at, hard_limit(&at), files->usage);
+        add_group_limit(&bounds, &at, read_limit(&at, files->other_limit, NULL), files->other_usage);
+    }
+    return bounds;
 }
 
 uint64_t cairn_memory_available(const char *root)
 {
-    uint64_t left = of_host(root, "MemAvailable");
+    const cairn_memory_group group = cairn_memory_group_find(root);
+    const cairn_memory_bounds bounds = cairn_memory_bounds_read(root, &group);
+    uint64_t left = UINT64_MAX;
 
-    visit_groups(root, lower_to_what_is_left, &left);
-    return left;
+    for (size_t i = 0; i < bounds.count; i++) {
+        left = bounds.of[i].kind == CAIRN_BOUND_RESIDENT ? smaller(left, bounds.of[i].left) : left;
+    }
+    return left == UINT64_MAX ? 0 : left + (left == 0);
 }
 
 uint64_t cairn_memory_installed(const char *root)
 {
-    return of_host(root, "MemTotal");
-}
+    uint64_t total = 0;
 
-/* A v2 group counts the kills of all groups below it. So a Slurm job still knows those of a step
- * that has ended. A group without a limit may hold other jobs. */
-static void add_kills(const char *group, const kind *k, bool is_own, void *context)
-{
-    cairn_memory_kills *kills = context;
-    uint64_t limit = 0;
-    uint64_t count = 0;
-    const bool is_limited = read_of_group(group, k->limit, NULL, &limit) && limit < V1_NO_LIMIT;
-
-    if (is_limited && (kills->limit == 0 || limit < kills->limit)) {
-        kills->limit = limit;
-    }
-    if ((is_own || is_limited) && read_of_group(group, k->events, "oom_kill", &count) && count >= kills->count) {
-        kills->count = count;
-        kills->group = cairn_digest_of(group, strlen(group)).low;
-    }
-}
-
-cairn_memory_kills cairn_memory_kills_read(const char *root)
-{
-    cairn_memory_kills kills = {0};
-
-    visit_groups(root, add_kills, &kills);
-    return kills;
+    return cairn_counter_read(root, "proc/meminfo", "MemTotal", &total) ? total * KIB : 0;
 }
 
 uint64_t cairn_memory_group_limit(const char *root)
 {
-    const uint64_t limit = cairn_memory_kills_read(root).limit;
+    uint64_t limit = UINT64_MAX;
 
-    return limit != 0 ? limit : UINT64_MAX;
+    for (cairn_memory_group at = cairn_memory_group_find(root); at.version != 0; cairn_memory_group_ascend(&at)) {
+        limit = smaller(limit, hard_limit(&at));
+    }
+    return limit;
+}
+
+/* ---------------------------------------------------------------- kills */
+
+/* A group that is made anew under an old name counts from 0 again, but has another inode. */
+static uint64_t identify(const char *path)
+{
+    struct stat about;
+
+    return cairn_digest_of(path, strlen(path)).low ^ (stat(path, &about) == 0 ? (uint64_t)about.st_ino << 24 : 0);
+}
+
+/* A group of version 2 counts the kills of all groups below it. So a Slurm job still knows those of
+ * a step that has ended. A group without a limit may hold other jobs, so only the nearest counts. */
+cairn_memory_kills cairn_memory_kills_read(const char *root)
+{
+    cairn_memory_kills kills = {0};
+    bool is_counted = false;
+
+    for (cairn_memory_group at = cairn_memory_group_find(root); at.version != 0; cairn_memory_group_ascend(&at)) {
+        const uint64_t limit = hard_limit(&at);
+        uint64_t count = 0;
+
+        if (limit != UINT64_MAX && (kills.limit == 0 || limit < kills.limit)) {
+            kills.limit = limit;
+        }
+        if ((!is_counted || limit != UINT64_MAX) &&
+            cairn_counter_read(at.path, versions[at.version].events, "oom_kill", &count) && count >= kills.count) {
+            kills.count = count;
+            kills.group = identify(at.path);
+            is_counted = true;
+        }
+    }
+    if (!is_counted) {
+        (void)cairn_counter_read(root, "proc/vmstat", "oom_kill", &kills.count);
+    }
+    return kills;
 }
