@@ -1,0 +1,123 @@
+# shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
+# What the journal of a transparent run costs a program that works with files.
+
+# in_case cairn|plain RANKS COMMAND...: runs it in $work/case.
+in_case() {
+    if [ "$1" = cairn ]; then
+        env -C "$work/case" "$cairn" run --quiet --transparent --dir "$dir" --interval off -n "$2" -- "${@:3}"
+    else
+        env -C "$work/case" "${launch[@]}" -n "$2" "${@:3}"
+    fi </dev/null >"$work/out" 2>"$work/err" && return
+    echo "bench: failed: $*" >&2
+    tail -n 20 "$work/err" >&2
+    exit 1
+}
+
+# ext4 passes over inodes that were freed in the last seconds, which makes a creation several times
+# slower. So the files of earlier rounds are only moved away.
+new_case() {
+    [ ! -e "$work/case" ] || mv "$work/case" "$(mktemp -d "$work/done-XXXXXX")"
+    mkdir "$work/case"
+}
+
+small_operations_round() {
+    new_case
+    mkdir "$work/case/old"
+    touch "$work/case/old/kept-"{0..499}
+    sync --file-system "$work"
+    in_case "$1" 1 "$build/bin/mpi_files" nothing create-old create-new rename-old rename-new rename-kept \
+        system pipe null append blocks
+    grep '^SAMPLE' "$work/out"
+    rm "$work/case/old/"{log,blocks}
+}
+
+# foam_file PATH CLASS: standard input is the rest.
+foam_file() {
+    mkdir -p "$work/cavity/${1%/*}"
+    { echo "FoamFile { version 2.0; format ascii; class $2; object ${1##*/}; }" && cat; } >"$work/cavity/$1"
+}
+
+# A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older one.
+write_cavity() {
+    foam_file system/blockMeshDict dictionary <<<'scale 0.1; edges ();
+        vertices ((0 0 0) (1 0 0) (1 1 0) (0 1 0) (0 0 .1) (1 0 .1) (1 1 .1) (0 1 .1));
+        blocks (hex (0 1 2 3 4 5 6 7) (60 60 1) simpleGrading (1 1 1));
+        boundary (lid { type wall; faces ((3 7 6 2)); } walls { type wall; faces ((0 4 7 3) (2 6 5 1) (1 5 4 0)); }
+            sides { type empty; faces ((0 3 2 1) (4 5 6 7)); });'
+    foam_file system/controlDict dictionary <<<'application icoFoam; startFrom startTime; startTime 0;
+        stopAt endTime; endTime 0.04; deltaT 0.0005; writeControl timeStep; writeInterval 1; purgeWrite 10;
+        writeFormat ascii; writePrecision 15; writeCompression off; timeFormat general; timePrecision 6;
+        runTimeModifiable true;'
+    foam_file system/fvSchemes dictionary <<<'ddtSchemes { default Euler; } gradSchemes { default Gauss linear; }
+        divSchemes { default none; div(phi,U) Gauss linear; } laplacianSchemes { default Gauss linear orthogonal; }
+        interpolationSchemes { default linear; } snGradSchemes { default orthogonal; }'
+    foam_file system/fvSolution dictionary <<<'solvers {
+        p { solver PCG; preconditioner DIC; tolerance 1e-6; relTol 0.05; }
+        pFinal { solver PCG; preconditioner DIC; tolerance 1e-6; relTol 0; }
+        U { solver smoothSolver; smoother symGaussSeidel; tolerance 1e-5; relTol 0; } }
+        PISO { nCorrectors 2; nNonOrthogonalCorrectors 0; pRefCell 0; pRefValue 0; }'
+    foam_file system/decomposeParDict dictionary <<<'numberOfSubdomains 2; method simple;
+        simpleCoeffs { n (2 1 1); delta 0.001; }'
+    foam_file constant/transportProperties dictionary <<<'nu 0.01;'
+    foam_file 0/U volVectorField <<<'dimensions [0 1 -1 0 0 0 0]; internalField uniform (0 0 0);
+        boundaryField { lid { type fixedValue; value uniform (1 0 0); } walls { type noSlip; } sides { type empty; } }'
+    foam_file 0/p volScalarField <<<'dimensions [0 2 -2 0 0 0 0]; internalField uniform 0;
+        boundaryField { lid { type zeroGradient; } walls { type zeroGradient; } sides { type empty; } }'
+    quietly blockMesh -case "$work/cavity"
+    quietly decomposePar -case "$work/cavity"
+}
+
+cavity_round() {
+    local begun
+    new_case
+    cp -r "$work/cavity/." "$work/case"
+    sync --file-system "$work"
+    begun=$EPOCHREALTIME
+    in_case "$1" 2 icoFoam -parallel
+    sample time "$EPOCHREALTIME - $begun"
+}
+
+server_rows() {
+    local what='requests to a GlusterFS server for a small file' status=0
+    CAIRN_BUILD=$build CAIRN_SOURCE=$top bash "$top/tests/sites/requests.sh" >"$work/out" 2>&1 || status=$?
+    if ! sed -n 's/^SAMPLE\t//p' "$work/out" | grep . >"$work/samples"; then
+        not_measured "$what" "$([ $status -eq 77 ] && echo 'needs root and GlusterFS' || echo 'the test has failed')"
+        return
+    fi
+    row "$what in an old directory" '' '<=8' cairn:old:running
+    row "$what in a new directory" '' '<=8' cairn:new:running
+    row 'syncs among them, in an old directory' '' '<=0.1' cairn:old:running:syncs
+    row 'more requests for each at the next snapshot' '' none cairn:old:syncing
+    row "$what under mpirun" '' none plain:old:running
+}
+
+bench_files() {
+    local -x WM_PROJECT_DIR=/usr/share/openfoam FOAM_ETC=/usr/share/openfoam/etc
+    section 'Files in a transparent run' 'No snapshot is taken, and the baseline is the same binary under mpirun. A
+        small file has 80 bytes. What is old was there before the run. The time of OpenFOAM includes the launch.'
+    if [ ! -e "$build/libexec/cairn/cairn-companion" ]; then
+        not_measured all 'Cairn was built without them'
+        return
+    fi
+    measure small_operations_round cairn plain
+    row 'append 80 B' s '<=1.5' cairn:append plain:append
+    row 'write 4 KiB' s '<=1.5' cairn:blocks plain:blocks
+    row 'write 80 B to a pipe, and read them' s '<=1.5' cairn:pipe plain:pipe
+    row 'write to /dev/null' s '<=1.5' cairn:null plain:null
+    row 'create a small file in an old directory' s '<=4' cairn:create-old plain:create-old
+    row 'create a small file in a new directory' s '<=4' cairn:create-new plain:create-new
+    row 'rename a new file in an old directory' s '<=4' cairn:rename-old plain:rename-old
+    row 'rename a new file in a new directory' s '<=4' cairn:rename-new plain:rename-new
+    row 'rename an old file' s '<=4' cairn:rename-kept plain:rename-kept
+    # shellcheck disable=SC2016 # Markdown
+    row '`system("true")`' s '<=2' cairn:system plain:system
+    row 'a call that the journal only lets pass' s none cairn:nothing plain:nothing
+    if command -v icoFoam >/dev/null; then
+        write_cavity
+        measure cavity_round cairn plain
+        row 'OpenFOAM, 2 ranks, 3,600 cells, written and purged at each step' s '<=1.05' cairn:time plain:time
+    else
+        not_measured OpenFOAM 'the package openfoam is not installed'
+    fi
+    server_rows
+}
