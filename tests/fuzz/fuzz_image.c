@@ -1,5 +1,6 @@
 /* The reader of process images. What it accepts must be safe for a restore, which does not check
  * again. */
+#include "support/memory_source.h"
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/format.h"
 #include "transparent/image/host/cpu.h"
@@ -25,8 +26,8 @@ static size_t walk(const cairn_image *image)
     const cairn_image_mapping *mapping = image->mappings;
     const cairn_image_thread *thread = image->threads;
     const cairn_image_run *run = image->runs;
-    const uint8_t *pages = image->sections[CAIRN_SECTION_PAGES];
-    const uint8_t *end = pages + image->bytes[CAIRN_SECTION_PAGES];
+    const uint64_t end = image->bytes[CAIRN_SECTION_PAGES];
+    uint64_t pages = 0;
     size_t running = 0;
 
     for (size_t i = 0; i < image->process_count; i++) {
@@ -45,7 +46,7 @@ static size_t walk(const cairn_image *image)
             low = mapping->end;
             for (uint32_t n = 0; n < mapping->run_count; n++, run++) {
                 require(run->start >= mapping->start && run->end <= mapping->end && run->start < run->end);
-                require(run->is_guard || run->end - run->start <= (uint64_t)(end - pages));
+                require(run->is_guard || run->end - run->start <= end - pages);
                 pages += run->is_guard ? 0 : run->end - run->start;
             }
         }
@@ -58,17 +59,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     cairn_descriptors *descriptors = NULL;
     cairn_image image;
-    const cairn_status status = cairn_image_parse(&image, data, size, NULL);
+    const cairn_status status = cairn_image_parse(&image, MEMORY_SOURCE(data), size, NULL);
 
     if (status != CAIRN_OK) {
         require(status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION);
         return 0;
     }
     for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
-        require(image.bytes[i] == 0 || image.bytes[i] <= (size_t)(data + size - image.sections[i]));
+        require(image.offsets[i] <= size && image.bytes[i] <= size - image.offsets[i]);
     }
     (void)cairn_descriptors_read(&descriptors, image.sections[CAIRN_SECTION_DESCRIPTORS],
-                                 image.bytes[CAIRN_SECTION_DESCRIPTORS], walk(&image), NULL);
+                                 image.bytes[CAIRN_SECTION_DESCRIPTORS], image.bytes[CAIRN_SECTION_UNNAMED],
+                                 walk(&image), NULL);
     (void)cairn_cpu_check(image.sections[CAIRN_SECTION_CPU], image.bytes[CAIRN_SECTION_CPU], false, NULL);
     (void)cairn_ipc_read(&(cairn_image_restore){.image = image}, NULL);
     cairn_origin origin;

@@ -218,20 +218,33 @@ static inline _Noreturn void bed_run_first(const bed *b, int control, int second
     _exit(second < 0 || bed_succeeds(second) ? 0 : 1);
 }
 
+/* The section has the contents of unnamed files, as in an image of version 2. */
 static inline cairn_status bed_capture(bed *b, const cairn_descriptors_tree *tree)
 {
     cairn_descriptors *described = NULL;
-    cairn_status status = cairn_descriptors_describe(&described, tree, &b->error);
+    const cairn_status status = cairn_descriptors_describe(&described, tree, &b->error);
+    cairn_pack section = {0};
+    cairn_unpack extents;
+    int fd = -1;
 
-    if (status == CAIRN_OK) {
-        free(b->section);
-        b->bytes = cairn_descriptors_bytes(described);
-        b->section = malloc(b->bytes);
-        b->holds_locks = cairn_descriptors_hold_locks(described);
-        status = cairn_descriptors_write(described, b->section, &b->error);
+    if (status != CAIRN_OK) {
+        return status;
     }
+    cairn_descriptors_pack(described, &section);
+    for (uint32_t next = 0; cairn_descriptors_next_unnamed(described, &next, &fd, &extents);) {
+        while (cairn_unpack_left(&extents) > 0) {
+            const uint64_t offset = cairn_unpack_u64(&extents);
+            const uint64_t bytes = cairn_unpack_u64(&extents);
+
+            MUST(cairn_pread_all(fd, cairn_pack_extend(&section, bytes), bytes, offset) == (ssize_t)bytes);
+        }
+    }
+    free(b->section);
+    b->section = section.data;
+    b->bytes = section.bytes;
+    b->holds_locks = cairn_descriptors_hold_locks(described);
     cairn_descriptors_free(described);
-    return status;
+    return CAIRN_OK;
 }
 
 /* Saves twice. With `disturbs_nothing`, the saved child then runs the check too. */
@@ -297,8 +310,9 @@ static inline cairn_status bed_restore(bed *b)
     for (size_t i = 0; i < count; i++) {
         pids[i] = bed_start_restored(i == 0 ? b->check : b->check_second, &sockets[i]);
     }
-    cairn_status status = cairn_descriptors_read(&restored, b->section, b->bytes, count, &b->error);
-    status = status == CAIRN_OK ? cairn_descriptors_open(restored, bed_externals(b, externals), &b->error) : status;
+    cairn_status status = cairn_descriptors_read(&restored, b->section, b->bytes, 0, count, &b->error);
+    status =
+        status == CAIRN_OK ? cairn_descriptors_open(restored, bed_externals(b, externals), NULL, &b->error) : status;
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         status = cairn_descriptors_send(restored, i, pids, sockets[i], &b->error);
     }

@@ -7,6 +7,7 @@
 #include "foundation/base/pack.h"
 #include "foundation/os/child.h"
 #include "foundation/os/proc.h"
+#include "support/memory_source.h"
 #include "support/open_files.h"
 #include "transparent/image/host/copies.h"
 #include "transparent/image/tree.h"
@@ -110,18 +111,18 @@ static inline void tree_stop(const saved_tree *t)
     MUST_SUCCEED(status);
 }
 
-static inline void *tree_reserve(void *image, size_t bytes)
-{
-    return cairn_pack_extend(image, bytes);
-}
-
 /* Writes the image into the file "image", and ends the tree. */
 static inline void tree_save(saved_tree *t)
 {
+    cairn_tree_image *captured = NULL;
     cairn_pack image = {0};
 
     tree_stop(t);
-    MUST_SUCCEED(cairn_tree_capture(t->tree, t->options.externals, tree_reserve, &image, &tree_error));
+    MUST_SUCCEED(cairn_tree_capture(t->tree, t->options.externals, &captured, &tree_error));
+    const cairn_byte_source source = cairn_tree_image_source(captured);
+    MUST(cairn_pack_extend(&image, cairn_tree_image_bytes(captured)) != NULL &&
+         source.view(source.context, 0, image.bytes, image.data, NULL) != NULL);
+    cairn_tree_image_free(captured);
     cairn_tree_files *files = cairn_tree_take_files(t->tree);
     MUST_SUCCEED(cairn_tree_files_keep(files, &tree_error));
     cairn_tree_files_free(files);
@@ -138,7 +139,7 @@ static inline void tree_restore(saved_tree *t)
 
     tree_connect(t);
     MUST_SUCCEED(cairn_file_read("image", SIZE_MAX, &image, &bytes, &tree_error));
-    MUST_SUCCEED(cairn_tree_restore(&t->tree, &t->options, image, bytes, &tree_error));
+    MUST_SUCCEED(cairn_tree_restore(&t->tree, &t->options, MEMORY_SOURCE(image), bytes, &tree_error));
     free(image);
     cairn_tree_resume(t->tree);
 }

@@ -8,6 +8,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "support/memory_source.h"
 #include "support/unit.h"
 #include "transparent/image/format.h"
 #include "transparent/image/tree.h"
@@ -153,24 +154,35 @@ static inline void bed_open_gate(const tree_bed *bed)
     CU_ASSERT(write(bed->input[1], "\n", 1) == 1);
 }
 
-static inline void *bed_reserve(void *context, size_t bytes)
+/* Reads the end first, as a cut does, and the rest in pieces that are not aligned. */
+static inline cairn_status bed_read_image(tree_bed *bed, cairn_tree_image *image)
 {
-    tree_bed *bed = context;
+    const cairn_byte_source source = cairn_tree_image_source(image);
+    const size_t piece = 100003;
 
     free(bed->image);
-    bed->bytes = bytes;
-    return bed->image = malloc(bytes);
+    bed->bytes = cairn_tree_image_bytes(image);
+    bed->image = malloc(bed->bytes);
+    const size_t start = bed->bytes / 2 / piece * piece;
+    bool ok = source.view(source.context, start, bed->bytes - start, bed->image + start, &bed->error) != NULL;
+    for (size_t at = 0; ok && at < start; at += piece) {
+        ok = source.view(source.context, at, piece, bed->image + at, &bed->error) != NULL;
+    }
+    return ok ? CAIRN_OK : bed->error.status;
 }
 
 /* After a failure the program runs. */
 static inline cairn_status bed_save(tree_bed *bed)
 {
+    cairn_tree_image *image = NULL;
     cairn_status status = cairn_tree_stop(bed->tree, &bed->error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    status = cairn_tree_capture(bed->tree, bed->options.externals, bed_reserve, bed, &bed->error);
+    status = cairn_tree_capture(bed->tree, bed->options.externals, &image, &bed->error);
+    status = status == CAIRN_OK ? bed_read_image(bed, image) : status;
+    cairn_tree_image_free(image);
     if (status != CAIRN_OK) {
         cairn_tree_resume(bed->tree);
         return status;
@@ -186,7 +198,7 @@ static inline void bed_restore(tree_bed *bed)
     cairn_tree_free(bed->tree);
     bed->tree = NULL;
     bed_new_external();
-    BED_OK(bed, cairn_tree_restore(&bed->tree, &bed->options, bed->image, bed->bytes, &bed->error));
+    BED_OK(bed, cairn_tree_restore(&bed->tree, &bed->options, MEMORY_SOURCE(bed->image), bed->bytes, &bed->error));
     cairn_tree_resume(bed->tree);
 }
 

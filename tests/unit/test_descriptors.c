@@ -454,8 +454,8 @@ static void warnings(void)
         return;
     }
     /* This copy takes the terminal's number, unless some other process has been faster. */
-    MUST(cairn_descriptors_read(&first, b.section, b.bytes, 1, NULL) == CAIRN_OK);
-    MUST(cairn_descriptors_open(first, bed_externals(&b, externals), NULL) == CAIRN_OK);
+    MUST(cairn_descriptors_read(&first, b.section, b.bytes, 0, 1, NULL) == CAIRN_OK);
+    MUST(cairn_descriptors_open(first, bed_externals(&b, externals), NULL, NULL) == CAIRN_OK);
     const bool has_number = cairn_descriptors_warning(first, CAIRN_DESCRIPTORS_TERMINAL_NAME)[0] == '\0';
 
     CU_ASSERT_STRING_EQUAL(cairn_descriptors_warning(first, CAIRN_DESCRIPTORS_DIRECTORY_POSITION), "");
@@ -621,9 +621,9 @@ static void damaged_sections(void)
     for (size_t i = 0; i < b.bytes; i++) {
         cairn_descriptors *read = NULL;
 
-        CU_ASSERT_EQUAL(cairn_descriptors_read(&read, b.section, i, 1, NULL), CAIRN_E_CORRUPT);
+        CU_ASSERT_EQUAL(cairn_descriptors_read(&read, b.section, i, 0, 1, NULL), CAIRN_E_CORRUPT);
         b.section[i] ^= 0x81;
-        refused += cairn_descriptors_read(&read, b.section, b.bytes, 1, NULL) == CAIRN_E_CORRUPT;
+        refused += cairn_descriptors_read(&read, b.section, b.bytes, 0, 1, NULL) == CAIRN_E_CORRUPT;
         b.section[i] ^= 0x81;
         cairn_descriptors_free(read);
     }

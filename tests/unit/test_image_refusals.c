@@ -51,13 +51,6 @@ static void temporary_obstacles(void)
     check_temporary("deaf", CAIRN_E_AGAIN, "has a thread that does not stop");
 }
 
-static void *reserve_nothing(void *context, size_t bytes)
-{
-    (void)context;
-    (void)bytes;
-    return NULL;
-}
-
 static void failures(void)
 {
     cairn_tree *tree = NULL;
@@ -67,9 +60,8 @@ static void failures(void)
     CU_ASSERT(bed_is(&bed, cairn_tree_start(&tree, &bed.options, CAIRN_ARGV("./absent"), CAIRN_ARGV("A=1"), &bed.error),
                      CAIRN_E_NOT_FOUND, "absent"));
     CU_ASSERT_FATAL(bed_await_gate(&bed));
-    CU_ASSERT(cairn_tree_capture(bed.tree, bed.options.externals, bed_reserve, &bed, NULL) == CAIRN_E_INVALID);
+    CU_ASSERT(cairn_tree_capture(bed.tree, bed.options.externals, NULL, NULL) == CAIRN_E_INVALID);
     BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
-    CU_ASSERT(cairn_tree_capture(bed.tree, bed.options.externals, reserve_nothing, NULL, NULL) == CAIRN_E_NOMEM);
     CU_ASSERT(kill(cairn_tree_pid(bed.tree), SIGKILL) == 0 && !bed_await_gate(&bed));
     CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_PEER, "has ended"));
     CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_PEER, "has ended"));
@@ -83,7 +75,8 @@ static cairn_status restore_changed(tree_bed *bed, size_t offset, uint32_t value
 
     memcpy(&old, bed->image + offset, sizeof old);
     memcpy(bed->image + offset, &value, sizeof value);
-    const cairn_status status = cairn_tree_restore(&tree, &bed->options, bed->image, bed->bytes, &bed->error);
+    const cairn_status status =
+        cairn_tree_restore(&tree, &bed->options, MEMORY_SOURCE(bed->image), bed->bytes, &bed->error);
     memcpy(bed->image + offset, &old, sizeof old);
     cairn_tree_free(tree);
     return status;
@@ -120,9 +113,9 @@ static void unusable_images(void)
     }
     CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, version), CAIRN_IMAGE_VERSION + 1),
                      CAIRN_E_VERSION, "newer Cairn"));
-    CU_ASSERT(cairn_tree_check(&bed.options, bed.image, bed.bytes - 1, NULL) == CAIRN_E_CORRUPT);
-    CU_ASSERT(cairn_tree_check(&bed.options, bed.image, 3, NULL) == CAIRN_E_CORRUPT);
-    BED_OK(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error));
+    CU_ASSERT(cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes - 1, NULL) == CAIRN_E_CORRUPT);
+    CU_ASSERT(cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), 3, NULL) == CAIRN_E_CORRUPT);
+    BED_OK(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error));
     CU_ASSERT(rename("inner", "moved") == 0);
     CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, zero), 0), CAIRN_E_MISMATCH,
                      "/inner: No such"));
@@ -141,9 +134,9 @@ static void a_missing_data_file(void)
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, bed_save(&bed));
     CU_ASSERT(rename("named", "moved") == 0);
-    BED_OK(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error));
-    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&tree, &bed.options, bed.image, bed.bytes, &bed.error), CAIRN_E_MISMATCH,
-                     "named"));
+    BED_OK(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error));
+    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&tree, &bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
+                     CAIRN_E_MISMATCH, "named"));
     cairn_tree_free(tree);
     bed_free(&bed);
 }

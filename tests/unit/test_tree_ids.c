@@ -213,8 +213,8 @@ static void a_missing_feature(void)
 
     start_and_save(&bed, "gate");
     memcpy(feature_of(&bed, " sse2 "), " sse9 ", strlen(" sse9 "));
-    CU_ASSERT(bed_is(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error), CAIRN_E_MISMATCH,
-                     "sse9; if it uses none of them, resume with --ignore-cpu-features"));
+    CU_ASSERT(bed_is(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
+                     CAIRN_E_MISMATCH, "sse9; if it uses none of them, resume with --ignore-cpu-features"));
     bed.options.ignores_cpu_features = true;
     bed_restore(&bed);
     CU_ASSERT(strstr(bed.warnings, "started with: sse9.") != NULL);

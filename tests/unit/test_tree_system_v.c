@@ -126,7 +126,7 @@ static void taken_key(void)
     cairn_tree_free(bed.tree);
     bed.tree = NULL;
     CU_ASSERT(msgget(own_key(), IPC_CREAT | IPC_EXCL | 0600) >= 0);
-    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&bed.tree, &bed.options, bed.image, bed.bytes, &bed.error),
+    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&bed.tree, &bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
                      CAIRN_E_MISMATCH, "ipcrm -Q 0x43"));
     CU_ASSERT_EQUAL(remove_keyed(), 1);
     bed_free(&bed);
@@ -204,7 +204,7 @@ static void damage(void)
         CU_ASSERT_FATAL(cairn_image_layout(&header, offsets) == bed.bytes);
         for (size_t at = 0; at < header.bytes[CAIRN_SECTION_SYSTEM_V]; at++) {
             bed.image[offsets[CAIRN_SECTION_SYSTEM_V] + at] ^= 0x80;
-            const cairn_status status = cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error);
+            const cairn_status status = cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error);
             CU_ASSERT(status == CAIRN_OK || status == CAIRN_E_CORRUPT);
             rejected += status == CAIRN_E_CORRUPT;
             bed.image[offsets[CAIRN_SECTION_SYSTEM_V] + at] ^= 0x80;

@@ -173,7 +173,18 @@ static cairn_status capture(void *context, cairn_capture *into)
         c->hold.slices = r.slice_bytes == 0 ? NULL : reserve(&r, 0);
         return r.has_failed ? CAIRN_E_NOMEM : CAIRN_OK;
     }
-    const cairn_status status = program_capture(c, reserve, &r, &error);
+    cairn_tree_image *image = NULL;
+    cairn_status status = program_capture(c, &image, &error);
+    if (status == CAIRN_OK) {
+        const cairn_byte_source source = cairn_tree_image_source(image);
+        const size_t bytes = cairn_tree_image_bytes(image);
+        void *const memory = reserve(&r, bytes);
+
+        status = memory == NULL                                                  ? CAIRN_E_NOMEM
+                 : source.view(source.context, 0, bytes, memory, &error) == NULL ? error.status
+                                                                                 : CAIRN_OK;
+        cairn_tree_image_free(image);
+    }
     if (status != CAIRN_OK) {
         return r.has_failed ? status : refuse(c, &error); /* the runtime reports a lack of memory */
     }

@@ -148,7 +148,7 @@ cairn_status fence_await(const companion *c, cairn_error *error);
 cairn_status program_check(companion *c, cairn_error *error);
 /* Starts the program, or restores it as stopped, as c->saved says. */
 cairn_status program_launch(companion *c, cairn_error *error);
-cairn_status program_capture(companion *c, cairn_tree_reserve reserve, void *context, cairn_error *error);
+cairn_status program_capture(companion *c, cairn_tree_image **image, cairn_error *error);
 /* Updates program.state, and returns it. */
 program_state program_observe(companion *c);
 /* Once a second: measures its memory, and kills it if it is frozen and can be replaced. */

@@ -52,7 +52,7 @@ static cairn_status examine(companion *c, cairn_error *error)
     cairn_status status = cairn_tree_stop(c->program.tree, error);
 
     if (status == CAIRN_OK) {
-        status = program_capture(c, NULL, NULL, error);
+        status = program_capture(c, NULL, error);
         cairn_tree_resume(c->program.tree);
     }
     return status == CAIRN_E_NOMEM || status == CAIRN_E_PEER ? CAIRN_OK : status;

@@ -2,6 +2,7 @@
 
 #include "foundation/base/format.h"
 #include "transparent/image/loader/orders.h"
+#include "transparent/image/reader.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,17 @@ typedef struct cursor {
 
 static size_t section_count(const cairn_image_header *header)
 {
-    return header->version == 1 ? CAIRN_SECTION_PAGES + 1 : CAIRN_SECTIONS;
+    return header->version == 1   ? CAIRN_SECTION_PAGES + 1
+           : header->version == 2 ? CAIRN_SECTION_SYSTEM_V + 1
+                                  : CAIRN_SECTIONS;
+}
+
+cairn_image_section cairn_image_section_at(uint32_t version, size_t position)
+{
+    if (version < 3 || position < CAIRN_SECTION_PAGES) {
+        return (cairn_image_section)position;
+    }
+    return position + 1 < CAIRN_SECTIONS ? (cairn_image_section)(position + 1) : CAIRN_SECTION_PAGES;
 }
 
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS])
@@ -27,7 +38,9 @@ uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[C
     const size_t count = section_count(header);
     uint64_t end = offsetof(cairn_image_header, bytes) + (count * sizeof *header->bytes);
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t position = 0; position < count; position++) {
+        const cairn_image_section i = cairn_image_section_at(header->version, position);
+
         if (header->bytes[i] > UINT64_MAX / 2 / CAIRN_SECTIONS) {
             return 0;
         }
@@ -229,34 +242,19 @@ static const char *check(const cairn_image *image)
     return wrong;
 }
 
-/* The image need not be aligned. */
-static void *copy_array(const cairn_image *image, cairn_image_section section, size_t item_bytes, size_t *count,
-                        cairn_status *status)
-{
-    const size_t bytes = image->bytes[section];
-    void *copy = malloc(bytes + 1);
-
-    *count = bytes / item_bytes;
-    if (copy == NULL) {
-        *status = CAIRN_E_NOMEM;
-        return NULL;
-    }
-    *status = bytes % item_bytes != 0 ? CAIRN_E_CORRUPT : *status;
-    return bytes > 0 ? memcpy(copy, image->sections[section], bytes) : copy;
-}
-
 static cairn_status damaged(cairn_error *error, const char *what)
 {
     return cairn_fail(error, CAIRN_E_CORRUPT, "the process image is damaged: %s is wrong", what);
 }
 
-static cairn_status read_header(cairn_image *image, const unsigned char *data, size_t bytes, cairn_error *error)
+static cairn_status read_header(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error)
 {
     cairn_image_header header = {0};
-    uint64_t offsets[CAIRN_SECTIONS];
+    const cairn_status status =
+        bytes >= sizeof header ? cairn_image_copy(source, 0, sizeof header, &header, error) : CAIRN_OK;
 
-    if (bytes >= sizeof header) {
-        memcpy(&header, data, sizeof header);
+    if (status != CAIRN_OK) {
+        return status;
     }
     if (memcmp(header.magic, CAIRN_IMAGE_MAGIC, sizeof header.magic) != 0 || header.version == 0) {
         return damaged(error, "its header");
@@ -264,52 +262,69 @@ static cairn_status read_header(cairn_image *image, const unsigned char *data, s
     if (header.version > CAIRN_IMAGE_VERSION) {
         return cairn_format_check("the process image", header.version, CAIRN_IMAGE_VERSION, error);
     }
-    if (header.zero != 0 || cairn_image_layout(&header, offsets) != bytes ||
+    if (header.zero != 0 || cairn_image_layout(&header, image->offsets) != bytes ||
         header.bytes[CAIRN_SECTION_TREE] != sizeof(cairn_image_tree)) {
         return damaged(error, "its size");
     }
     for (size_t i = 0; i < section_count(&header); i++) {
-        image->sections[i] = data + offsets[i];
         image->bytes[i] = header.bytes[i];
     }
     return CAIRN_OK;
 }
 
-cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error)
+static cairn_status read_sections(cairn_image *image, const cairn_byte_source *source, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (cairn_image_section i = 0; i < CAIRN_SECTIONS && status == CAIRN_OK; i++) {
+        if (!cairn_image_is_bulk(i)) {
+            image->sections[i] = malloc(image->bytes[i] + 1);
+            status = image->sections[i] != NULL
+                         ? cairn_image_copy(source, image->offsets[i], image->bytes[i], image->sections[i], error)
+                         : cairn_fail(error, CAIRN_E_NOMEM, "no memory to read a process image");
+        }
+    }
+    return status;
+}
+
+static void *array_of(const cairn_image *image, cairn_image_section section, size_t item_bytes, size_t *count,
+                      bool *is_whole)
+{
+    *count = image->bytes[section] / item_bytes;
+    *is_whole &= image->bytes[section] % item_bytes == 0;
+    return image->sections[section];
+}
+
+cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error)
 {
     cairn_image read = {0};
-    cairn_status status = read_header(&read, data, bytes, error);
-    size_t one = 0;
+    cairn_status status = read_header(&read, source, bytes, error);
+    bool ok = true;
 
-    if (status != CAIRN_OK) {
-        return status;
+    status = status == CAIRN_OK ? read_sections(&read, source, error) : status;
+    if (status == CAIRN_OK) {
+        read.tree = array_of(&read, CAIRN_SECTION_TREE, sizeof *read.tree, &(size_t){0}, &ok);
+        read.processes = array_of(&read, CAIRN_SECTION_PROCESSES, sizeof *read.processes, &read.process_count, &ok);
+        read.threads = array_of(&read, CAIRN_SECTION_THREADS, sizeof *read.threads, &read.thread_count, &ok);
+        read.mappings = array_of(&read, CAIRN_SECTION_MAPPINGS, sizeof *read.mappings, &read.mapping_count, &ok);
+        read.runs = array_of(&read, CAIRN_SECTION_RUNS, sizeof *read.runs, &read.run_count, &ok);
+        read.objects = array_of(&read, CAIRN_SECTION_OBJECTS, sizeof *read.objects, &read.object_count, &ok);
+        read.affinities = array_of(&read, CAIRN_SECTION_AFFINITIES, sizeof *read.affinities, &read.affinity_count, &ok);
+        const char *wrong = ok ? check(&read) : "the size of a section";
+        status = wrong == NULL ? CAIRN_OK : damaged(error, wrong);
     }
-    read.tree = copy_array(&read, CAIRN_SECTION_TREE, sizeof *read.tree, &one, &status);
-    read.processes = copy_array(&read, CAIRN_SECTION_PROCESSES, sizeof *read.processes, &read.process_count, &status);
-    read.threads = copy_array(&read, CAIRN_SECTION_THREADS, sizeof *read.threads, &read.thread_count, &status);
-    read.mappings = copy_array(&read, CAIRN_SECTION_MAPPINGS, sizeof *read.mappings, &read.mapping_count, &status);
-    read.runs = copy_array(&read, CAIRN_SECTION_RUNS, sizeof *read.runs, &read.run_count, &status);
-    read.objects = copy_array(&read, CAIRN_SECTION_OBJECTS, sizeof *read.objects, &read.object_count, &status);
-    read.affinities =
-        copy_array(&read, CAIRN_SECTION_AFFINITIES, sizeof *read.affinities, &read.affinity_count, &status);
-    const char *wrong = status == CAIRN_OK ? check(&read) : "the size of a section";
-    if (wrong == NULL) {
+    if (status == CAIRN_OK) {
         *image = read;
-        return CAIRN_OK;
+    } else {
+        cairn_image_release(&read);
     }
-    cairn_image_release(&read);
-    return status == CAIRN_E_NOMEM ? cairn_fail(error, status, "no memory to read a process image")
-                                   : damaged(error, wrong);
+    return status;
 }
 
 void cairn_image_release(cairn_image *image)
 {
-    free(image->tree);
-    free(image->processes);
-    free(image->threads);
-    free(image->mappings);
-    free(image->runs);
-    free(image->objects);
-    free(image->affinities);
+    for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
+        free(image->sections[i]);
+    }
     *image = (cairn_image){0};
 }

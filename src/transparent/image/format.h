@@ -2,14 +2,20 @@
  * numbers are little-endian, and the structures here are stored as they are.
  *
  * A process's threads and mappings, and a mapping's runs, follow those of the one before it. The
- * section PAGES has the contents of all runs in their order. */
+ * section PAGES has the contents of all runs in their order.
+ *
+ * The bulk is the sections that have the program's data. From version 3 on they consist of whole
+ * pages and come last, in the order in which a restore reads them. */
 #ifndef CAIRN_IMAGE_FORMAT_H
 #define CAIRN_IMAGE_FORMAT_H
 
+#include "foundation/base/byte_source.h"
 #include "foundation/base/checksum.h"
 #include "transparent/image/control.h"
 
-#define CAIRN_IMAGE_VERSION 2
+#include <string.h>
+
+#define CAIRN_IMAGE_VERSION 3
 #define CAIRN_IMAGE_MAGIC   "CAIRNIMG"
 #define CAIRN_IMAGE_NONE    UINT32_MAX
 #define CAIRN_PAGE_BYTES    UINT64_C(4096)
@@ -30,8 +36,26 @@ typedef enum cairn_image_section {
     /* Version 1 ends here. Each of the others may be empty. */
     CAIRN_SECTION_IDENTITIES, /* origin.h */
     CAIRN_SECTION_SYSTEM_V,   /* ipc/ipc.h */
+    /* Version 2 ends here, and has the bytes of the next two in SYSTEM_V and DESCRIPTORS. */
+    CAIRN_SECTION_SEGMENTS,
+    CAIRN_SECTION_UNNAMED,
     CAIRN_SECTIONS
 } cairn_image_section;
+
+static inline bool cairn_image_is_bulk(cairn_image_section section)
+{
+    return section == CAIRN_SECTION_PAGES || section >= CAIRN_SECTION_SEGMENTS;
+}
+
+static inline uint64_t cairn_whole_pages(uint64_t bytes)
+{
+    return (bytes + CAIRN_PAGE_BYTES - 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
+}
+
+static inline bool cairn_page_is_zero(const unsigned char *page)
+{
+    return page[0] == 0 && memcmp(page, page + 1, CAIRN_PAGE_BYTES - 1) == 0;
+}
 
 typedef struct cairn_image_header {
     char magic[8];
@@ -122,7 +146,7 @@ typedef struct cairn_image_run {
     uint64_t is_guard; /* they have no contents, and an access faults */
 } cairn_image_run;
 
-/* An image whose form has been checked. The arrays are copies, and the sections point into it. */
+/* An image whose form has been checked, without its bulk. The arrays are the first sections. */
 typedef struct cairn_image {
     cairn_image_tree *tree;
     cairn_image_process *processes;
@@ -132,16 +156,20 @@ typedef struct cairn_image {
     uint64_t *objects;
     cairn_image_affinity *affinities;
     size_t process_count, thread_count, mapping_count, run_count, object_count, affinity_count;
-    const unsigned char *sections[CAIRN_SECTIONS];
+    unsigned char *sections[CAIRN_SECTIONS]; /* NULL for the bulk */
+    uint64_t offsets[CAIRN_SECTIONS];
     size_t bytes[CAIRN_SECTIONS];
 } cairn_image;
+
+/* The section at a position of the stored order. */
+cairn_image_section cairn_image_section_at(uint32_t version, size_t position);
 
 /* Sets where each section begins, and returns the size of the image; 0 if that overflows. */
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS]);
 
 /* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The
- * other sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION. */
-cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error);
+ * other sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION, and the source's errors. */
+cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error);
 void cairn_image_release(cairn_image *image);
 
 #endif

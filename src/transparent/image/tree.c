@@ -9,11 +9,13 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/host/limit.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/tree_parts.h"
 
 #include <errno.h>
 #include <linux/futex.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -239,8 +241,36 @@ void cairn_tree_await(cairn_tree *tree, uint32_t seen)
                   0);
 }
 
+static pthread_mutex_t images_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+void cairn_tree_lock(void)
+{
+    (void)pthread_mutex_lock(&images_mutex);
+}
+
+void cairn_tree_unlock(void)
+{
+    (void)pthread_mutex_unlock(&images_mutex);
+}
+
+void cairn_tree_revoke_image(cairn_tree *tree)
+{
+    cairn_tree_lock();
+    if (tree->image_link != NULL) {
+        *tree->image_link = NULL;
+        tree->image_link = NULL;
+    }
+    cairn_tree_unlock();
+    while (tree->unnamed_count > 0) {
+        cairn_close(&tree->unnamed[--tree->unnamed_count]);
+    }
+    cairn_open_limit_lower(tree->earlier_limit);
+    tree->earlier_limit = 0;
+}
+
 void cairn_tree_forget(cairn_tree *tree)
 {
+    cairn_tree_revoke_image(tree);
     for (size_t i = 0; i < tree->process_count; i++) {
         cairn_close(&tree->processes[i].memory);
         free(tree->processes[i].executable);
@@ -251,9 +281,9 @@ void cairn_tree_forget(cairn_tree *tree)
 
 void cairn_tree_resume(cairn_tree *tree)
 {
+    cairn_tree_forget(tree);
     tree->control->round++;
     cairn_tree_wake(tree);
-    cairn_tree_forget(tree);
     tree->state = CAIRN_TREE_RUNNING;
 }
 
@@ -403,6 +433,7 @@ void cairn_tree_free(cairn_tree *tree)
     if (tree == NULL) {
         return;
     }
+    cairn_tree_forget(tree);
     if (tree->keeper > 0) {
         read_notices(tree);
         (void)shutdown(tree->socket, SHUT_WR);
@@ -417,10 +448,10 @@ void cairn_tree_free(cairn_tree *tree)
         cairn_ipc_remove(tree->control);
         (void)munmap(tree->control, sizeof *tree->control);
     }
-    cairn_tree_forget(tree);
     if (tree->files != NULL) {
         cairn_tree_files_free(tree->files);
     }
+    free(tree->unnamed);
     free(tree->unshared);
     free(tree->processes);
     free(tree->threads);

@@ -8,6 +8,8 @@
 #ifndef CAIRN_IMAGE_TREE_H
 #define CAIRN_IMAGE_TREE_H
 
+#include "foundation/base/byte_source.h"
+
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -65,15 +67,17 @@ typedef struct cairn_tree_options {
 cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *options, const char *const *argv,
                               const char *const *environment, cairn_error *error);
 
-/* Restores an image, which is not needed afterwards. The tree is stopped until cairn_tree_resume.
+/* Restores the image in the first `bytes` of a source, which is not needed afterwards. It reads the
+ * bulk piece by piece, and never calls `release`. The tree is stopped until cairn_tree_resume.
  * CAIRN_E_MISMATCH: this host cannot run it, and the error says what it lacks. CAIRN_E_CORRUPT,
- * CAIRN_E_VERSION: the image cannot be read. */
-cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
-                                cairn_error *error);
+ * CAIRN_E_VERSION, and the source's errors: the image cannot be read. */
+cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const cairn_byte_source *image,
+                                uint64_t bytes, cairn_error *error);
 
 /* Makes the checks of cairn_tree_restore that start no process and open none of the program's
- * files. */
-cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error);
+ * files. It reads no bulk. */
+cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byte_source *image, uint64_t bytes,
+                              cairn_error *error);
 
 /* Stops all threads of all processes, at whatever instruction they are. After an error they run. A
  * tree that this call has stopped stays so; one that was restored and not resumed runs for a
@@ -82,13 +86,22 @@ cairn_status cairn_tree_check(const cairn_tree_options *options, const void *ima
  * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
 
-/* Returns memory for an image of this size, or NULL. It is called once for each capture. */
-typedef void *(*cairn_tree_reserve)(void *context, size_t bytes);
+/* The image of a stopped tree. Only its metadata is in memory. Any thread may read or free it, also
+ * while the tree is resumed or freed, and afterwards. */
+typedef struct cairn_tree_image cairn_tree_image;
 
-/* Copies the image of a stopped tree into reserved memory. The errors are those of cairn_tree_stop
- * and CAIRN_E_NOMEM; the tree stays stopped. */
-cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_reserve reserve,
-                                void *context, cairn_error *error);
+/* Describes a stopped tree. If `out` is NULL it only looks for obstacles. The errors are those of
+ * cairn_tree_stop and CAIRN_E_NOMEM; the tree stays stopped. */
+cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_image **out,
+                                cairn_error *error);
+uint64_t cairn_tree_image_bytes(const cairn_tree_image *image);
+/* Its view always fills the buffer, and there is no release. A view of the bulk has the errors of
+ * cairn_tree_capture. It is CAIRN_E_PEER once the tree has been resumed, freed or captured again;
+ * those calls wait for a view that has begun. The kernel may change a few bytes of a stopped thread,
+ * so two views of a range can differ, and either is valid. */
+cairn_byte_source cairn_tree_image_source(cairn_tree_image *image);
+/* Accepts NULL. */
+void cairn_tree_image_free(cairn_tree_image *image);
 
 void cairn_tree_resume(cairn_tree *tree);
 

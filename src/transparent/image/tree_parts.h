@@ -17,7 +17,8 @@ typedef struct cairn_tree_process {
     bool is_running;             /* in this pass, one of its threads has not stopped */
     bool is_zombie;
     int wait_status;
-    int memory; /* its /proc/PID/mem once that is needed, or -1 */
+    uint64_t started; /* of `live`, as CAIRN_STAT_STARTED; from a capture */
+    int memory;       /* its /proc/PID/mem once that is needed, or -1 */
     /* From its agent, at a capture. */
     char *executable;
     bool is_restored; /* or forked from such a process */
@@ -60,6 +61,11 @@ struct cairn_tree {
     /* Of the newest capture. */
     cairn_tree_files *files;
     bool holds_locks;
+    /* The same, but only while it is stopped. */
+    cairn_tree **image_link; /* the image's pointer to this tree, or NULL */
+    int *unnamed;            /* the deleted files and memfds that the image reads */
+    size_t unnamed_count, unnamed_capacity;
+    uint64_t earlier_limit; /* see host/limit.h */
 };
 
 /* Whether the kernel has what a capture and a restore need. */
@@ -84,7 +90,13 @@ cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_
 void cairn_tree_wake(cairn_tree *tree);
 /* Waits until `to_owner` differs from `seen`, or for a short time. */
 void cairn_tree_await(cairn_tree *tree, uint32_t seen);
-/* Empties the lists of processes and threads. */
+/* An image reads its tree under this lock, which is one for all trees because either may be freed
+ * first. */
+void cairn_tree_lock(void);
+void cairn_tree_unlock(void);
+/* Makes the newest image unreadable. */
+void cairn_tree_revoke_image(cairn_tree *tree);
+/* Revokes the image, and empties the lists of processes and threads. */
 void cairn_tree_forget(cairn_tree *tree);
 
 /* The numbers of /proc/ID/stat without their signs, by their positions in proc(5). */
@@ -92,8 +104,10 @@ enum {
     CAIRN_STAT_PARENT = 4,
     CAIRN_STAT_GROUP = 5,
     CAIRN_STAT_SESSION = 6,
+    CAIRN_STAT_FLAGS = 9,
     CAIRN_STAT_THREADS = 20,
     CAIRN_STAT_STARTED = 22,
+    CAIRN_STAT_PENDING = 31,
     CAIRN_STAT_WAIT_STATUS = 52,
     CAIRN_STAT_FIELDS
 };

@@ -93,10 +93,21 @@ bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t addr
     return cairn_tree_read_ranges(tree, process, into, &(struct iovec){(void *)address, bytes}, 1);
 }
 
-cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what)
+cairn_status cairn_tree_fail_reading(const cairn_tree *tree, size_t index, const char *what, cairn_error *error)
 {
     const bool is_denied = errno == EACCES || errno == EPERM;
 
-    return cairn_tree_fail(capture->error, is_denied ? CAIRN_E_STATE : CAIRN_E_AGAIN,
-                           capture->tree->processes[index].pid, "does not show its %s: %s", what, strerror(errno));
+    return cairn_tree_fail(error, is_denied ? CAIRN_E_STATE : CAIRN_E_AGAIN, tree->processes[index].pid,
+                           "does not show its %s: %s", what, strerror(errno));
+}
+
+cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what)
+{
+    return cairn_tree_fail_reading(capture->tree, index, what, capture->error);
+}
+
+cairn_status cairn_capture_fail_death(size_t index, cairn_error *error)
+{
+    return index == 0 ? cairn_fail(error, CAIRN_E_PEER, "the program has ended")
+                      : cairn_fail(error, CAIRN_E_AGAIN, "a process of the program has been killed");
 }

@@ -1,13 +1,13 @@
-/* Makes the image of a stopped tree. Everything but the pages is described first, so that the size
- * is known; the pages are then copied once, straight into the image. */
+/* Describes a stopped tree: all of its image but the bulk, of which it notes where it lies. */
 #include "foundation/base/array.h"
 #include "transparent/image/capture/parts.h"
 #include "transparent/image/host/files.h"
+#include "transparent/image/host/limit.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/origin.h"
 
 #include <errno.h>
-#include <limits.h>
+#include <fcntl.h>
 
 static cairn_status no_memory(cairn_error *error)
 {
@@ -92,87 +92,78 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     return status;
 }
 
-/* Returns where the next process's pages go, or NULL. */
-static unsigned char *copy_runs(cairn_tree *tree, size_t index, const cairn_image_run *runs, size_t count,
-                                unsigned char *into)
+static void list_pages(cairn_image_capture *capture)
 {
-    struct iovec ranges[IOV_MAX];
-    size_t range_count = 0;
-    size_t bytes = 0;
+    const cairn_pack *sections = capture->sections;
+    const cairn_image_process *processes = (const void *)sections[CAIRN_SECTION_PROCESSES].data;
+    const cairn_image_mapping *mapping = (const void *)sections[CAIRN_SECTION_MAPPINGS].data;
+    const cairn_image_run *run = (const void *)sections[CAIRN_SECTION_RUNS].data;
 
-    for (size_t i = 0; i < count; i++) {
-        if (!runs[i].is_guard) {
-            ranges[range_count] = (struct iovec){(void *)runs[i].start, runs[i].end - runs[i].start};
-            bytes += ranges[range_count++].iov_len;
-        }
-        if (range_count == IOV_MAX || i + 1 == count) {
-            if (!cairn_tree_read_ranges(tree, index, into, ranges, range_count)) {
-                return NULL;
+    for (uint32_t i = 0; i < capture->tree->process_count; i++) {
+        for (uint32_t k = 0; k < processes[i].mapping_count; k++, mapping++) {
+            for (uint32_t n = 0; n < mapping->run_count; n++, run++) {
+                cairn_capture_piece(capture, CAIRN_SECTION_PAGES,
+                                    mapping->kind == CAIRN_MAPPING_OBJECT ? CAIRN_ORIGIN_OBJECT : CAIRN_ORIGIN_PRIVATE,
+                                    i, run->start, run->is_guard ? 0 : run->end - run->start);
             }
-            into += bytes;
-            range_count = bytes = 0;
         }
     }
-    return into;
 }
 
-/* The pages come last. So a process that was killed at any time of the capture is noticed here. */
-static cairn_status copy_pages(const cairn_image_capture *capture, const cairn_image *image, unsigned char *into)
+/* The tree keeps the files open, because the other descriptors are closed before it resumes. */
+static cairn_status list_unnamed(cairn_image_capture *capture)
 {
-    const cairn_image_mapping *mapping = image->mappings;
-    const cairn_image_run *runs = image->runs;
+    cairn_tree *tree = capture->tree;
+    cairn_unpack extents;
+    int fd = -1;
 
-    for (size_t i = 0; i < image->process_count; i++) {
-        size_t count = 0;
+    for (uint32_t next = 0; cairn_descriptors_next_unnamed(capture->descriptors, &next, &fd, &extents);) {
+        const uint32_t index = (uint32_t)tree->unnamed_count;
 
-        for (uint32_t k = 0; k < image->processes[i].mapping_count; k++) {
-            count += mapping++->run_count;
+        if (CAIRN_APPEND(tree->unnamed, tree->unnamed_count, tree->unnamed_capacity) == NULL) {
+            return no_memory(capture->error);
         }
-        into = copy_runs(capture->tree, i, runs, count, into);
-        if (into == NULL) {
-            return cairn_capture_fail_reading(capture, i, "memory");
+        if ((tree->unnamed[index] = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0) {
+            return cairn_fail(capture->error, CAIRN_E_STATE, "a deleted file of the program cannot be saved: %s",
+                              strerror(errno));
         }
-        runs += count;
+        while (cairn_unpack_left(&extents) > 0) {
+            const uint64_t offset = cairn_unpack_u64(&extents);
+            const uint64_t bytes = cairn_unpack_u64(&extents);
+
+            cairn_capture_piece(capture, CAIRN_SECTION_UNNAMED, CAIRN_ORIGIN_UNNAMED, index, offset, bytes);
+            cairn_capture_piece(capture, CAIRN_SECTION_UNNAMED, CAIRN_ORIGIN_PADDING, 0, 0,
+                                cairn_whole_pages(bytes) - bytes);
+        }
     }
     return CAIRN_OK;
 }
 
-static cairn_status write_image(const cairn_image_capture *capture, cairn_tree_reserve reserve, void *context)
+static cairn_status make_image(cairn_image_capture *capture, cairn_tree_image **out)
 {
-    cairn_image_header header = {.version = CAIRN_IMAGE_VERSION};
-    uint64_t offsets[CAIRN_SECTIONS] = {0};
-    cairn_image image;
+    cairn_status status = list_unnamed(capture);
+    cairn_image parsed;
     cairn_error invalid;
 
-    memcpy(header.magic, CAIRN_IMAGE_MAGIC, sizeof header.magic);
-    for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
-        header.bytes[i] = capture->sections[i].bytes;
+    if (status != CAIRN_OK) {
+        return status;
     }
-    header.bytes[CAIRN_SECTION_DESCRIPTORS] = cairn_descriptors_bytes(capture->descriptors);
-    header.bytes[CAIRN_SECTION_PAGES] = capture->page_bytes;
-    const uint64_t bytes = cairn_image_layout(&header, offsets);
-    unsigned char *data = bytes > 0 ? reserve(context, bytes) : NULL;
-    if (data == NULL) {
+    list_pages(capture);
+    cairn_descriptors_pack(capture->descriptors, &capture->sections[CAIRN_SECTION_DESCRIPTORS]);
+    *out = cairn_capture_image(capture);
+    if (*out == NULL) {
         return no_memory(capture->error);
     }
-    memcpy(data, &header, sizeof header);
-    for (size_t i = 0, end = sizeof header; i < CAIRN_SECTIONS; end = offsets[i] + header.bytes[i], i++) {
-        memset(data + end, 0, offsets[i] - end);
-        if (capture->sections[i].bytes > 0) {
-            memcpy(data + offsets[i], capture->sections[i].data, header.bytes[i]);
-        }
-    }
     /* What a restore would reject must not become a snapshot. */
-    cairn_status status = cairn_image_parse(&image, data, bytes, &invalid);
+    const cairn_byte_source source = cairn_tree_image_source(*out);
+    status = cairn_image_parse(&parsed, &source, (*out)->bytes, &invalid);
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOMEM ? no_memory(capture->error)
                                        : cairn_fail(capture->error, CAIRN_E_STATE,
                                                     "the program's image would be unreadable (%s)", invalid.text);
     }
-    status = cairn_descriptors_write(capture->descriptors, data + offsets[CAIRN_SECTION_DESCRIPTORS], capture->error);
-    status = status == CAIRN_OK ? copy_pages(capture, &image, data + offsets[CAIRN_SECTION_PAGES]) : status;
-    cairn_image_release(&image);
-    return status;
+    cairn_image_release(&parsed);
+    return CAIRN_OK;
 }
 
 /* A process that is killed meanwhile causes all kinds of errors, of which none is the program's
@@ -187,36 +178,55 @@ static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_err
         if (tree->threads[slot].is_listed && tree->threads[slot].id == tree->processes[index].live &&
             !cairn_tree_read(tree, index, &byte, tree->control->slots[slot], 1) &&
             (errno == ESRCH || errno == ENOENT)) {
-            return index == 0 ? cairn_fail(error, CAIRN_E_PEER, "the program has ended")
-                              : cairn_fail(error, CAIRN_E_AGAIN, "a process of the program has been killed");
+            return cairn_capture_fail_death(index, error);
         }
     }
     return status;
 }
 
-cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_reserve reserve,
-                                void *context, cairn_error *error)
+static void release(cairn_image_capture *capture)
 {
-    cairn_image_capture capture = {.tree = tree, .error = error, .only_looks = reserve == NULL};
+    cairn_tree_files_free(capture->files);
+    cairn_descriptors_free(capture->descriptors);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
+        free(capture->sections[i].data);
+    }
+    free(capture->externals);
+    free(capture->shares);
+}
+
+cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_image **out,
+                                cairn_error *error)
+{
+    cairn_image_capture capture = {.tree = tree, .error = error, .only_looks = out == NULL};
+    cairn_tree_image *image = NULL;
 
     if (tree->state != CAIRN_TREE_STOPPED) {
         return cairn_fail(error, CAIRN_E_INVALID, "the program has not been stopped");
     }
+    if (out != NULL) {
+        cairn_tree_revoke_image(tree);
+    }
+    cairn_tree_lock(); /* after a look, an earlier image is still read */
     cairn_status status = describe(&capture, externals);
-    status = status == CAIRN_OK && reserve != NULL ? write_image(&capture, reserve, context) : status;
-    if (status == CAIRN_OK && reserve != NULL) {
+    status = status == CAIRN_OK ? CAIRN_OK : blame_death(tree, status, error);
+    cairn_tree_unlock();
+    status = status == CAIRN_OK && out != NULL ? make_image(&capture, &image) : status;
+    if (status == CAIRN_OK && image != NULL) {
         cairn_tree_files *older = tree->files;
 
         tree->files = capture.files;
         tree->holds_locks = cairn_descriptors_hold_locks(capture.descriptors);
         capture.files = older;
+        tree->image_link = &image->tree;
+        image->tree = tree;
+        *out = image;
+    } else {
+        cairn_tree_image_free(image);
     }
-    cairn_tree_files_free(capture.files);
-    cairn_descriptors_free(capture.descriptors);
-    for (size_t i = 0; i < CAIRN_COUNT_OF(capture.sections); i++) {
-        free(capture.sections[i].data);
+    release(&capture);
+    if (tree->unnamed_count > 0 && tree->earlier_limit == 0) {
+        tree->earlier_limit = cairn_open_limit_raise();
     }
-    free(capture.externals);
-    free(capture.shares);
-    return status == CAIRN_OK ? status : blame_death(tree, status, error);
+    return status;
 }

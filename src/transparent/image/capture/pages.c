@@ -37,7 +37,6 @@ void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mappin
     if (run.start == run.end) {
         return;
     }
-    capture->page_bytes += run.is_guard ? 0 : run.end - run.start;
     if (last != NULL && last->end == run.start && last->is_guard == run.is_guard) {
         last->end = run.end;
     } else {

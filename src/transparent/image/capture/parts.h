@@ -1,6 +1,6 @@
-/* A capture. capture.c writes the image, processes.c describes the processes, mappings.c decides
- * what becomes of each mapping, pages.c finds the pages to save, and access.c reads from the
- * stopped processes. */
+/* A capture. capture.c has its steps, processes.c describes the processes, mappings.c decides what
+ * becomes of each mapping, pages.c finds the pages to save, source.c makes the image and yields its
+ * bytes, and access.c reads from the stopped processes. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
 
@@ -22,12 +22,34 @@ typedef struct cairn_capture_share {
     uint64_t object, offset, bytes;
 } cairn_capture_share;
 
+/* Where a piece of the bulk is, and the meaning of its `index` and `from`. */
+typedef enum cairn_capture_origin {
+    CAIRN_ORIGIN_PRIVATE, /* a process and an address */
+    CAIRN_ORIGIN_OBJECT,  /* the same, in shared memory */
+    CAIRN_ORIGIN_UNNAMED, /* an index in the tree's `unnamed`, and an offset */
+    CAIRN_ORIGIN_SEGMENT, /* the id of a System V segment, and an offset */
+    CAIRN_ORIGIN_PADDING
+} cairn_capture_origin;
+
+typedef struct cairn_image_piece {
+    uint64_t offset; /* in the bulk */
+    uint64_t from, bytes;
+    uint32_t origin, index;
+} cairn_image_piece;
+
+struct cairn_tree_image {
+    cairn_tree *tree;    /* NULL once it is revoked; under cairn_tree_lock */
+    unsigned char *head; /* all before the bulk */
+    uint64_t head_bytes, bytes;
+    cairn_image_piece *pieces;
+    size_t piece_count;
+};
+
 typedef struct cairn_image_capture {
     cairn_tree *tree;
     cairn_error *error;
     bool only_looks;                     /* for obstacles: no page is listed, and no image is made */
-    cairn_pack sections[CAIRN_SECTIONS]; /* DESCRIPTORS and PAGES are written in place */
-    uint64_t page_bytes;
+    cairn_pack sections[CAIRN_SECTIONS]; /* those of the bulk have their pieces */
     cairn_descriptors *descriptors;
     cairn_tree_files *files;
     cairn_tree_inode control;
@@ -36,6 +58,12 @@ typedef struct cairn_image_capture {
     cairn_capture_share *shares;
     size_t share_count, share_capacity;
 } cairn_image_capture;
+
+/* Appends to a section of the bulk. */
+void cairn_capture_piece(cairn_image_capture *capture, cairn_image_section section, cairn_capture_origin origin,
+                         uint32_t index, uint64_t from, uint64_t bytes);
+/* Makes an image of the sections, which has no tree yet. NULL: no memory. */
+cairn_tree_image *cairn_capture_image(const cairn_image_capture *capture);
 
 /* Adds a process with its threads and mappings. */
 cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);
@@ -64,7 +92,10 @@ bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, 
 bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count);
 bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes);
 /* The error for errno, after something of a process could not be read. */
+cairn_status cairn_tree_fail_reading(const cairn_tree *tree, size_t index, const char *what, cairn_error *error);
 cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what);
+/* The error for a process that was killed while it was stopped. */
+cairn_status cairn_capture_fail_death(size_t index, cairn_error *error);
 /* For cairn_descriptors_tree.borrow, with the tree as its context. */
 int cairn_tree_borrow(void *context, size_t process, int number);
 

@@ -178,6 +178,7 @@ static cairn_status describe_running(cairn_image_capture *capture, size_t index,
         free(auxv);
         return status;
     }
+    capture->tree->processes[index].started = stat.fields[CAIRN_STAT_STARTED];
     process->auxv_bytes = bytes <= sizeof process->auxv ? (uint32_t)bytes : 0;
     memcpy(process->auxv, auxv, process->auxv_bytes);
     free(auxv);

@@ -3,6 +3,8 @@
 #ifndef CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
 #define CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
 
+#include "foundation/base/pack.h"
+#include "transparent/image/reader.h"
 #include "transparent/image/tree.h"
 
 typedef struct cairn_descriptors cairn_descriptors;
@@ -28,9 +30,12 @@ typedef struct cairn_descriptors_tree {
  * a state that usually passes. */
 cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree,
                                         cairn_error *error);
-size_t cairn_descriptors_bytes(const cairn_descriptors *descriptors);
-/* Fills the section, which needs no alignment. The tree must still be stopped. */
-cairn_status cairn_descriptors_write(const cairn_descriptors *descriptors, void *section, cairn_error *error);
+/* Appends the section DESCRIPTORS. */
+void cairn_descriptors_pack(const cairn_descriptors *descriptors, cairn_pack *section);
+/* Returns the next deleted file or memfd that has contents; *next begins as 0. Its extents are pairs
+ * of a u64 offset and length. The section UNNAMED has them all, each padded to whole pages. */
+bool cairn_descriptors_next_unnamed(const cairn_descriptors *descriptors, uint32_t *next, int *fd,
+                                    cairn_unpack *extents);
 /* Whether a process holds a lock on a named file. */
 bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors);
 /* Whether the section has the contents of this deleted file or memfd. If so, a shared mapping of it
@@ -39,12 +44,14 @@ bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t 
                                     uint32_t *index);
 
 /* Reads a section and checks its form, without opening anything. The section must outlive the
- * result. CAIRN_E_CORRUPT: it is damaged, or is not one of `process_count` processes. */
-cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, size_t process_count,
-                                    cairn_error *error);
+ * result. `unnamed_bytes` is the size of the section UNNAMED. CAIRN_E_CORRUPT: it is damaged, or is
+ * not one of `process_count` processes. */
+cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, uint64_t unnamed_bytes,
+                                    size_t process_count, cairn_error *error);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
- * has changed, or something else has locked it. */
-cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals, cairn_error *error);
+ * has changed, or something else has locked it. The reader is at the section UNNAMED. */
+cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,
+                                    cairn_image_reader *unnamed, cairn_error *error);
 /* After that: describes the last difference of this kind that the program may notice, or is "". */
 enum { CAIRN_DESCRIPTORS_TERMINAL_NAME, CAIRN_DESCRIPTORS_DIRECTORY_POSITION, CAIRN_DESCRIPTORS_WARNINGS };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);

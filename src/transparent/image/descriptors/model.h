@@ -102,7 +102,7 @@ typedef struct fd_object {
     /* A pipe's bytes, an unnamed file's extents as offset and length, or what sockets/stored.c and
      * terminals.c describe. */
     cairn_pack content;
-    const uint8_t *stored; /* the bytes of those extents, in a section that was read */
+    const uint8_t *stored; /* the bytes of those extents, in a section before version 3; or NULL */
     fd_socket *socket;     /* of FD_SOCKET, and otherwise NULL */
     int other_fd;          /* the slave of FD_MASTER in this process, or -1 */
     int fd;                /* the object in this process, or -1 */
@@ -144,7 +144,7 @@ struct cairn_descriptors {
     uint32_t object_capacity, description_capacity, slot_capacity, watch_capacity, lock_capacity;
     size_t process_count, zombie_count;
     char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
-    cairn_pack head;        /* the section, but for the bytes of unnamed files */
+    cairn_pack head;        /* the section */
     uint64_t earlier_limit; /* see image/host/limit.h */
     cairn_error warnings[CAIRN_DESCRIPTORS_WARNINGS];
 };

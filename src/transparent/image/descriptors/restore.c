@@ -64,18 +64,6 @@ static cairn_status open_external(const fd_object *object, cairn_tree_externals 
     return CAIRN_OK;
 }
 
-static cairn_status make_object(fd_object *object, cairn_error *error)
-{
-    switch (object->kind) {
-    case FD_UNNAMED:
-        return cairn_fd_make_unnamed(object, error);
-    case FD_PIPE:
-        return cairn_fd_make_pipe(object, error);
-    default:
-        return cairn_fd_make_event(object, error);
-    }
-}
-
 static cairn_status open_description(cairn_descriptors *model, fd_description *description,
                                      cairn_tree_externals externals, cairn_error *error)
 {
@@ -95,7 +83,7 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     if (object->kind == FD_NAMED) {
         status = cairn_fd_open_named(model, description, error);
     } else if (object->fd < 0) {
-        status = make_object(object, error);
+        status = object->kind == FD_PIPE ? cairn_fd_make_pipe(object, error) : cairn_fd_make_event(object, error);
     }
     if (status != CAIRN_OK) {
         return status;
@@ -113,11 +101,17 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     return adjust(object, description, error);
 }
 
-cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals, cairn_error *error)
+cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,
+                                    cairn_image_reader *unnamed, cairn_error *error)
 {
     descriptors->earlier_limit = cairn_open_limit_raise();
     cairn_status status = cairn_fd_make_sockets(descriptors, error);
 
+    for (uint32_t i = 0; i < descriptors->object_count && status == CAIRN_OK; i++) {
+        if (descriptors->objects[i].kind == FD_UNNAMED) {
+            status = cairn_fd_make_unnamed(&descriptors->objects[i], unnamed, error);
+        }
+    }
     for (uint32_t i = 0; i < descriptors->description_count && status == CAIRN_OK; i++) {
         fd_object *object = &descriptors->objects[descriptors->descriptions[i].object];
         const bool is_last = i + 1 == descriptors->description_count ||

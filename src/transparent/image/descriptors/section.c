@@ -64,30 +64,9 @@ cairn_status cairn_fd_pack_head(cairn_descriptors *model, cairn_error *error)
     return complete && cairn_pack_ok(pack) ? CAIRN_OK : cairn_fd_no_memory(error);
 }
 
-size_t cairn_descriptors_bytes(const cairn_descriptors *descriptors)
+void cairn_descriptors_pack(const cairn_descriptors *descriptors, cairn_pack *section)
 {
-    size_t bytes = descriptors->head.bytes;
-
-    for (uint32_t i = 0; i < descriptors->object_count; i++) {
-        bytes += descriptors->objects[i].kind == FD_UNNAMED ? cairn_fd_unnamed_bytes(&descriptors->objects[i]) : 0;
-    }
-    return bytes;
-}
-
-cairn_status cairn_descriptors_write(const cairn_descriptors *descriptors, void *section, cairn_error *error)
-{
-    uint8_t *at = mempcpy(section, descriptors->head.data, descriptors->head.bytes);
-    cairn_status status = CAIRN_OK;
-
-    for (uint32_t i = 0; i < descriptors->object_count && status == CAIRN_OK; i++) {
-        const fd_object *object = &descriptors->objects[i];
-
-        if (object->kind == FD_UNNAMED) {
-            status = cairn_fd_save_unnamed(object, at, error);
-            at += cairn_fd_unnamed_bytes(object);
-        }
-    }
-    return status;
+    cairn_pack_bytes(section, descriptors->head.data, descriptors->head.bytes);
 }
 
 /* Reads a number that must be less than `limit`. */
@@ -219,8 +198,25 @@ static bool read_locks(cairn_descriptors *model, cairn_unpack *in)
     return true;
 }
 
-/* Checks what the kernel will not, and takes the bytes of an unnamed file. */
-static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpack *in)
+/* Takes the bytes of an unnamed file from what is left of the section UNNAMED, or if that has none,
+ * from this section. */
+static bool take_contents(fd_object *object, cairn_unpack *in, uint64_t *unnamed_left)
+{
+    const uint64_t bytes = cairn_fd_unnamed_bytes(object, unnamed_left != NULL);
+
+    if (unnamed_left == NULL) {
+        object->stored = cairn_unpack_bytes(in, bytes);
+        return object->stored != NULL;
+    }
+    if (bytes > *unnamed_left) {
+        return false;
+    }
+    *unnamed_left -= bytes;
+    return true;
+}
+
+/* Checks what the kernel will not. */
+static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpack *in, uint64_t *unnamed_left)
 {
     fd_object *object = &model->objects[index];
 
@@ -230,8 +226,7 @@ static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpa
     case FD_PROC:
         return object->proc.process < model->process_count;
     case FD_UNNAMED:
-        object->stored = cairn_unpack_bytes(in, cairn_fd_unnamed_bytes(object));
-        return object->stored != NULL;
+        return take_contents(object, in, unnamed_left);
     case FD_PIPE:
         return object->pipe.capacity <= INT_MAX && object->content.bytes <= object->pipe.capacity;
     case FD_SOCKET:
@@ -244,10 +239,11 @@ static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpa
     }
 }
 
-cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, size_t process_count,
-                                    cairn_error *error)
+cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, uint64_t unnamed_bytes,
+                                    size_t process_count, cairn_error *error)
 {
     cairn_unpack in = {.data = section, .bytes = bytes};
+    uint64_t unnamed_left = unnamed_bytes;
     cairn_descriptors *model = calloc(1, sizeof *model);
     size_t length = 0;
 
@@ -262,9 +258,9 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
     const bool allocated = read_objects(model, &in) && read_descriptions(model, &in) && read_slots(model, &in) &&
                            read_watches(model, &in) && read_locks(model, &in);
     for (uint32_t i = 0; i < model->object_count && allocated && !in.bad; i++) {
-        in.bad = !is_valid_object(model, i, &in);
+        in.bad = !is_valid_object(model, i, &in, unnamed_bytes > 0 ? &unnamed_left : NULL);
     }
-    if (!allocated || in.bad || cairn_unpack_left(&in) > 0) {
+    if (!allocated || in.bad || cairn_unpack_left(&in) > 0 || unnamed_left > 0) {
         cairn_descriptors_free(model);
         return allocated ? cairn_fail(error, CAIRN_E_CORRUPT, "the image's list of open files is damaged")
                          : cairn_fd_no_memory(error);

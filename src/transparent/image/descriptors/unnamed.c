@@ -8,6 +8,7 @@
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/format.h"
 #include "transparent/image/host/caches.h"
 
 #include <errno.h>
@@ -196,7 +197,7 @@ static cairn_unpack extents_of(const fd_object *object)
     return (cairn_unpack){.data = object->content.data, .bytes = object->content.bytes};
 }
 
-uint64_t cairn_fd_unnamed_bytes(const fd_object *object)
+uint64_t cairn_fd_unnamed_bytes(const fd_object *object, bool is_padded)
 {
     const uint64_t size = object->unnamed.size;
     cairn_unpack extents = extents_of(object);
@@ -208,24 +209,24 @@ uint64_t cairn_fd_unnamed_bytes(const fd_object *object)
 
         extents.bad = extents.bad || offset < end || offset > size || length > size - offset;
         end = offset + length;
-        sum += length;
+        sum += is_padded ? cairn_whole_pages(length) : length;
     }
     return extents.bad || size > INT64_MAX ? UINT64_MAX : sum;
 }
 
-cairn_status cairn_fd_save_unnamed(const fd_object *object, uint8_t *into, cairn_error *error)
+bool cairn_descriptors_next_unnamed(const cairn_descriptors *descriptors, uint32_t *next, int *fd,
+                                    cairn_unpack *extents)
 {
-    for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0;) {
-        const uint64_t offset = cairn_unpack_u64(&extents);
-        const uint64_t length = cairn_unpack_u64(&extents);
-        cairn_error why;
+    while (*next < descriptors->object_count) {
+        const fd_object *object = &descriptors->objects[(*next)++];
 
-        if (cairn_read_at(object->fd, into, length, offset, object->path, &why) != CAIRN_OK) {
-            return cairn_fail(error, CAIRN_E_STATE, "a deleted file of the program cannot be saved: %s", why.text);
+        if (object->kind == FD_UNNAMED && object->content.bytes > 0) {
+            *fd = object->fd;
+            *extents = extents_of(object);
+            return true;
         }
-        into += length;
     }
-    return CAIRN_OK;
+    return false;
 }
 
 static int create_in(const char *directory)
@@ -258,22 +259,37 @@ static int create(const fd_object *object)
     return fd < 0 ? create_in(P_tmpdir) : fd;
 }
 
-cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
+static cairn_status fill(const fd_object *object, cairn_image_reader *contents, cairn_error *error)
 {
     const uint8_t *from = object->stored;
     cairn_status status = CAIRN_OK;
 
-    object->fd = create(object);
-    if (object->fd < 0 || ftruncate(object->fd, (off_t)object->unnamed.size) != 0) {
-        status = cairn_fail_errno(error, errno, object->path, "create");
-    }
     for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0 && status == CAIRN_OK;) {
         const uint64_t offset = cairn_unpack_u64(&extents);
         const uint64_t length = cairn_unpack_u64(&extents);
 
-        status = cairn_write_at(object->fd, from, length, offset, object->path, error);
-        from += length;
+        for (uint64_t done = 0, bytes = 0; done < length && status == CAIRN_OK; done += bytes) {
+            bytes = length - done;
+            status = object->stored == NULL ? cairn_image_reader_next(contents, &from, &bytes, error) : CAIRN_OK;
+            if (status == CAIRN_OK) {
+                status = cairn_write_at(object->fd, from, bytes, offset + done, object->path, error);
+                from += bytes;
+            }
+        }
+        if (object->stored == NULL) {
+            cairn_image_reader_skip(contents, cairn_whole_pages(length) - length);
+        }
     }
+    return status;
+}
+
+cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_image_reader *contents, cairn_error *error)
+{
+    object->fd = create(object);
+    cairn_status status = object->fd < 0 || ftruncate(object->fd, (off_t)object->unnamed.size) != 0
+                              ? cairn_fail_errno(error, errno, object->path, "create")
+                              : fill(object, contents, error);
+
     if (status == CAIRN_OK && object->unnamed.modified_seconds != 0) {
         const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
                                          {(time_t)object->unnamed.modified_seconds, (long)object->unnamed.modified_ns}};

@@ -35,24 +35,47 @@ static cairn_status fail(const cairn_ipc_object *object, cairn_error *error)
                       limits[object->kind]);
 }
 
-/* Like the others below, it returns false with errno set. */
-static bool fill_segment(int id, cairn_unpack *contents)
+/* Its pages are not touched where they stay zeros, which would allocate them. */
+static void copy_nonzero(unsigned char *into, const unsigned char *from, uint64_t bytes)
 {
-    unsigned char *memory = shmat(id, NULL, 0);
+    for (uint64_t at = 0; at < bytes; at += CAIRN_PAGE_BYTES) {
+        const uint64_t count = bytes - at < CAIRN_PAGE_BYTES ? bytes - at : CAIRN_PAGE_BYTES;
 
-    if ((intptr_t)memory == -1) {
-        return false;
+        if (count < CAIRN_PAGE_BYTES || !cairn_page_is_zero(from + at)) {
+            memcpy(into + at, from + at, count);
+        }
     }
-    while (cairn_unpack_left(contents) > 0) {
-        const uint64_t offset = cairn_unpack_u64(contents);
-        const uint64_t bytes = cairn_unpack_u64(contents);
-
-        memcpy(memory + offset, cairn_unpack_bytes(contents, bytes), bytes);
-    }
-    return shmdt(memory) == 0;
 }
 
-/* A capacity that the program has lowered may be less than the queue holds, so it is set last. */
+static cairn_status fill_segment(cairn_image_restore *restore, const cairn_ipc_object *object, int id,
+                                 cairn_unpack *contents, cairn_error *error)
+{
+    const bool has_bulk = restore->image.bytes[CAIRN_SECTION_SEGMENTS] > 0;
+    unsigned char *memory = shmat(id, NULL, 0);
+    cairn_status status = CAIRN_OK;
+
+    if ((intptr_t)memory == -1) {
+        return fail(object, error);
+    }
+    while (status == CAIRN_OK && cairn_unpack_left(contents) > 0) {
+        const uint64_t offset = cairn_unpack_u64(contents);
+        const uint64_t length = cairn_unpack_u64(contents);
+        const unsigned char *from = has_bulk ? NULL : cairn_unpack_bytes(contents, length);
+
+        for (uint64_t done = 0, bytes = 0; done < length && status == CAIRN_OK; done += bytes) {
+            bytes = length - done;
+            status = has_bulk ? cairn_image_reader_next(&restore->reader, &from, &bytes, error) : CAIRN_OK;
+            if (status == CAIRN_OK) {
+                copy_nonzero(memory + offset + done, from, bytes);
+            }
+        }
+    }
+    (void)shmdt(memory);
+    return status;
+}
+
+/* A capacity that the program has lowered may be less than the queue holds, so it is set last.
+ * Like the others below, this returns false with errno set. */
 static bool fill_queue(int id, uint64_t capacity, cairn_unpack *contents)
 {
     struct msqid_ds status;
@@ -99,11 +122,13 @@ cairn_status cairn_ipc_create(cairn_image_restore *restore, cairn_error *error)
     cairn_unpack section = section_of(&restore->image);
     cairn_ipc_object object;
     cairn_unpack contents;
+    cairn_status status = CAIRN_OK;
     uint32_t semaphores = 0;
     bool ok = true;
 
     table->is_restoring = true;
-    while (ok && cairn_ipc_next(&section, &object, &contents)) {
+    cairn_restore_seek(restore, CAIRN_SECTION_SEGMENTS);
+    while (ok && status == CAIRN_OK && cairn_ipc_next(&section, &object, &contents)) {
         const int id = create_empty(&object);
 
         if (id < 0) {
@@ -120,10 +145,10 @@ cairn_status cairn_ipc_create(cairn_image_restore *restore, cairn_error *error)
         } else if (object.kind == CAIRN_IPC_QUEUE) {
             ok = fill_queue(id, object.size, &contents);
         } else {
-            ok = fill_segment(id, &contents);
+            status = fill_segment(restore, &object, id, &contents, error);
         }
     }
-    const cairn_status status = ok ? CAIRN_OK : fail(&object, error);
+    status = ok ? status : fail(&object, error);
     cairn_ipc_record(table);
     return status;
 }
@@ -146,7 +171,7 @@ void cairn_ipc_attach(cairn_image_restore *restore, const cairn_image_mapping *m
  * of the processes that the restore has made the last users. */
 static bool become_last_user(const cairn_ipc_object *object, int id)
 {
-    bool ok = object->kind != CAIRN_IPC_SEGMENT || fill_segment(id, &(cairn_unpack){0});
+    bool ok = object->kind != CAIRN_IPC_SEGMENT || shmdt(shmat(id, NULL, 0)) == 0;
 
     for (uint64_t i = 0; ok && object->kind == CAIRN_IPC_SET && i < object->size; i++) {
         if (semctl(id, (int)i, GETPID) != getpid()) {

@@ -22,7 +22,7 @@ struct cairn_image_restore;
  * hosts. It warns on standard error of each foreign object that the earlier tree has used. */
 void cairn_ipc_begin(cairn_tree_control *control, const char *record, uint64_t key);
 
-/* Fills the section SYSTEM_V, before any mapping is added. */
+/* Fills the sections SYSTEM_V and SEGMENTS, before any mapping is added. */
 cairn_status cairn_ipc_describe(struct cairn_image_capture *capture);
 /* Sets the kind and the source of a mapping of a segment. */
 cairn_status cairn_ipc_add_mapping(struct cairn_image_capture *capture, size_t process, const cairn_maps_entry *entry,

@@ -13,7 +13,8 @@
 
 /* The section is a sequence of these, each followed by its contents:
  *
- *     segment  runs, in ascending order: a u64 offset, a u64 length, the bytes. The rest is zeros.
+ *     segment  runs, in ascending order: a u64 offset and a u64 length. The rest is zeros. Their
+ *              bytes are in the section SEGMENTS; in version 2 they follow each run.
  *     queue    messages, oldest first: a u64 length, a u64 type, the text
  *     set      for each semaphore a u32 value, and the u32 pid of its last user */
 typedef struct cairn_ipc_object {
@@ -28,11 +29,6 @@ typedef struct cairn_ipc_object {
 
 /* Returns false at the end of a section, and where it is cut off; it is bad then. */
 bool cairn_ipc_next(cairn_unpack *section, cairn_ipc_object *object, cairn_unpack *contents);
-
-static inline uint64_t cairn_ipc_mapped_bytes(uint64_t size)
-{
-    return (size + CAIRN_PAGE_BYTES - 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
-}
 
 /* An object of this host. */
 typedef struct cairn_ipc_row {

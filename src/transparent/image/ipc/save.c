@@ -191,7 +191,7 @@ static unsigned char *find_used_pages(const found_object *found, void *memory, u
 
 static cairn_status pack_segment(const found_object *found, cairn_pack *pack)
 {
-    const uint64_t pages = found->capture->only_looks ? 0 : cairn_ipc_mapped_bytes(found->row.size) / CAIRN_PAGE_BYTES;
+    const uint64_t pages = found->capture->only_looks ? 0 : cairn_whole_pages(found->row.size) / CAIRN_PAGE_BYTES;
     unsigned char *memory = shmat(found->row.id, NULL, SHM_RDONLY);
 
     if ((intptr_t)memory == -1) {
@@ -205,7 +205,8 @@ static cairn_status pack_segment(const found_object *found, cairn_pack *pack)
         if (end > first) {
             cairn_pack_u64(pack, first * CAIRN_PAGE_BYTES);
             cairn_pack_u64(pack, (end - first) * CAIRN_PAGE_BYTES);
-            cairn_pack_bytes(pack, memory + (first * CAIRN_PAGE_BYTES), (end - first) * CAIRN_PAGE_BYTES);
+            cairn_capture_piece(found->capture, CAIRN_SECTION_SEGMENTS, CAIRN_ORIGIN_SEGMENT, (uint32_t)found->row.id,
+                                first * CAIRN_PAGE_BYTES, (end - first) * CAIRN_PAGE_BYTES);
         }
     }
     free(is_used);
@@ -324,7 +325,7 @@ static cairn_status save(const found_object *found, const segment_use *uses)
         return refuse(found, 0, "on a host with kernel.shm_rmid_forced, where a restore would lose it",
                       "Use POSIX shared memory, or have that setting changed");
     }
-    if (found->kind == CAIRN_IPC_SEGMENT && use->count > 0 && use->bytes != cairn_ipc_mapped_bytes(row->size)) {
+    if (found->kind == CAIRN_IPC_SEGMENT && use->count > 0 && use->bytes != cairn_whole_pages(row->size)) {
         return refuse(found, 0, "in a mapping of another size", "Attach all of it, and without SHM_HUGETLB");
     }
     bool is_shared = found->kind == CAIRN_IPC_SEGMENT &&

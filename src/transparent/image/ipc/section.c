@@ -18,7 +18,8 @@ bool cairn_ipc_next(cairn_unpack *section, cairn_ipc_object *object, cairn_unpac
     return !section->bad;
 }
 
-static bool has_contents(const cairn_ipc_object *object, cairn_unpack *contents)
+/* `bulk_left` is what remains of the section SEGMENTS, or NULL if the image has none. */
+static bool has_contents(const cairn_ipc_object *object, cairn_unpack *contents, uint64_t *bulk_left)
 {
     bool ok = object->kind != CAIRN_IPC_SET || contents->bytes == object->size * 2 * sizeof(uint32_t);
 
@@ -33,9 +34,13 @@ static bool has_contents(const cairn_ipc_object *object, cairn_unpack *contents)
         if (object->kind == CAIRN_IPC_QUEUE) {
             ok = (int64_t)second > 0 && first <= INT32_MAX && cairn_unpack_bytes(contents, first) != NULL;
         } else {
-            const uint64_t end = cairn_ipc_mapped_bytes(object->size);
+            const uint64_t end = cairn_whole_pages(object->size);
 
-            ok = low <= first && first < end && second <= end - first && cairn_unpack_bytes(contents, second) != NULL;
+            ok = low <= first && first < end && second <= end - first &&
+                 (bulk_left != NULL ? second <= *bulk_left : cairn_unpack_bytes(contents, second) != NULL);
+            if (bulk_left != NULL) {
+                *bulk_left -= second;
+            }
             low = first + second;
         }
     }
@@ -96,16 +101,17 @@ static const char *check(const cairn_image *image, section_index *index)
     const cairn_image_mapping *mappings = image->mappings;
     cairn_ipc_object object;
     cairn_unpack contents;
+    uint64_t bulk_left = image->bytes[CAIRN_SECTION_SEGMENTS];
     uint64_t semaphores = 0;
     size_t count = 0;
 
     for (; cairn_ipc_next(&section, &object, &contents); count++) {
         semaphores += object.kind == CAIRN_IPC_SET ? object.size : 0;
         if (count == CAIRN_IPC_SLOTS || !is_object(&object) || semaphores > CAIRN_IPC_SEMAPHORES ||
-            !has_contents(&object, &contents)) {
+            !has_contents(&object, &contents, image->bytes[CAIRN_SECTION_SEGMENTS] > 0 ? &bulk_left : NULL)) {
             return "a System V object";
         }
-        index->sizes[count] = object.kind == CAIRN_IPC_SEGMENT ? cairn_ipc_mapped_bytes(object.size) : 0;
+        index->sizes[count] = object.kind == CAIRN_IPC_SEGMENT ? cairn_whole_pages(object.size) : 0;
         index->ids[count] = (uint64_t)object.kind << 32 | (uint32_t)object.id;
     }
     qsort(index->ids, count, sizeof *index->ids, cairn_descending_u64);
@@ -119,7 +125,7 @@ static const char *check(const cairn_image *image, section_index *index)
             return "a mapping of System V shared memory";
         }
     }
-    return section.bad ? "the length of a System V object" : NULL;
+    return section.bad || bulk_left > 0 ? "the length of a System V object" : NULL;
 }
 
 cairn_status cairn_ipc_read(cairn_image_restore *restore, cairn_error *error)

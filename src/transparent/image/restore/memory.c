@@ -132,7 +132,9 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
             return cairn_fail_errno(error, errno, "the program's shared memory", "cannot be created");
         }
     }
-    const cairn_status status = cairn_descriptors_open(restore->descriptors, restore->options->externals, error);
+    cairn_restore_seek(restore, CAIRN_SECTION_UNNAMED);
+    const cairn_status status =
+        cairn_descriptors_open(restore->descriptors, restore->options->externals, &restore->reader, error);
     for (size_t kind = 0; status == CAIRN_OK && kind < CAIRN_DESCRIPTORS_WARNINGS; kind++) {
         const char *text = cairn_descriptors_warning(restore->descriptors, kind);
 
@@ -198,8 +200,19 @@ static void restore_run(cairn_image_restore *restore, const cairn_image_mapping 
     if (bytes >= POPULATE_BYTES) {
         CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, bytes, ADVICE_POPULATE_WRITE);
     }
-    cairn_batch_fill(batch, run->start, restore->pages, bytes);
-    restore->pages += bytes;
+    for (uint64_t at = run->start, count = 0; at < run->end; at += count) {
+        const unsigned char *data = NULL;
+
+        count = run->end - at;
+        if (cairn_image_reader_is_empty(&restore->reader)) {
+            (void)cairn_batch_execute(batch);
+        }
+        if (batch->status != CAIRN_OK ||
+            (batch->status = cairn_image_reader_next(&restore->reader, &data, &count, batch->error)) != CAIRN_OK) {
+            return;
+        }
+        cairn_batch_fill(batch, at, data, count);
+    }
     if (!is_writable) {
         protect(batch, run->start, bytes, mapping->protection);
     }
@@ -214,7 +227,8 @@ static void restore_mapping(cairn_image_restore *restore, const cairn_image_mapp
 
     if (is_the_kernels) {
         for (uint32_t i = 0; i < mapping->run_count; i++, restore->run++) {
-            restore->pages += restore->run->is_guard ? 0 : restore->run->end - restore->run->start;
+            cairn_image_reader_skip(&restore->reader,
+                                    restore->run->is_guard ? 0 : restore->run->end - restore->run->start);
         }
         return;
     }

@@ -9,6 +9,7 @@
 #include "transparent/image/host/files.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/origin.h"
+#include "transparent/image/reader.h"
 #include "transparent/image/tree_parts.h"
 
 #include <sys/syscall.h>
@@ -59,6 +60,7 @@ typedef struct cairn_restored_process {
 typedef struct cairn_image_restore {
     const cairn_tree_options *options;
     cairn_image image;
+    cairn_image_reader reader;
     cairn_origin origin;
     size_t running_count; /* the processes but for zombies */
     cairn_descriptors *descriptors;
@@ -77,8 +79,13 @@ typedef struct cairn_image_restore {
     /* What cairn_restore_memory takes next. */
     const cairn_image_mapping *mapping;
     const cairn_image_run *run;
-    const unsigned char *pages;
 } cairn_image_restore;
+
+/* Points the reader at a section of the bulk. */
+static inline void cairn_restore_seek(cairn_image_restore *restore, cairn_image_section section)
+{
+    cairn_image_reader_seek(&restore->reader, restore->image.offsets[section], restore->image.bytes[section]);
+}
 
 /* Calls options->warn. */
 void cairn_restore_warn(const cairn_image_restore *restore, const char *format, ...) CAIRN_PRINTF(2, 3);

@@ -36,11 +36,10 @@ void cairn_restore_warn(const cairn_image_restore *restore, const char *format, 
 
 /* ---------------------------------------------------------------- before any process starts */
 
-static cairn_status check(cairn_image_restore *restore, const void *data, size_t bytes, bool with_data,
-                          cairn_error *error)
+static cairn_status check(cairn_image_restore *restore, uint64_t bytes, bool with_data, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
-    cairn_status status = cairn_image_parse(&restore->image, data, bytes, error);
+    cairn_status status = cairn_image_parse(&restore->image, restore->reader.source, bytes, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -49,7 +48,8 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
         restore->running_count += !is_zombie(&image->processes[i]);
     }
     status = cairn_descriptors_read(&restore->descriptors, image->sections[CAIRN_SECTION_DESCRIPTORS],
-                                    image->bytes[CAIRN_SECTION_DESCRIPTORS], restore->running_count, error);
+                                    image->bytes[CAIRN_SECTION_DESCRIPTORS], image->bytes[CAIRN_SECTION_UNNAMED],
+                                    restore->running_count, error);
     if (status == CAIRN_OK) {
         status = cairn_ipc_read(restore, error);
     }
@@ -106,7 +106,6 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
     }
     restore->mapping = image->mappings;
     restore->run = image->runs;
-    restore->pages = image->sections[CAIRN_SECTION_PAGES];
     cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
     restore->has_same_vdso = cairn_digest_equal(restore->vdso.digest, image->tree->vdso);
     status = status == CAIRN_OK ? cairn_ipc_create(restore, error) : status;
@@ -149,6 +148,7 @@ static void load_processes(cairn_image_restore *restore)
     for (size_t i = 0, running = 0, ended = restore->running_count; i < image->process_count; i++) {
         pids[is_zombie(&image->processes[i]) ? ended++ : running++] = restore->processes[i].pid;
     }
+    cairn_restore_seek(restore, CAIRN_SECTION_PAGES);
     cairn_descriptors_set_zombies(restore->descriptors, image->process_count - restore->running_count);
     if (restore->batch.status == CAIRN_OK && restore->tree->control->namespace.is_active) {
         restore->batch.status =
@@ -219,6 +219,7 @@ static void release(cairn_image_restore *restore)
     for (size_t i = 0; restore->objects != NULL && i < restore->image.object_count; i++) {
         cairn_close(&restore->objects[i]);
     }
+    free(restore->reader.buffer);
     free(restore->origin.processes);
     free(restore->processes);
     free(restore->objects);
@@ -227,21 +228,24 @@ static void release(cairn_image_restore *restore)
     cairn_image_release(&restore->image);
 }
 
-cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error)
+cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byte_source *image, uint64_t bytes,
+                              cairn_error *error)
 {
-    cairn_image_restore restore = {.options = options};
-    const cairn_status status = check(&restore, image, bytes, false, error);
+    cairn_image_restore restore = {.options = options, .reader.source = image};
+    const cairn_status status = check(&restore, bytes, false, error);
 
     release(&restore);
     return status;
 }
 
-cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
-                                cairn_error *error)
+cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const cairn_byte_source *image,
+                                uint64_t bytes, cairn_error *error)
 {
-    cairn_image_restore restore = {
-        .options = options, .batch = {.pipe = {-1, -1}, .error = error}, .first_loader.socket = -1};
-    cairn_status status = check(&restore, image, bytes, true, error);
+    cairn_image_restore restore = {.options = options,
+                                   .reader.source = image,
+                                   .batch = {.pipe = {-1, -1}, .error = error},
+                                   .first_loader.socket = -1};
+    cairn_status status = check(&restore, bytes, true, error);
 
     status = status == CAIRN_OK ? cairn_tree_create(&restore.tree, options, error) : status;
     status = status == CAIRN_OK ? prepare(&restore, error) : status;

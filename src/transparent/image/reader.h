@@ -1,0 +1,33 @@
+/* Reads the bulk of a stored image through a window, so that only that much is in memory. */
+#ifndef CAIRN_IMAGE_READER_H
+#define CAIRN_IMAGE_READER_H
+
+#include "foundation/base/byte_source.h"
+
+#include <stdbool.h>
+
+typedef struct cairn_image_reader {
+    const cairn_byte_source *source;
+    uint64_t position, end; /* of the range that is read */
+    const unsigned char *window;
+    uint64_t window_end; /* the window is empty if this is `position` */
+    void *buffer;        /* free() it */
+} cairn_image_reader;
+
+/* Copies a range of a source. */
+cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *into,
+                              cairn_error *error);
+
+/* Chooses the range to read next. Nothing behind it is requested from the source. */
+void cairn_image_reader_seek(cairn_image_reader *reader, uint64_t offset, uint64_t bytes);
+/* Whether the next cairn_image_reader_next invalidates the earlier results. */
+static inline bool cairn_image_reader_is_empty(const cairn_image_reader *reader)
+{
+    return reader->position == reader->window_end;
+}
+/* Takes the next bytes of the range: at least one, and at most *bytes, which it sets. */
+cairn_status cairn_image_reader_next(cairn_image_reader *reader, const unsigned char **data, uint64_t *bytes,
+                                     cairn_error *error);
+void cairn_image_reader_skip(cairn_image_reader *reader, uint64_t bytes);
+
+#endif
