@@ -16,7 +16,6 @@
 #define CHUNK_BYTES_MAX ((uint64_t)1 << 30)
 #define CHUNKS_WANTED   1024 /* HDF5 walks its whole index to find a chunk's address */
 #define COMPARED_BYTES  64
-#define ENTRY_BYTES     64 /* of a chunk, in HDF5's index and in the table */
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
@@ -78,12 +77,10 @@ static cairn_status create_dataset(compressor *c, hid_t parent, uint64_t bytes, 
     return status;
 }
 
-/* The data is copied first, because the pages of an unwanted file may be released meanwhile. */
-static size_t compress_chunk(const compressor *c, const char *data, size_t bytes)
+static size_t compress_chunk(const compressor *c, size_t bytes)
 {
     const unsigned held = cairn_quiet_pause();
 
-    memcpy(c->plain, data, bytes);
     memset(c->plain + bytes, 0, c->chunk_bytes - bytes);
     (void)XXH3_128bits_update(c->hash, c->plain, bytes);
     const size_t stored =
@@ -126,14 +123,20 @@ static cairn_status place_chunk(const compressor *c, hsize_t at, size_t stored, 
     return CAIRN_OK;
 }
 
-static cairn_status put_chunks(const compressor *c, const char *data, uint64_t bytes, uint64_t *table,
-                               cairn_error *error)
+static cairn_status put_chunks(const compressor *c, cairn_pieces *pieces, uint64_t *table, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
     (void)XXH3_128bits_reset(c->hash);
-    for (uint64_t at = 0; at < bytes && status == CAIRN_OK; at += c->chunk_bytes, table += 2) {
-        const size_t stored = compress_chunk(c, data + at, (size_t)smaller(c->chunk_bytes, bytes - at));
+    for (uint64_t at = 0; at < pieces->bytes && status == CAIRN_OK; at += c->chunk_bytes, table += 2) {
+        const size_t bytes = (size_t)smaller(c->chunk_bytes, pieces->bytes - at);
+
+        status = cairn_pieces_copy(pieces, at, bytes, c->plain, error);
+        status = status == CAIRN_OK ? cairn_pieces_release(pieces, at + bytes, error) : status;
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        const size_t stored = compress_chunk(c, bytes);
 
         if (ZSTD_isError(stored)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: cannot compress: %s", c->writer->temporary, c->name,
@@ -162,8 +165,9 @@ static cairn_status put_attributes(const compressor *c, cairn_error *error)
 }
 
 cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
-                               const void *data, uint64_t bytes, cairn_error *error)
+                               cairn_pieces pieces, cairn_error *error)
 {
+    const uint64_t bytes = pieces.bytes;
     const size_t chunk_bytes = choose_chunk_bytes(bytes);
     const uint64_t shape[2] = {count_chunks(bytes, chunk_bytes), 2};
     uint64_t *table = calloc((size_t)shape[0] + 1, 2 * sizeof *table);
@@ -181,7 +185,7 @@ cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t 
         status = cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: no memory to compress it", writer->temporary, name);
     } else if (status == CAIRN_OK) {
         status = create_dataset(&c, parent, bytes, error);
-        status = status == CAIRN_OK ? put_chunks(&c, data, bytes, table, error) : status;
+        status = status == CAIRN_OK ? put_chunks(&c, &pieces, table, error) : status;
         status = status == CAIRN_OK ? put_attributes(&c, error) : status;
     }
     if (c.dataset >= 0 && H5Dclose(c.dataset) < 0 && status == CAIRN_OK) {
@@ -197,29 +201,6 @@ cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t 
     free(c.plain);
     free(table);
     return status;
-}
-
-uint64_t cairn_chunked_measure(const void *data, uint64_t bytes, const atomic_bool *unwanted)
-{
-    const size_t chunk_bytes = choose_chunk_bytes(bytes);
-    const size_t capacity = ZSTD_compressBound(chunk_bytes);
-    char *plain = malloc(chunk_bytes + capacity);
-    ZSTD_CCtx *zstd = ZSTD_createCCtx();
-    uint64_t total = 0;
-
-    for (uint64_t at = 0; at < bytes; at += chunk_bytes) {
-        const size_t length = (size_t)smaller(chunk_bytes, bytes - at);
-        size_t stored = length;
-
-        if (plain != NULL && zstd != NULL && (unwanted == NULL || !atomic_load(unwanted))) {
-            memcpy(plain, (const char *)data + at, length); /* as in compress_chunk */
-            stored = ZSTD_compressCCtx(zstd, plain + chunk_bytes, capacity, plain, length, LEVEL);
-        }
-        total += (ZSTD_isError(stored) ? length : stored) + ENTRY_BYTES;
-    }
-    (void)ZSTD_freeCCtx(zstd);
-    free(plain);
-    return total;
 }
 
 /* ---------------------------------------------------------------- reading */

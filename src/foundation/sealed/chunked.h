@@ -13,10 +13,7 @@
 /* Writes the dataset `name` into `parent`, and its table under the same name into `tables`. It
  * takes memory for three chunks, each of at most 256 KiB or 1/512 of the data. */
 cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
-                               const void *data, uint64_t bytes, cairn_error *error);
-/* The bytes that its chunks and their table would take. What is not compressed, for lack of memory
- * or because `unwanted` (may be NULL) is set, counts in full. */
-uint64_t cairn_chunked_measure(const void *data, uint64_t bytes, const atomic_bool *unwanted);
+                               cairn_pieces pieces, cairn_error *error);
 
 typedef struct cairn_chunked {
     char name[160]; /* for errors */

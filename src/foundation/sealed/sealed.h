@@ -10,8 +10,10 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/sealed/hdf5_lock.h"
+#include "foundation/sealed/pieces.h"
 #include "foundation/sealed/seal.h"
 #include "foundation/sealed/unfreed.h"
+#include "foundation/sealed/writeback.h"
 
 #include <cairn/collective.h>
 #include <cairn/snapshot.h>
@@ -49,6 +51,13 @@ typedef struct cairn_extent {
     const void *data;
 } cairn_extent;
 
+/* Elements that stay in the caller's hands until the writer is finished. */
+typedef struct cairn_lasting {
+    uint64_t offset;
+    cairn_pieces pieces;
+    bool is_written;
+} cairn_lasting;
+
 typedef struct cairn_sealed_writer {
     hid_t file;
     int fd;
@@ -60,11 +69,11 @@ typedef struct cairn_sealed_writer {
     const atomic_uint_least64_t *rests_until;
     cairn_unfreed *unfreed; /* for the file's room, if it is abandoned. Or NULL */
     uint64_t size_limit;    /* RLIMIT_FSIZE; UINT64_MAX: there is none */
-    uint64_t first;         /* the bytes before this one are other writers' */
-    uint64_t unsent;        /* bytes written since writeback was last begun */
-    uint64_t begun;         /* ... for all before this place of the file */
-    cairn_extent *extents;  /* what of the file is still in the caller's memory */
-    size_t extent_count;
+    bool spares_cache;      /* the file is not read soon, and is written as writeback.h says */
+    cairn_writeback writeback;
+    uint64_t unsent; /* otherwise: bytes written since writeback was last begun */
+    cairn_lasting *lasting;
+    size_t lasting_count, lasting_capacity;
     cairn_extent *elements; /* of all datasets: we write them, and HDF5 all the rest */
     size_t element_count;
 } cairn_sealed_writer;
@@ -84,8 +93,8 @@ void cairn_sealed_abandon(cairn_sealed_writer *writer);
 /* For a file whose bytes Cairn places itself, perhaps from several processes. These do not call
  * HDF5, which comes last (overlay.h). cairn_sealed_create makes an empty path.tmp. */
 cairn_status cairn_sealed_create(cairn_sealed_writer *writer, const char *path, bool is_private, cairn_error *error);
-/* Opens the path.tmp of another writer, to write from `first` on. It ends with cairn_sealed_leave. */
-cairn_status cairn_sealed_join(cairn_sealed_writer *writer, const char *path, uint64_t first, cairn_error *error);
+/* Opens the path.tmp of another writer. It ends with cairn_sealed_leave. */
+cairn_status cairn_sealed_join(cairn_sealed_writer *writer, const char *path, cairn_error *error);
 void cairn_sealed_leave(cairn_sealed_writer *writer);
 /* Writes at the writer's pace, in pieces that end at multiples of CAIRN_WRITE_BYTES: the kernel
  * keeps whole ones of these in large pages. */
@@ -124,6 +133,10 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
  * the file. */
 cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *output, const void *data, size_t bytes,
                                  bool lasting, cairn_error *error);
+/* In place of all appends. Only hashes the bytes; cairn_sealed_finish writes and releases them. The
+ * seal covers the file from its start, where their digest will be, so it takes these two passes. */
+cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, cairn_pieces pieces,
+                                cairn_error *error);
 cairn_status cairn_output_end(cairn_sealed_writer *writer, cairn_output *output, cairn_status status,
                               cairn_error *error);
 /* All at once. */

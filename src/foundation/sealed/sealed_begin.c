@@ -138,15 +138,14 @@ cairn_status cairn_sealed_create(cairn_sealed_writer *writer, const char *path, 
     return writer->fd < 0 ? cairn_fail_errno(error, errno, writer->temporary, "create") : CAIRN_OK;
 }
 
-cairn_status cairn_sealed_join(cairn_sealed_writer *writer, const char *path, uint64_t first, cairn_error *error)
+cairn_status cairn_sealed_join(cairn_sealed_writer *writer, const char *path, cairn_error *error)
 {
     const cairn_status status = prepare(writer, path, error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    writer->first = first;
-    writer->fd = open(writer->temporary, O_WRONLY | O_CLOEXEC);
+    writer->fd = open(writer->temporary, O_RDWR | O_CLOEXEC);
     return writer->fd < 0 ? cairn_fail_errno(error, errno, writer->temporary, "open") : CAIRN_OK;
 }
 
@@ -199,9 +198,9 @@ void cairn_sealed_leave(cairn_sealed_writer *writer)
 {
     cairn_close(&writer->fd);
     cairn_close(&writer->metadata);
-    free(writer->extents);
+    free(writer->lasting);
     free(writer->elements);
-    writer->extents = NULL;
+    writer->lasting = NULL;
     writer->elements = NULL;
 }
 

@@ -22,6 +22,14 @@ static int by_offset(const void *left, const void *right)
     return (a->offset > b->offset) - (a->offset < b->offset);
 }
 
+static int by_lasting_offset(const void *left, const void *right)
+{
+    const cairn_lasting *a = left;
+    const cairn_lasting *b = right;
+
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
 /* Hash [from, to) of the file as it can be read now. */
 static cairn_status hash_file(cairn_sealed_writer *writer, XXH3_state_t *state, uint64_t from, uint64_t to, char *piece,
                               cairn_error *error)
@@ -38,8 +46,34 @@ static cairn_status hash_file(cairn_sealed_writer *writer, XXH3_state_t *state, 
     return status;
 }
 
-/* The digest of everything behind the user block, in the order of the file. Long elements come from
- * the caller's memory, which saves reading them back. The rest is read. */
+/* Hashes lasting elements, and writes them if they were deferred. */
+static cairn_status finish_lasting(cairn_sealed_writer *writer, XXH3_state_t *state, cairn_lasting *lasting,
+                                   cairn_error *error)
+{
+    cairn_pieces *pieces = &lasting->pieces;
+    cairn_status status = pieces->bytes == 0 ? cairn_pieces_release(pieces, 0, error) : CAIRN_OK;
+
+    for (uint64_t at = 0; at < pieces->bytes && status == CAIRN_OK;) {
+        const size_t whole = CAIRN_PIECE_BYTES - (size_t)((lasting->offset + at) % CAIRN_PIECE_BYTES);
+        const size_t bytes = pieces->bytes - at < whole ? (size_t)(pieces->bytes - at) : whole;
+        const char *piece = NULL;
+
+        status = cairn_pieces_view(pieces, at, bytes, &piece, error);
+        if (status == CAIRN_OK && !lasting->is_written) {
+            status = cairn_sealed_write(writer, (cairn_extent){lasting->offset + at, bytes, piece}, error);
+        }
+        at += bytes;
+        if (status == CAIRN_OK) {
+            (void)XXH3_128bits_update(state, piece, bytes);
+            status = cairn_pieces_release(pieces, at, error);
+        }
+    }
+    cairn_pieces_end(pieces);
+    return status;
+}
+
+/* The digest of everything behind the user block, in the order of the file. Lasting elements come
+ * from the caller, which saves reading them back. The rest is read. */
 static cairn_status digest_file(cairn_sealed_writer *writer, uint64_t bytes, cairn_digest *digest, cairn_error *error)
 {
     XXH3_state_t *state = XXH3_createState();
@@ -52,15 +86,15 @@ static cairn_status digest_file(cairn_sealed_writer *writer, uint64_t bytes, cai
         goto out;
     }
     (void)XXH3_128bits_reset(state);
-    if (writer->extent_count > 1) {
-        qsort(writer->extents, writer->extent_count, sizeof *writer->extents, by_offset);
+    if (writer->lasting_count > 1) {
+        qsort(writer->lasting, writer->lasting_count, sizeof *writer->lasting, by_lasting_offset);
     }
-    for (size_t i = 0; i < writer->extent_count && status == CAIRN_OK; i++) {
-        const cairn_extent *extent = &writer->extents[i];
+    for (size_t i = 0; i < writer->lasting_count && status == CAIRN_OK; i++) {
+        cairn_lasting *lasting = &writer->lasting[i];
 
-        status = hash_file(writer, state, at, extent->offset, piece, error);
-        (void)XXH3_128bits_update(state, extent->data, extent->bytes);
-        at = extent->offset + extent->bytes;
+        status = hash_file(writer, state, at, lasting->offset, piece, error);
+        status = status == CAIRN_OK ? finish_lasting(writer, state, lasting, error) : status;
+        at = lasting->pieces.bytes > 0 ? lasting->offset + lasting->pieces.bytes : at;
     }
     if (status == CAIRN_OK) {
         status = hash_file(writer, state, at, bytes, piece, error);
@@ -139,7 +173,11 @@ static cairn_status make_seal(cairn_sealed_writer *writer, cairn_part_seal *seal
         return cairn_fail_errno(error, end < 0 ? errno : EIO, writer->temporary, "ask for its size");
     }
     seal->bytes = (uint64_t)end;
-    (void)sync_file_range(writer->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    if (writer->spares_cache) { /* reading ahead would fill the cache with the zeros of deferred elements */
+        (void)posix_fadvise(writer->fd, 0, 0, POSIX_FADV_RANDOM);
+    } else {
+        (void)sync_file_range(writer->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    }
     return digest_file(writer, seal->bytes, &seal->digest, error);
 }
 

@@ -15,7 +15,6 @@
 
 #define LASTING_BYTES   ((size_t)1 << 18) /* elements that are not read back for the checksum */
 #define WRITEBACK_BYTES ((uint64_t)32 << 20)
-#define PACED_BYTES     ((uint64_t)4 << 20)
 #define PAUSE_SECONDS   0.002
 
 static cairn_status put_attribute(cairn_sealed_writer *writer, hid_t object, const char *name, hid_t type,
@@ -147,26 +146,15 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
     return CAIRN_OK;
 }
 
-/* Let the kernel begin with what is written so far, while we go on. A writer that may have to rest
- * gives it two pieces at a time. The consensus log waits on the same disk, and a killed process
- * ends when the disk has all that was given to it.
- *
- * Returns 0 or an errno. An error that the wait has reported is not reported by fsync again. */
-static int begin_writeback(cairn_sealed_writer *writer, size_t bytes, uint64_t end)
+/* Let the kernel begin with what is written so far, while we go on. Returns 0 or an errno. */
+static int begin_writeback(cairn_sealed_writer *writer, uint64_t offset, size_t bytes)
 {
-    const bool may_rest = writer->rests_until != NULL;
-
+    if (writer->spares_cache) {
+        return cairn_writeback_note(&writer->writeback, writer->fd, offset, bytes);
+    }
     writer->unsent += bytes;
-    if (writer->unsent >= (may_rest ? PACED_BYTES : WRITEBACK_BYTES)) {
-        const off_t first = (off_t)writer->first;
-
-        (void)sync_file_range(writer->fd, first, first > 0 ? (off_t)end - first : 0, SYNC_FILE_RANGE_WRITE);
-        if (may_rest && writer->begun > 0 &&
-            sync_file_range(writer->fd, first, (off_t)writer->begun - first, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
-            errno != ENOSYS && errno != EPERM && errno != EINVAL && errno != ENOTSUP) {
-            return errno;
-        }
-        writer->begun = end;
+    if (writer->unsent >= WRITEBACK_BYTES) {
+        (void)sync_file_range(writer->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
         writer->unsent = 0;
     }
     return 0;
@@ -206,7 +194,7 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
         if (output->state != NULL) {
             (void)XXH3_128bits_update(output->state, at, piece);
         }
-        const int failure = begin_writeback(writer, piece, output->offset + output->at + piece);
+        const int failure = begin_writeback(writer, output->offset + output->at, piece);
         if (status == CAIRN_OK && failure != 0) {
             status = cairn_fail_errno(error, failure, writer->temporary, "sync");
         }
@@ -237,6 +225,38 @@ cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent ex
     return status == CAIRN_OK ? remember(writer, &writer->elements, &writer->element_count, extent, error) : status;
 }
 
+static cairn_status keep(cairn_sealed_writer *writer, cairn_lasting lasting, cairn_error *error)
+{
+    if (!CAIRN_RESERVE(writer->lasting, writer->lasting_capacity, writer->lasting_count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", writer->temporary);
+    }
+    writer->lasting[writer->lasting_count++] = lasting;
+    return CAIRN_OK;
+}
+
+cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, cairn_pieces pieces,
+                                cairn_error *error)
+{
+    const unsigned held = cairn_quiet_pause();
+    cairn_status status = keep(writer, (cairn_lasting){output->offset, pieces, false}, error);
+
+    while (status == CAIRN_OK && output->at < pieces.bytes) {
+        const uint64_t left = pieces.bytes - output->at;
+        const size_t bytes = left < LASTING_BYTES ? (size_t)left : LASTING_BYTES;
+        const char *piece = NULL;
+
+        status = is_unwanted(writer) ? cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary)
+                                     : cairn_pieces_view(&pieces, output->at, bytes, &piece, error);
+        if (status == CAIRN_OK) {
+            (void)XXH3_128bits_update(output->state, piece, bytes);
+        }
+        output->at += bytes;
+    }
+    cairn_pieces_end(&pieces);
+    cairn_quiet_resume(held);
+    return status;
+}
+
 cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *output, const void *data, size_t bytes,
                                  bool lasting, cairn_error *error)
 {
@@ -247,8 +267,8 @@ cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *outp
         return cairn_fail(error, CAIRN_E_BUG, "%s: %s: more bytes than its shape", writer->temporary, output->name);
     }
     if (lasting && bytes >= LASTING_BYTES) {
-        status = remember(writer, &writer->extents, &writer->extent_count,
-                          (cairn_extent){output->offset + output->at, bytes, data}, error);
+        status =
+            keep(writer, (cairn_lasting){output->offset + output->at, {.data = data, .bytes = bytes}, true}, error);
     }
     held = cairn_quiet_pause();
     status = status == CAIRN_OK ? write_elements(writer, output, data, bytes, error) : status;

@@ -1,6 +1,7 @@
 #include "protocols/snapshot/part/blocks.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/xxh3.h"
 
 #define PAGE_BYTES       4096 /* of images; and the block of a short array */
 #define LONG_BLOCK_BYTES ((uint32_t)64 << 10)
@@ -8,6 +9,7 @@
 #define PAGES_MIN        4
 #define PAGES_MAX        (CAIRN_BLOCK_BYTES_MAX / PAGE_BYTES)
 #define PAGES_PER_END    16 /* one page in so many ends a block */
+#define VIEW_BYTES       ((uint64_t)1 << 20)
 #define SAMPLES          32
 #define SAMPLED_MIN      256 /* blocks */
 #define RUNS_MIN         32
@@ -22,6 +24,13 @@ uint32_t cairn_array_block_bytes(uint64_t state_bytes)
 bool cairn_array_is_divided(uint64_t state_bytes)
 {
     return state_bytes > PAGE_BYTES;
+}
+
+bool cairn_block_is_intact(const cairn_state *state, const cairn_block *block, const char *stored)
+{
+    return state->kind == CAIRN_STATE_CAPTURED
+               ? XXH3_64bits(stored, block->stored_bytes) == block->frame_check
+               : cairn_digest_equal(cairn_digest_of(stored, block->bytes), block->digest);
 }
 
 size_t cairn_blocks_run_end(const cairn_blocks *blocks, size_t first)
@@ -52,28 +61,72 @@ static void take_over(cairn_block *block, const cairn_block *old, const cairn_bl
     block->older = old->older != 0 ? old->older : base->number;
 }
 
+/* One state on its way into blocks. After the first error, `status` stays. */
+typedef struct division {
+    cairn_blocks *blocks;
+    cairn_pieces pieces;
+    const cairn_block_base *base;
+    const atomic_bool *unwanted;
+    cairn_status status;
+    cairn_error *error;
+} division;
+
+/* NULL after an error. */
+static const char *view(division *d, uint64_t offset, size_t bytes)
+{
+    const char *piece = NULL;
+
+    if (d->status == CAIRN_OK) {
+        d->status =
+            is_set(d->unwanted) ? CAIRN_E_STOPPED : cairn_pieces_view(&d->pieces, offset, bytes, &piece, d->error);
+    }
+    return d->status == CAIRN_OK ? piece : NULL;
+}
+
+static void divide_evenly(division *d, uint32_t block_bytes)
+{
+    const uint64_t state_bytes = d->pieces.bytes;
+    const size_t count = (size_t)((state_bytes + block_bytes - 1) / block_bytes);
+
+    d->blocks->items = calloc(count + 1, sizeof *d->blocks->items);
+    if (d->blocks->items == NULL) {
+        d->status = CAIRN_E_NOMEM;
+        return;
+    }
+    d->blocks->count = count;
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t bytes = i + 1 < count ? block_bytes : (uint32_t)(state_bytes - (i * block_bytes));
+
+        d->blocks->items[i] = (cairn_block){.bytes = bytes, .stored_bytes = bytes};
+    }
+}
+
 /* ---------------------------------------------------------------- arrays */
 
 /* Hashes block i, and compares it with the base's. */
-static bool is_unchanged(const cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base, size_t i)
+static bool is_unchanged(division *d, size_t i)
 {
-    cairn_block *block = &blocks->items[i];
+    cairn_block *block = &d->blocks->items[i];
+    const char *data = view(d, i * d->blocks->items[0].bytes, block->bytes);
 
-    block->digest = cairn_digest_of((const char *)state->data + (i * blocks->items[0].bytes), block->bytes);
-    return i < base->blocks->count && is_same(block, &base->blocks->items[i]);
+    if (data == NULL) {
+        return false;
+    }
+    block->digest = cairn_digest_of(data, block->bytes);
+    return i < d->base->blocks->count && is_same(block, &d->base->blocks->items[i]);
 }
 
 /* An array that has changed throughout is hashed while it is written, which overlaps with the disk.
  * The samples are spread by the golden ratio, so that no regular pattern of changes hits them all. */
-static bool seems_all_changed(const cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base)
+static bool seems_all_changed(division *d)
 {
-    if (blocks->count < SAMPLED_MIN) {
+    if (d->blocks->count < SAMPLED_MIN) {
         return false;
     }
     for (uint64_t i = 1; i <= SAMPLES; i++) {
         const uint64_t fraction = (i * UINT64_C(0x9e3779b97f4a7c15)) >> 32;
 
-        if (is_unchanged(blocks, state, base, (size_t)((fraction * blocks->count) >> 32))) {
+        if (is_unchanged(d, (size_t)((fraction * d->blocks->count) >> 32))) {
             return false;
         }
     }
@@ -113,36 +166,21 @@ static bool has_same_blocks(const cairn_state *a, const cairn_state *b)
            cairn_array_block_bytes(a->bytes) == cairn_array_block_bytes(b->bytes);
 }
 
-static cairn_status divide_array(cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base,
-                                 const atomic_bool *unwanted)
+static void divide_array(division *d, const cairn_state *state)
 {
-    const uint32_t block_bytes = cairn_array_block_bytes(state->bytes);
-    const size_t count = (size_t)((state->bytes + block_bytes - 1) / block_bytes);
+    cairn_blocks *blocks = d->blocks;
 
-    blocks->items = calloc(count + 1, sizeof *blocks->items);
-    if (blocks->items == NULL) {
-        return CAIRN_E_NOMEM;
+    divide_evenly(d, cairn_array_block_bytes(state->bytes));
+    if (d->base == NULL || !has_same_blocks(state, d->base->state) || seems_all_changed(d)) {
+        return;
     }
-    blocks->count = count;
-    for (size_t i = 0; i < count; i++) {
-        const uint32_t bytes = i + 1 < count ? block_bytes : (uint32_t)(state->bytes - (i * block_bytes));
-
-        blocks->items[i] = (cairn_block){.bytes = bytes, .stored_bytes = bytes};
-    }
-    if (base == NULL || !has_same_blocks(state, base->state) || seems_all_changed(blocks, state, base)) {
-        return CAIRN_OK;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (is_set(unwanted)) {
-            return CAIRN_E_STOPPED;
-        }
-        if (is_unchanged(blocks, state, base, i)) {
-            take_over(&blocks->items[i], &base->blocks->items[i], base);
+    for (size_t i = 0; d->status == CAIRN_OK && i < blocks->count; i++) {
+        if (is_unchanged(d, i)) {
+            take_over(&blocks->items[i], &d->base->blocks->items[i], d->base);
         }
     }
     blocks->is_hashed = true;
     limit_runs(blocks, state->bytes);
-    return CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- images */
@@ -178,15 +216,11 @@ static int by_digest(const void *left, const void *right)
     return memcmp(&((const cairn_block *)left)->digest, &((const cairn_block *)right)->digest, sizeof(cairn_digest));
 }
 
-static cairn_status match_image(const cairn_blocks *blocks, const cairn_block_base *base)
+static void match_image(const cairn_blocks *blocks, const cairn_block_base *base)
 {
+    cairn_block *sorted = base->blocks->items;
     const size_t count = base->blocks->count;
-    cairn_block *sorted = calloc(count + 1, sizeof *sorted);
 
-    if (sorted == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    memcpy(sorted, base->blocks->items, count * sizeof *sorted);
     qsort(sorted, count, sizeof *sorted, by_digest);
     for (size_t i = 0; i < blocks->count; i++) {
         const cairn_block *old = bsearch(&blocks->items[i], sorted, count, sizeof *sorted, by_digest);
@@ -195,39 +229,57 @@ static cairn_status match_image(const cairn_blocks *blocks, const cairn_block_ba
             take_over(&blocks->items[i], old, base);
         }
     }
-    free(sorted);
-    return CAIRN_OK;
 }
 
-static cairn_status divide_image(cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base,
-                                 const atomic_bool *unwanted)
+/* Takes the blocks that surely end within one view, and returns where the next one begins. */
+static uint64_t divide_view(division *d, uint64_t at, size_t *capacity)
+{
+    cairn_blocks *blocks = d->blocks;
+    const uint64_t total = d->pieces.bytes;
+    const uint64_t end = total - at < VIEW_BYTES ? total : at + VIEW_BYTES;
+    const char *data = view(d, at, (size_t)(end - at));
+
+    while (data != NULL && at < end && (end == total || end - at >= CAIRN_BLOCK_BYTES_MAX)) {
+        const cairn_block block = hash_pages(data, total - at, true);
+
+        if (!CAIRN_RESERVE(blocks->items, *capacity, blocks->count + 1)) {
+            d->status = CAIRN_E_NOMEM;
+            break;
+        }
+        blocks->items[blocks->count++] = block;
+        data += block.bytes;
+        at += block.bytes;
+    }
+    return at;
+}
+
+static void divide_image(division *d)
 {
     size_t capacity = 0;
 
-    for (uint64_t at = 0; at < state->bytes;) {
-        if (is_set(unwanted)) {
-            return CAIRN_E_STOPPED;
-        }
-        const cairn_block block = hash_pages((const char *)state->data + at, state->bytes - at, true);
-
-        if (!CAIRN_RESERVE(blocks->items, capacity, blocks->count + 1)) {
-            return CAIRN_E_NOMEM;
-        }
-        blocks->items[blocks->count++] = block;
-        at += block.bytes;
+    for (uint64_t at = 0; d->status == CAIRN_OK && at < d->pieces.bytes;) {
+        at = divide_view(d, at, &capacity);
     }
-    blocks->is_hashed = true;
-    return base != NULL ? match_image(blocks, base) : CAIRN_OK;
+    if (d->status == CAIRN_OK && d->base != NULL) {
+        match_image(d->blocks, d->base);
+    }
 }
 
-cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base,
-                               const atomic_bool *unwanted)
+cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, bool is_incremental,
+                               const cairn_block_base *base, const atomic_bool *unwanted, cairn_error *error)
 {
     const bool is_image = state->kind == CAIRN_STATE_CAPTURED;
+    const bool is_alike = base != NULL && is_image == (base->state->kind == CAIRN_STATE_CAPTURED);
+    division d = {blocks, cairn_pieces_of(state), is_alike ? base : NULL, unwanted, CAIRN_OK, error};
 
     *blocks = (cairn_blocks){0};
-    if (base != NULL && is_image != (base->state->kind == CAIRN_STATE_CAPTURED)) {
-        base = NULL;
+    if (!is_image) {
+        divide_array(&d, state);
+    } else if (is_incremental) {
+        divide_image(&d);
+    } else {
+        divide_evenly(&d, CAIRN_BLOCK_BYTES_MAX);
     }
-    return is_image ? divide_image(blocks, state, base, unwanted) : divide_array(blocks, state, base, unwanted);
+    cairn_pieces_end(&d.pieces);
+    return d.status;
 }

@@ -6,6 +6,7 @@
 #ifndef CAIRN_SNAPSHOT_BLOCKS_H
 #define CAIRN_SNAPSHOT_BLOCKS_H
 
+#include "foundation/sealed/pieces.h"
 #include "protocols/snapshot/part/part.h"
 
 #define CAIRN_BLOCK_BYTES_MAX ((size_t)256 << 10)
@@ -26,14 +27,21 @@ typedef struct cairn_blocks {
     size_t count;
     uint64_t offset, own_bytes; /* of those in this file, which follow each other */
     uint64_t older_bytes;       /* of the others, as they are stored */
-    bool is_hashed;             /* writing: the digests are set */
+    bool is_hashed;             /* writing an array: the digests are set */
 } cairn_blocks;
+
+static inline cairn_pieces cairn_pieces_of(const cairn_state *state)
+{
+    return (cairn_pieces){.data = state->data, .source = state->source, .bytes = state->bytes};
+}
 
 /* The size of the blocks of an array of so many bytes. The last one may be shorter. */
 uint32_t cairn_array_block_bytes(uint64_t state_bytes);
 /* Whether an array has enough blocks to share some with another snapshot. */
 bool cairn_array_is_divided(uint64_t state_bytes);
 cairn_digest cairn_image_block_digest(const char *data, size_t bytes);
+/* Checks a block as it is stored. */
+bool cairn_block_is_intact(const cairn_state *state, const cairn_block *block, const char *stored);
 /* The end of the run that begins at `first`: blocks that follow each other in one file too. */
 size_t cairn_blocks_run_end(const cairn_blocks *blocks, size_t first);
 
@@ -44,10 +52,11 @@ typedef struct cairn_block_base {
     uint32_t number; /* that its own file gets as an older one */
 } cairn_block_base;
 
-/* Divides a state, and takes from `base` (or NULL) where its unchanged blocks are. An array that has
- * changed throughout is left unhashed. The caller frees blocks->items, also after CAIRN_E_NOMEM and
- * CAIRN_E_STOPPED. `unwanted` may be NULL. */
-cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, const cairn_block_base *base,
-                               const atomic_bool *unwanted);
+/* Divides a state, and takes from `base` (or NULL) where its unchanged blocks are, which reorders
+ * the base's blocks of an image. An array that has changed throughout is left unhashed, and so is an
+ * image that is not incremental. The caller frees blocks->items, also after an error. Only an error
+ * of the state's source sets `error`. `unwanted` may be NULL. */
+cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, bool is_incremental,
+                               const cairn_block_base *base, const atomic_bool *unwanted, cairn_error *error);
 
 #endif

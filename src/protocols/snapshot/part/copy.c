@@ -2,15 +2,17 @@
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host/reserve.h"
+#include "foundation/sealed/writeback.h"
 #include "protocols/snapshot/part/stored.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIECE_BYTES     ((size_t)1 << 18)
-#define WRITEBACK_BYTES ((uint64_t)8 << 20)
+#define PIECE_BYTES ((size_t)1 << 20)
+#define DROP_BYTES  ((uint64_t)2 << 20)
 
 static cairn_status get_info(const cairn_index *index, unsigned format, cairn_part_file_info *info, cairn_error *error)
 {
@@ -73,10 +75,31 @@ typedef struct copier {
     int fd;
     char temporary[CAIRN_PATH_BYTES];
     char *piece;
-    uint64_t unsent;
+    cairn_writeback writeback;
     const atomic_bool *unwanted;
     cairn_error *error;
 } copier;
+
+/* Leaves the bytes in copy->piece. Neither file stays in the page cache. */
+static cairn_status copy_piece(copier *copy, uint64_t at, size_t bytes)
+{
+    const uint64_t end = at + bytes;
+
+    if (copy->unwanted != NULL && atomic_load_explicit(copy->unwanted, memory_order_relaxed)) {
+        return cairn_fail(copy->error, CAIRN_E_STOPPED, "%s: not wanted any more", copy->temporary);
+    }
+    cairn_status status = cairn_read_at(copy->source->fd, copy->piece, bytes, at, copy->source->path, copy->error);
+
+    if (end / DROP_BYTES > at / DROP_BYTES) {
+        (void)posix_fadvise(copy->source->fd, (off_t)(at / DROP_BYTES * DROP_BYTES), DROP_BYTES, POSIX_FADV_DONTNEED);
+    }
+    status = status == CAIRN_OK ? cairn_reserve_take(copy->fd, copy->temporary, bytes, copy->error) : status;
+    status =
+        status == CAIRN_OK ? cairn_write_at(copy->fd, copy->piece, bytes, at, copy->temporary, copy->error) : status;
+    const int failure = status == CAIRN_OK ? cairn_writeback_note(&copy->writeback, copy->fd, at, bytes) : 0;
+
+    return failure != 0 ? cairn_fail_errno(copy->error, failure, copy->temporary, "sync") : status;
+}
 
 /* `hash` may be NULL. */
 static cairn_status copy_range(copier *copy, uint64_t at, uint64_t end, XXH3_state_t *hash)
@@ -84,25 +107,14 @@ static cairn_status copy_range(copier *copy, uint64_t at, uint64_t end, XXH3_sta
     cairn_status status = CAIRN_OK;
 
     while (at < end && status == CAIRN_OK) {
-        const size_t bytes = end - at < PIECE_BYTES ? (size_t)(end - at) : PIECE_BYTES;
+        const size_t whole = PIECE_BYTES - (size_t)(at % PIECE_BYTES);
+        const size_t bytes = end - at < whole ? (size_t)(end - at) : whole;
 
-        if (copy->unwanted != NULL && atomic_load_explicit(copy->unwanted, memory_order_relaxed)) {
-            return cairn_fail(copy->error, CAIRN_E_STOPPED, "%s: not wanted any more", copy->temporary);
-        }
-        status = cairn_read_at(copy->source->fd, copy->piece, bytes, at, copy->source->path, copy->error);
-        status = status == CAIRN_OK ? cairn_reserve_take(copy->fd, copy->temporary, bytes, copy->error) : status;
-        if (status == CAIRN_OK) {
-            status = cairn_write_at(copy->fd, copy->piece, bytes, at, copy->temporary, copy->error);
-        }
+        status = copy_piece(copy, at, bytes);
         if (status == CAIRN_OK && hash != NULL) {
             (void)XXH3_128bits_update(hash, copy->piece, bytes);
         }
         at += bytes;
-        copy->unsent += bytes;
-        if (copy->unsent >= WRITEBACK_BYTES) {
-            (void)sync_file_range(copy->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-            copy->unsent = 0;
-        }
     }
     return status;
 }
@@ -131,8 +143,66 @@ static cairn_status copy_whole(copier *copy)
     return status;
 }
 
-/* Format 3. The gaps stay holes. Each range is read back and checked while it is in the page cache;
- * a message names the source, since a fault is most likely there. */
+/* Copies and checks the blocks that the file itself stores, which follow each other. */
+static cairn_status copy_blocks(copier *copy, const cairn_stored_part *part, size_t which)
+{
+    const cairn_state *state = &part->manifest.states[which];
+    const cairn_blocks *blocks = &part->blocks[which];
+    const uint64_t end = blocks->offset + blocks->own_bytes;
+    cairn_status status = CAIRN_OK;
+    size_t next = 0;
+
+    for (uint64_t at = blocks->offset; status == CAIRN_OK && at < end;) {
+        const size_t first = next;
+        size_t bytes = 0;
+
+        for (; next < blocks->count && bytes + blocks->items[next].stored_bytes <= PIECE_BYTES; next++) {
+            bytes += blocks->items[next].older == 0 ? blocks->items[next].stored_bytes : 0;
+        }
+        status = copy_piece(copy, at, bytes);
+        for (const cairn_block *block = &blocks->items[first]; status == CAIRN_OK && block < &blocks->items[next];
+             block++) {
+            if (block->older == 0 && !cairn_block_is_intact(state, block, copy->piece + (block->offset - at))) {
+                status =
+                    cairn_fail(copy->error, CAIRN_E_CORRUPT, "%s: rank %" PRIu64 ": state/%s: checksum does not match",
+                               copy->source->path, part->row->process, state->name);
+            }
+        }
+        at += bytes;
+    }
+    return status;
+}
+
+static cairn_status copy_part(copier *copy, const cairn_index_part *row)
+{
+    cairn_stored_part part = {0};
+    cairn_status status = cairn_stored_load(&part, copy->source, (uint32_t)row->process, copy->error);
+    uint64_t at = row->offset;
+
+    for (size_t i = 0; status == CAIRN_OK && i < part.manifest.state_count; i++) {
+        status = copy_range(copy, at, part.blocks[i].offset, NULL);
+        status = status == CAIRN_OK ? copy_blocks(copy, &part, i) : status;
+        at = part.blocks[i].offset + part.blocks[i].own_bytes;
+    }
+    cairn_stored_free(&part);
+    return status == CAIRN_OK ? copy_range(copy, at, row->offset + row->bytes, NULL) : status;
+}
+
+/* Reads back all of a part but its blocks. */
+static cairn_status check_rest(const copier *copy, const cairn_index *index, uint32_t process)
+{
+    cairn_stored_part part = {0};
+    cairn_status status = cairn_stored_load(&part, index, process, copy->error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < part.manifest.state_count; i++) {
+        part.blocks[i].count = 0;
+    }
+    status = status == CAIRN_OK ? cairn_stored_check(&part, CAIRN_CHECK_REST, copy->error) : status;
+    cairn_stored_free(&part);
+    return status;
+}
+
+/* Format 3. The gaps stay holes. A message names the source, since a fault is most likely there. */
 static cairn_status copy_ranges(copier *copy)
 {
     const cairn_index *source = copy->source;
@@ -146,13 +216,8 @@ static cairn_status copy_ranges(copier *copy)
         status = cairn_index_read(&index, copy->fd, source->path, source->seal, copy->error);
     }
     for (size_t i = 0; status == CAIRN_OK && i < index.head.part_count; i++) {
-        const cairn_index_part *row = &index.parts[i];
-        cairn_stored_part part = {0};
-
-        status = copy_range(copy, row->offset, row->offset + row->bytes, NULL);
-        status = status == CAIRN_OK ? cairn_stored_load(&part, &index, (uint32_t)row->process, copy->error) : status;
-        status = status == CAIRN_OK ? cairn_stored_check(&part, CAIRN_CHECK_REST, copy->error) : status;
-        cairn_stored_free(&part);
+        status = copy_part(copy, &index.parts[i]);
+        status = status == CAIRN_OK ? check_rest(copy, &index, (uint32_t)index.parts[i].process) : status;
     }
     cairn_index_free(&index);
     return status;

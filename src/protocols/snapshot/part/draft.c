@@ -1,8 +1,6 @@
 /* The first step of writing a part of format 3: which blocks have changed, and how much they take. */
 #include "protocols/snapshot/part/draft.h"
 
-#include "foundation/sealed/chunked.h"
-
 #include <inttypes.h>
 #include <zstd.h>
 
@@ -20,8 +18,9 @@ static int by_sender(const void *left, const void *right)
     return a->from != b->from ? (a->from > b->from) - (a->from < b->from) : (a > b) - (a < b);
 }
 
-static bool copy_sorted(cairn_stored_part *part, const cairn_part_contents *contents)
+static bool copy_sorted(cairn_part_draft *draft, const cairn_part_contents *contents)
 {
+    cairn_stored_part *part = &draft->part;
     cairn_manifest *manifest = &part->manifest;
     const cairn_in_flight **order = calloc(contents->message_count + 1, sizeof(const cairn_in_flight *));
 
@@ -29,7 +28,9 @@ static bool copy_sorted(cairn_stored_part *part, const cairn_part_contents *cont
     manifest->states = calloc(contents->state_count + 1, sizeof *manifest->states);
     manifest->messages = calloc(contents->message_count + 1, sizeof *manifest->messages);
     part->blocks = calloc(contents->state_count + 1, sizeof *part->blocks);
-    if (order == NULL || manifest->states == NULL || manifest->messages == NULL || part->blocks == NULL) {
+    draft->order = calloc(contents->state_count + 1, sizeof *draft->order);
+    if (order == NULL || draft->order == NULL || manifest->states == NULL || manifest->messages == NULL ||
+        part->blocks == NULL) {
         free(order);
         return false;
     }
@@ -38,6 +39,12 @@ static bool copy_sorted(cairn_stored_part *part, const cairn_part_contents *cont
         manifest->states[i] = contents->states[i];
     }
     qsort(manifest->states, manifest->state_count, sizeof *manifest->states, by_name);
+    for (size_t i = 0; i < contents->state_count; i++) {
+        const cairn_state *sorted =
+            bsearch(&contents->states[i], manifest->states, manifest->state_count, sizeof *sorted, by_name);
+
+        draft->order[i] = (size_t)(sorted - manifest->states);
+    }
     manifest->message_count = contents->message_count;
     for (size_t i = 0; i < contents->message_count; i++) {
         order[i] = &contents->messages[i];
@@ -51,7 +58,7 @@ static bool copy_sorted(cairn_stored_part *part, const cairn_part_contents *cont
 }
 
 /* `base` has no states if there is none. */
-static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part *base)
+static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part *base, cairn_error *error)
 {
     const cairn_manifest *old = &base->manifest;
     cairn_status status = CAIRN_OK;
@@ -66,8 +73,8 @@ static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part
             same.blocks = &base->blocks[same.state - old->states];
             same.number = (uint32_t)base->index->head.older_count + 1;
         }
-        status =
-            cairn_blocks_make(&part->blocks[i], state, same.state != NULL ? &same : NULL, part->manifest.head.unwanted);
+        status = cairn_blocks_make(&part->blocks[i], state, part->is_incremental, same.state != NULL ? &same : NULL,
+                                   part->manifest.head.unwanted, error);
     }
     return status;
 }
@@ -157,7 +164,7 @@ static bool pack_description(cairn_part_draft *draft, cairn_described *described
     return cairn_pack_ok(&stored) && cairn_pack_ok(pack);
 }
 
-static cairn_status describe(cairn_part_draft *draft, const cairn_part_contents *contents)
+static cairn_status describe(cairn_part_draft *draft, const cairn_part_contents *contents, cairn_error *error)
 {
     cairn_described described = {.base = ""};
     cairn_stored_part base = {0};
@@ -170,7 +177,7 @@ static cairn_status describe(cairn_part_draft *draft, const cairn_part_contents 
     } else {
         cairn_stored_free(&base);
     }
-    const cairn_status status = make_blocks(&draft->part, &base);
+    const cairn_status status = make_blocks(&draft->part, &base, error);
 
     if (status == CAIRN_OK && described.head.older_count > 0 && contents->scrub.count > 0) {
         scrub(&draft->part, &base, contents);
@@ -185,42 +192,45 @@ cairn_status cairn_part_describe(cairn_part_draft **draft, const cairn_part_cont
 {
     cairn_part_draft *made = calloc(1, sizeof *made);
     cairn_status status = CAIRN_E_NOMEM;
+    cairn_error cause = {0};
 
     *draft = NULL;
-    if (made != NULL && copy_sorted(&made->part, contents)) {
+    if (made != NULL && copy_sorted(made, contents)) {
         made->part.is_incremental = contents->incremental;
-        status = describe(made, contents);
+        made->goal = contents->goal;
+        status = describe(made, contents, &cause);
     }
     if (status != CAIRN_OK) {
+        const char *own = status == CAIRN_E_STOPPED ? "not wanted any more" : "no memory";
+
         cairn_part_draft_free(made);
         return cairn_fail(error, status, "the part of rank %" PRIu32 ": %s", contents->head->process,
-                          status == CAIRN_E_STOPPED ? "not wanted any more" : "no memory");
+                          cause.status != CAIRN_OK ? cause.text : own);
     }
     *draft = made;
     *description = (cairn_part_description){made->description.data, made->description.bytes};
     return CAIRN_OK;
 }
 
-uint64_t cairn_part_measure_captured(const cairn_state *state, const atomic_bool *unwanted)
-{
-    return cairn_chunked_measure(state->data, state->bytes, unwanted);
-}
-
 /* Replaces the worst case of each block that will be written by its compressed size. */
-static uint64_t measure_image(const cairn_described *described, const cairn_state *state, const cairn_blocks *blocks,
-                              const atomic_bool *unwanted, uint64_t total)
+static cairn_status measure_image(const cairn_described *described, const cairn_state *state,
+                                  const cairn_blocks *blocks, const atomic_bool *unwanted, uint64_t *total,
+                                  cairn_error *error)
 {
-    const char *data = state->data;
+    uint64_t bytes = 0;
 
     for (size_t i = 0; i < blocks->count; i++) {
-        const cairn_block *block = &blocks->items[i];
+        cairn_block *block = &blocks->items[i];
 
         if (block->older == 0 || described->older[block->older - 1].file.age > CAIRN_OLDER_MAX) {
-            total = total - ZSTD_compressBound(block->bytes) + cairn_chunked_measure(data, block->bytes, unwanted);
+            block->older = 0;
+            *total -= ZSTD_compressBound(block->bytes);
         }
-        data += block->bytes;
     }
-    return total;
+    const cairn_status status = cairn_image_measure(state, blocks, unwanted, &bytes, error);
+
+    *total += bytes;
+    return status;
 }
 
 cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *bytes, cairn_error *error)
@@ -228,7 +238,7 @@ cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *b
     cairn_part_draft *draft = NULL;
     cairn_part_description description = {0};
     cairn_described described = {0};
-    const cairn_status status = cairn_part_describe(&draft, contents, &description, error);
+    cairn_status status = cairn_part_describe(&draft, contents, &description, error);
 
     if (draft == NULL) {
         return status;
@@ -239,22 +249,25 @@ cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *b
     for (uint32_t i = 0; i < described.head.older_count; i++) {
         total += described.older[i].file.age > CAIRN_OLDER_MAX ? described.older[i].rewrite_bytes : 0;
     }
-    for (size_t i = 0; i < draft->part.manifest.state_count; i++) {
+    for (size_t i = 0; status == CAIRN_OK && i < draft->part.manifest.state_count; i++) {
         const cairn_state *state = &draft->part.manifest.states[i];
 
         if (state->kind == CAIRN_STATE_CAPTURED) {
-            total = measure_image(&described, state, &draft->part.blocks[i], contents->head->unwanted, total);
+            status = measure_image(&described, state, &draft->part.blocks[i], contents->head->unwanted, &total, error);
         }
     }
     cairn_part_draft_free(draft);
-    *bytes = total;
-    return CAIRN_OK;
+    if (status == CAIRN_OK) {
+        *bytes = total;
+    }
+    return status;
 }
 
 void cairn_part_draft_free(cairn_part_draft *draft)
 {
     if (draft != NULL) {
         cairn_stored_free(&draft->part);
+        free(draft->order);
         free(draft->description.data);
         free(draft);
     }

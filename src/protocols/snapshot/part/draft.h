@@ -29,12 +29,18 @@ typedef struct cairn_described {
 
 struct cairn_part_draft {
     cairn_stored_part part; /* its states and messages are sorted copies of the caller's */
+    size_t *order;          /* for each of the caller's states: where it is in the part */
+    cairn_write_goal goal;
     cairn_pack description;
 };
 
 /* draft.c: returns false if the bytes are no description. `out` points into them. */
 bool cairn_described_read(cairn_described *out, cairn_part_description description);
 
+/* fill.c: the bytes that the blocks of an image take with CAIRN_WRITE_SMALLEST, except for those in
+ * older files. */
+cairn_status cairn_image_measure(const cairn_state *state, const cairn_blocks *blocks, const atomic_bool *unwanted,
+                                 uint64_t *bytes, cairn_error *error);
 /* fill.c: cairn_part_fill, which may leave the sync to a leader in the same process. */
 cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool syncs,
                               cairn_part_receipt *receipt, cairn_error *error);

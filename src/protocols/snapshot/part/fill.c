@@ -1,6 +1,9 @@
 /* A process writes its range of a part file (stored.h). */
 #include "foundation/base/xxh3.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/time.h"
 #include "foundation/sealed/sealed.h"
+#include "protocols/snapshot/part/compression.h"
 #include "protocols/snapshot/part/draft.h"
 
 #include <errno.h>
@@ -8,8 +11,8 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#define GATHER_BYTES ((size_t)1 << 20)
-#define DIRECT_BYTES ((size_t)256 << 10) /* longer pieces are not gathered */
+#define GATHER_BYTES ((size_t)1 << 20)   /* longer pieces are not gathered */
+#define VIEW_BYTES   ((uint64_t)1 << 20) /* for the metadata of HDF5 behind the last part */
 #define ZSTD_LEVEL   1
 
 typedef struct filler {
@@ -18,35 +21,56 @@ typedef struct filler {
     uint64_t at; /* of the next byte, behind the gathered ones */
     char gathered[GATHER_BYTES];
     size_t gathered_bytes;
-    char plain[CAIRN_BLOCK_BYTES_MAX], frame[ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)];
+    cairn_compression compression;
     cairn_error *error;
 } filler;
 
 static cairn_status flush(filler *fill)
 {
     const cairn_extent extent = {fill->at - fill->gathered_bytes, fill->gathered_bytes, fill->gathered};
+    const double began = cairn_monotonic();
+    const cairn_status status = cairn_sealed_write(&fill->writer, extent, fill->error);
 
+    cairn_compression_wrote(&fill->compression, extent.bytes, began, cairn_monotonic());
     fill->gathered_bytes = 0;
-    return cairn_sealed_write(&fill->writer, extent, fill->error);
+    return status;
 }
 
+static cairn_status seek(filler *fill, uint64_t offset)
+{
+    const cairn_status status = offset != fill->at ? flush(fill) : CAIRN_OK;
+
+    fill->at = offset;
+    return status;
+}
+
+/* Gathered writes end at multiples of their size, so that the kernel can use large pages. */
 static cairn_status put(filler *fill, const void *data, uint64_t bytes)
 {
+    const char *next = data;
     cairn_status status = CAIRN_OK;
 
-    if (bytes > fill->place->offset + fill->place->capacity - fill->at) {
+    if (fill->at + bytes > fill->place->offset + fill->place->capacity) {
         return cairn_fail(fill->error, CAIRN_E_INVALID, "%s: a part does not fit its place", fill->writer.temporary);
     }
-    if (bytes >= DIRECT_BYTES || bytes > GATHER_BYTES - fill->gathered_bytes) {
+    if (bytes >= GATHER_BYTES) {
         status = flush(fill);
+        fill->at += bytes;
+        return status == CAIRN_OK
+                   ? cairn_sealed_write(&fill->writer, (cairn_extent){fill->at - bytes, bytes, data}, fill->error)
+                   : status;
     }
-    if (status == CAIRN_OK && bytes >= DIRECT_BYTES) {
-        status = cairn_sealed_write(&fill->writer, (cairn_extent){fill->at, bytes, data}, fill->error);
-    } else if (status == CAIRN_OK && bytes > 0) {
-        memcpy(fill->gathered + fill->gathered_bytes, data, (size_t)bytes);
-        fill->gathered_bytes += (size_t)bytes;
+    while (status == CAIRN_OK && bytes > 0) {
+        const size_t free_bytes = GATHER_BYTES - (size_t)(fill->at % GATHER_BYTES);
+        const size_t taken = bytes < free_bytes ? (size_t)bytes : free_bytes;
+
+        memcpy(fill->gathered + fill->gathered_bytes, next, taken);
+        fill->gathered_bytes += taken;
+        fill->at += taken;
+        next += taken;
+        bytes -= taken;
+        status = taken == free_bytes ? flush(fill) : CAIRN_OK;
     }
-    fill->at += bytes;
     return status;
 }
 
@@ -55,43 +79,6 @@ static cairn_status pad(filler *fill)
     static const char zeros[CAIRN_STORED_ALIGNMENT];
 
     return put(fill, zeros, cairn_aligned(fill->at, CAIRN_STORED_ALIGNMENT) - fill->at);
-}
-
-/* Writes blocks of an array that follow each other, and hashes each while it is in the cache. */
-static cairn_status put_run(filler *fill, cairn_block *blocks, size_t count, const char *data, bool hashes)
-{
-    const uint64_t start = fill->at;
-    uint64_t end = start;
-    cairn_status status = CAIRN_OK;
-
-    for (size_t i = 0; i < count; i++) {
-        blocks[i].offset = end;
-        end += blocks[i].bytes;
-    }
-    for (size_t next = 0; status == CAIRN_OK && fill->at < end;) {
-        const uint64_t boundary = cairn_aligned(fill->at + 1, CAIRN_WRITE_BYTES);
-
-        status = put(fill, data + (fill->at - start), (boundary < end ? boundary : end) - fill->at);
-        for (; hashes && next < count && blocks[next].offset + blocks[next].bytes <= fill->at; next++) {
-            blocks[next].digest = cairn_digest_of(data + (blocks[next].offset - start), blocks[next].bytes);
-        }
-    }
-    return status;
-}
-
-static cairn_status put_array(filler *fill, const cairn_state *state, const cairn_blocks *blocks)
-{
-    const uint64_t block_bytes = cairn_array_block_bytes(state->bytes);
-    cairn_status status = CAIRN_OK;
-
-    for (size_t first = 0, end = 0; status == CAIRN_OK && first < blocks->count; first = end) {
-        end = cairn_blocks_run_end(blocks, first);
-        if (blocks->items[first].older == 0) {
-            status = put_run(fill, &blocks->items[first], end - first,
-                             (const char *)state->data + (first * block_bytes), !blocks->is_hashed);
-        }
-    }
-    return status;
 }
 
 static bool is_unwanted(const filler *fill)
@@ -104,59 +91,225 @@ static cairn_status stopped(const filler *fill)
     return cairn_fail(fill->error, CAIRN_E_STOPPED, "%s: not wanted any more", fill->writer.temporary);
 }
 
-/* The block is copied first, because the pages of an unwanted part may be released meanwhile. */
-static cairn_status put_frame(filler *fill, ZSTD_CCtx *zstd, cairn_block *block, const char *data)
-{
-    if (is_unwanted(fill)) {
-        return stopped(fill);
-    }
-    memcpy(fill->plain, data, block->bytes);
-    const size_t stored =
-        ZSTD_compressCCtx(zstd, fill->frame, sizeof fill->frame, fill->plain, block->bytes, ZSTD_LEVEL);
+/* ---------------------------------------------------------------- arrays */
 
-    if (ZSTD_isError(stored)) {
-        return cairn_fail(fill->error, CAIRN_E_NOMEM, "%s: cannot compress: %s", fill->writer.temporary,
-                          ZSTD_getErrorName(stored));
-    }
-    block->offset = fill->at;
-    block->stored_bytes = (uint32_t)stored;
-    block->frame_check = XXH3_64bits(fill->frame, stored);
-    return put(fill, fill->frame, stored);
-}
-
-static cairn_status put_image(filler *fill, const cairn_state *state, const cairn_blocks *blocks)
+/* Writes the blocks from `first` to `end`, and hashes each while it is in the cache. A piece ends
+ * with a large page of the file, so its view may begin with the head of a block that is not hashed. */
+static cairn_status put_run(filler *fill, cairn_pieces *pieces, const cairn_blocks *blocks, size_t first, size_t end)
 {
-    ZSTD_CCtx *zstd = ZSTD_createCCtx();
-    const char *data = state->data;
+    const uint64_t block_bytes = cairn_array_block_bytes(pieces->bytes);
+    const uint64_t last = end < blocks->count ? end * block_bytes : pieces->bytes;
     cairn_status status = CAIRN_OK;
 
-    if (zstd == NULL) {
-        return cairn_fail(fill->error, CAIRN_E_NOMEM, "%s: no memory to compress an image", fill->writer.temporary);
+    for (size_t i = first; i < end; i++) {
+        blocks->items[i].offset = fill->at + ((i - first) * block_bytes);
     }
-    for (size_t i = 0; status == CAIRN_OK && i < blocks->count; i++) {
-        if (blocks->items[i].older == 0) {
-            status = put_frame(fill, zstd, &blocks->items[i], data);
+    for (uint64_t at = first * block_bytes; status == CAIRN_OK && at < last;) {
+        const uint64_t start = first * block_bytes;
+        const uint64_t boundary = at + GATHER_BYTES - (fill->at % GATHER_BYTES);
+        const uint64_t to = boundary < last ? boundary : last;
+        const char *piece = NULL;
+
+        status = cairn_pieces_view(pieces, start, (size_t)(to - start), &piece, fill->error);
+        status = status == CAIRN_OK ? put(fill, piece + (at - start), to - at) : status;
+        for (; status == CAIRN_OK && first < end && (first * block_bytes) + blocks->items[first].bytes <= to; first++) {
+            cairn_block *block = &blocks->items[first];
+
+            if (!blocks->is_hashed) {
+                block->digest = cairn_digest_of(piece + ((first * block_bytes) - start), block->bytes);
+            }
         }
-        data += blocks->items[i].bytes;
+        at = to;
+        status = status == CAIRN_OK ? cairn_pieces_release(pieces, at < last ? first * block_bytes : at, fill->error)
+                                    : status;
     }
-    (void)ZSTD_freeCCtx(zstd);
     return status;
 }
 
-static cairn_status put_state(filler *fill, const cairn_state *state, const cairn_blocks *blocks)
+static cairn_status put_array(filler *fill, cairn_pieces *pieces, const cairn_blocks *blocks)
 {
+    cairn_status status = CAIRN_OK;
+
+    for (size_t first = 0, end = 0; status == CAIRN_OK && first < blocks->count; first = end) {
+        end = cairn_blocks_run_end(blocks, first);
+        if (blocks->items[first].older == 0) {
+            status = put_run(fill, pieces, blocks, first, end);
+        }
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- images */
+
+/* A block is copied first: its memory may change meanwhile, which zstd does not survive. */
+typedef struct framer {
+    ZSTD_CCtx *zstd;
+    char plain[CAIRN_BLOCK_BYTES_MAX], frame[ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)];
+} framer;
+
+/* NULL: no memory. */
+static framer *new_framer(cairn_error *error)
+{
+    framer *made = malloc(sizeof *made);
+    ZSTD_CCtx *zstd = made != NULL ? ZSTD_createCCtx() : NULL;
+
+    if (zstd == NULL) {
+        (void)cairn_fail(error, CAIRN_E_NOMEM, "no memory to compress an image");
+        free(made);
+        return NULL;
+    }
+    made->zstd = zstd;
+    return made;
+}
+
+static void free_framer(framer *frames)
+{
+    (void)ZSTD_freeCCtx(frames->zstd);
+    free(frames);
+}
+
+/* zstd fails only for lack of memory, and then the block is stored plain. */
+static size_t make_frame(framer *frames, uint32_t bytes, cairn_compression *compression)
+{
+    if (cairn_compression_tries(compression, bytes)) {
+        const double began = cairn_monotonic();
+        const size_t stored =
+            ZSTD_compressCCtx(frames->zstd, frames->frame, sizeof frames->frame, frames->plain, bytes, ZSTD_LEVEL);
+
+        if (!ZSTD_isError(stored)) {
+            cairn_compression_tried(compression, bytes, stored, cairn_monotonic() - began);
+            return stored;
+        }
+    }
+    return cairn_plain_frame(frames->frame, frames->plain, bytes);
+}
+
+/* A block that was hashed before is hashed again, so its digest is surely that of its frame. */
+static cairn_status put_frame(filler *fill, framer *frames, const cairn_pieces *pieces, uint64_t at, cairn_block *block)
+{
+    const cairn_status status =
+        is_unwanted(fill) ? stopped(fill) : cairn_pieces_copy(pieces, at, block->bytes, frames->plain, fill->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    block->digest = cairn_image_block_digest(frames->plain, block->bytes);
+    block->stored_bytes = (uint32_t)make_frame(frames, block->bytes, &fill->compression);
+    block->offset = fill->at;
+    block->frame_check = XXH3_64bits(frames->frame, block->stored_bytes);
+    return put(fill, frames->frame, block->stored_bytes);
+}
+
+static cairn_status put_image(filler *fill, cairn_pieces *pieces, const cairn_blocks *blocks)
+{
+    framer *frames = new_framer(fill->error);
+    cairn_status status = CAIRN_OK;
+    uint64_t at = 0;
+
+    if (frames == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < blocks->count; i++) {
+        if (blocks->items[i].older == 0) {
+            status = put_frame(fill, frames, pieces, at, &blocks->items[i]);
+        }
+        at += blocks->items[i].bytes;
+        status = status == CAIRN_OK ? cairn_pieces_release(pieces, at, fill->error) : status;
+    }
+    free_framer(frames);
+    return status;
+}
+
+cairn_status cairn_image_measure(const cairn_state *state, const cairn_blocks *blocks, const atomic_bool *unwanted,
+                                 uint64_t *bytes, cairn_error *error)
+{
+    const cairn_pieces pieces = cairn_pieces_of(state);
+    cairn_compression compression = {.goal = CAIRN_WRITE_SMALLEST};
+    framer *frames = new_framer(error);
+    cairn_status status = CAIRN_OK;
+    uint64_t at = 0;
+
+    if (frames == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    *bytes = 0;
+    for (size_t i = 0; status == CAIRN_OK && i < blocks->count; i++) {
+        const cairn_block *block = &blocks->items[i];
+
+        if (unwanted != NULL && atomic_load(unwanted)) {
+            status = cairn_fail(error, CAIRN_E_STOPPED, "an image is not wanted any more");
+        } else if (block->older == 0) {
+            status = cairn_pieces_copy(&pieces, at, block->bytes, frames->plain, error);
+            *bytes += status == CAIRN_OK ? make_frame(frames, block->bytes, &compression) : 0;
+        }
+        at += block->bytes;
+    }
+    free_framer(frames);
+    return status;
+}
+
+/* ---------------------------------------------------------------- the part */
+
+/* Gives the blocks the numbers that their older files have here, and returns the bytes of the rest. */
+static uint64_t renumber(const cairn_blocks *blocks, const cairn_part_place *place)
+{
+    uint64_t own_bytes = 0;
     uint32_t slot = 0;
 
     for (size_t i = 0; i < blocks->count; i++) {
         cairn_block *block = &blocks->items[i];
 
-        block->older = block->older != 0 ? fill->place->older[block->older - 1] : 0;
+        block->older = block->older != 0 ? place->older[block->older - 1] : 0;
         block->slot = block->older != 0 ? block->slot : slot++;
+        own_bytes += block->older != 0 ? 0 : block->bytes;
     }
-    const cairn_status status =
-        state->kind == CAIRN_STATE_CAPTURED ? put_image(fill, state, blocks) : put_array(fill, state, blocks);
+    return own_bytes;
+}
 
+static cairn_status put_state(filler *fill, const cairn_state *state, const cairn_blocks *blocks)
+{
+    cairn_pieces pieces = cairn_pieces_of(state);
+    cairn_status status =
+        state->kind == CAIRN_STATE_CAPTURED ? put_image(fill, &pieces, blocks) : put_array(fill, &pieces, blocks);
+
+    status = status == CAIRN_OK ? cairn_pieces_release(&pieces, state->bytes, fill->error) : status;
+    cairn_pieces_end(&pieces);
     return status == CAIRN_OK ? pad(fill) : status;
+}
+
+/* The states lie in the order of their names. They are written in the caller's order, because its
+ * rank waits for the first ones; but the places behind an image are known only after it. */
+static cairn_status put_states(filler *fill, const cairn_part_draft *draft)
+{
+    const cairn_state *states = draft->part.manifest.states;
+    const size_t count = draft->part.manifest.state_count;
+    cairn_blocks *blocks = draft->part.blocks;
+    uint64_t end = fill->at;
+    size_t placed = 0;
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t own_bytes = renumber(&blocks[i], fill->place);
+
+        if (placed == i && (i == 0 || states[i - 1].kind != CAIRN_STATE_CAPTURED)) {
+            blocks[placed++].offset = end;
+            end = cairn_aligned(end + own_bytes, CAIRN_STORED_ALIGNMENT);
+        }
+    }
+    for (size_t turn = 0; status == CAIRN_OK && turn < count; turn++) {
+        const size_t i = draft->order[turn];
+
+        if (i < placed) {
+            status = seek(fill, blocks[i].offset);
+            status = status == CAIRN_OK ? put_state(fill, &states[i], &blocks[i]) : status;
+            end = i + 1 == placed ? fill->at : end;
+        }
+    }
+    status = status == CAIRN_OK ? seek(fill, end) : status;
+    for (size_t i = placed; status == CAIRN_OK && i < count; i++) {
+        status = put_state(fill, &states[i], &blocks[i]);
+    }
+    return status;
 }
 
 static cairn_status put_messages(filler *fill, const cairn_manifest *manifest, bool of_vectors, cairn_digest *digest)
@@ -203,19 +356,24 @@ static cairn_status put_manifest(filler *fill, const cairn_stored_part *part, ca
     return status == CAIRN_OK ? flush(fill) : status;
 }
 
-static cairn_status put_part(filler *fill, cairn_stored_part *part, cairn_part_receipt *receipt)
+static cairn_status put_part(filler *fill, cairn_part_draft *draft, cairn_part_receipt *receipt)
 {
+    cairn_stored_part *part = &draft->part;
     const cairn_manifest *manifest = &part->manifest;
-    cairn_status status = CAIRN_OK;
+    cairn_status status = put_states(fill, draft);
 
-    for (size_t i = 0; status == CAIRN_OK && i < manifest->state_count; i++) {
-        status = put_state(fill, &manifest->states[i], &part->blocks[i]);
-    }
     status = status == CAIRN_OK ? put_messages(fill, manifest, false, &part->payloads.digest) : status;
     status = status == CAIRN_OK ? put_messages(fill, manifest, true, &part->vectors.digest) : status;
     status = status == CAIRN_OK ? put_manifest(fill, part, receipt) : status;
     /* The caller's memory may have changed since it was hashed. */
     return status == CAIRN_OK && is_unwanted(fill) ? stopped(fill) : status;
+}
+
+/* The limit on file sizes is near, or the file takes memory. */
+static bool is_space_dear(const cairn_sealed_writer *writer, const cairn_part_place *place)
+{
+    return place->offset + place->capacity + VIEW_BYTES > writer->size_limit ||
+           cairn_fs_type(writer->fd) == CAIRN_FS_TMPFS;
 }
 
 cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool syncs,
@@ -228,8 +386,11 @@ cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const c
     if (fill == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     }
-    cairn_status status = cairn_sealed_join(&fill->writer, path, place->offset, error);
+    cairn_status status = cairn_sealed_join(&fill->writer, path, error);
 
+    fill->compression =
+        (cairn_compression){.goal = is_space_dear(&fill->writer, place) ? CAIRN_WRITE_SMALLEST : draft->goal};
+    fill->writer.spares_cache = true;
     fill->writer.unwanted = head->unwanted;
     fill->writer.rests_until = head->rests_until;
     fill->place = place;
@@ -237,7 +398,7 @@ cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const c
     fill->gathered_bytes = 0;
     fill->error = error;
     if (status == CAIRN_OK) {
-        status = put_part(fill, &draft->part, &made);
+        status = put_part(fill, draft, &made);
     }
     if (status == CAIRN_OK && !syncs) {
         (void)sync_file_range(fill->writer.fd, 0, 0, SYNC_FILE_RANGE_WRITE);

@@ -20,6 +20,13 @@
 /* A file links at most so many older ones, and none that is more generations older. */
 #define CAIRN_OLDER_MAX 31
 
+/* Which blocks of an image are compressed. */
+typedef enum cairn_write_goal {
+    CAIRN_WRITE_BALANCED, /* those for which it saves time, or most of their bytes */
+    CAIRN_WRITE_FASTEST,  /* only the former */
+    CAIRN_WRITE_SMALLEST  /* all */
+} cairn_write_goal;
+
 /* What a process writes. All that it points to stays unchanged until the draft is freed, unless
  * head->unwanted is set first. */
 typedef struct cairn_part_contents {
@@ -28,6 +35,7 @@ typedef struct cairn_part_contents {
     size_t state_count;
     const cairn_in_flight *messages;
     size_t message_count;
+    cairn_write_goal goal;
     bool incremental; /* the part uses `base`, and can be the base of a later one */
     /* The file with this process's previous part on the same file system, or NULL. Any path is
      * safe: blocks are matched by their digests, and without a usable base all are written. */
@@ -71,11 +79,9 @@ typedef struct cairn_part_outcome {
  * valid until the draft is freed, and takes about 50 bytes, the base's path and 60 an older file. */
 cairn_status cairn_part_describe(cairn_part_draft **draft, const cairn_part_contents *contents,
                                  cairn_part_description *description, cairn_error *error);
-/* The bytes that the part will take if its older files can be linked. It hashes and compresses as
- * writing does. */
+/* The bytes that the part will take with CAIRN_WRITE_SMALLEST, if its older files can be linked. It
+ * hashes and compresses as writing does, and releases nothing of a source. */
 cairn_status cairn_part_measure(const cairn_part_contents *contents, uint64_t *bytes, cairn_error *error);
-/* The bytes that a captured state takes in a part of format 2. */
-uint64_t cairn_part_measure_captured(const cairn_state *state, const atomic_bool *unwanted);
 /* The descriptions are of different processes, in any order; places[i] answers descriptions[i].
  * The directory is created if it is missing. After an error nothing is left in it. */
 cairn_status cairn_part_lay_out(cairn_part_file **file, const char *path, const cairn_part_description *descriptions,

@@ -2,6 +2,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/sealed/chunked.h"
 #include "protocols/snapshot/part/attributes.h"
+#include "protocols/snapshot/part/blocks.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -43,7 +44,7 @@ static cairn_status put_state(cairn_sealed_writer *writer, hid_t group, const ca
         status = cairn_put_state_attributes(writer, output.dataset, state, error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_output_append(writer, &output, state->data, state->bytes, true, error);
+        status = cairn_output_defer(writer, &output, cairn_pieces_of(state), error);
     }
     return cairn_output_end(writer, &output, status, error);
 }
@@ -55,7 +56,7 @@ static cairn_status put_captured(cairn_sealed_writer *writer, const cairn_state 
         group < 0 ? H5I_INVALID_HID : H5Gcreate2(writer->file, "chunks", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
     const cairn_status status =
         tables < 0 ? cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "captured")
-                   : cairn_put_chunked(writer, group, tables, state->name, state->data, state->bytes, error);
+                   : cairn_put_chunked(writer, group, tables, state->name, cairn_pieces_of(state), error);
 
     (void)H5Gclose(tables);
     (void)H5Gclose(group);
@@ -345,6 +346,7 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     if (status != CAIRN_OK) {
         goto out;
     }
+    writer->spares_cache = true;
     writer->unwanted = head->unwanted;
     writer->rests_until = head->rests_until;
     writer->unfreed = head->unfreed;

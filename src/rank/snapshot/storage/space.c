@@ -31,6 +31,7 @@
 #define RECORD_RANK_BYTES UINT64_C(256)
 #define BLOCK_SHARES      64 /* for the table of blocks, and for data that compression enlarges */
 
+#define PLENTY_SNAPSHOTS  4 /* with space for fewer, images are compressed whatever that costs */
 #define OTHER_FILES       2 /* the snapshot's directory, and its record */
 #define RESERVED_FILES    UINT64_C(64)
 #define RESERVED_SHARES   50
@@ -48,6 +49,7 @@ typedef struct need {
 
 typedef struct verdict {
     bool fits; /* otherwise: measure */
+    bool is_short;
     cairn_reserve reserve;
 } verdict;
 
@@ -96,15 +98,9 @@ static void count_bytes(need_task *t)
 
     for (size_t i = 0; i < c->state_count; i++) {
         const cairn_state *state = &c->states[i];
-        const bool is_image = state->kind == CAIRN_STATE_CAPTURED;
-        const bool is_bound = is_image || t->writing.contents.incremental;
+        const bool is_bound = state->kind == CAIRN_STATE_CAPTURED || t->writing.contents.incremental;
 
-        t->need.bytes += STATE_BYTES;
-        if (is_image && t->round % 2 == MEASURED) {
-            t->need.bytes += cairn_part_measure_captured(state, &c->unwanted);
-        } else {
-            t->need.bytes += state->bytes + (is_bound ? state->bytes / BLOCK_SHARES : 0);
-        }
+        t->need.bytes += STATE_BYTES + state->bytes + (is_bound ? state->bytes / BLOCK_SHARES : 0);
         t->need.is_bound = t->need.is_bound || is_bound;
     }
     for (size_t i = 0; i < c->node_count; i++) {
@@ -188,6 +184,7 @@ static void obey(cairn_process *p, uint64_t round, const verdict *v)
 {
     if (v->fits) {
         check_of(p)->is_admitted = true;
+        check_of(p)->is_short = v->is_short;
         check_of(p)->reserve = v->reserve;
     } else {
         begin_round(p, round + MEASURED);
@@ -308,6 +305,19 @@ static void announce(cairn_process *p, uint64_t round, const verdict *v)
     obey(p, round, v);
 }
 
+/* A measured snapshot must be written as it was measured. And an image that is stored plain must not
+ * take the space of the next ones, also in DIR if it is copied there; the last one has none. */
+static bool is_short(const cairn_process *p, const judge_task *t, const need *sum, cairn_reserve reserve)
+{
+    const uint64_t wanted = sum->bytes * PLENTY_SNAPSHOTS;
+    const bool is_copied = t->is_local && t->reads_dir;
+
+    return t->round % 2 == MEASURED ||
+           (!p->checkpoint->stop_requested &&
+            (!cairn_reserve_admits(&reserve, &sum->space, wanted) ||
+             (is_copied && !cairn_reserve_admits(&reserve, &t->dir, wanted * p->count / sum->writers))));
+}
+
 static void judge(cairn_process *p, cairn_task *base)
 {
     judge_task *t = (judge_task *)base;
@@ -332,6 +342,7 @@ static void judge(cairn_process *p, cairn_task *base)
             continue;
         }
         if (fits(&t->sums[host], &reserve, why)) {
+            v.is_short = v.is_short || is_short(p, t, &t->sums[host], reserve);
             v.reserve = reserve.allowance < v.reserve.allowance ? reserve : v.reserve;
         } else if (t->sums[host].is_bound && t->round % 2 != MEASURED) {
             v.fits = false;

@@ -70,6 +70,8 @@ typedef struct space_check {
     bool is_off;    /* every snapshot is tried */
     uint64_t attempt;
     bool is_admitted;
+    bool is_short;         /* this attempt compresses all that it can */
+    bool was_full;         /* a write of this rank has found no space, so all later ones do */
     cairn_reserve reserve; /* for the next write of this attempt */
     double seconds;        /* of the writer, for this attempt so far */
     gathering needs;

@@ -8,12 +8,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SCRUB_SHARES 8 /* snapshots that read all inherited blocks back between them */
+#define SCRUB_SHARES     8 /* snapshots that read all inherited blocks back between them */
+#define LAST_SCRUB_BYTES (UINT64_C(64) << 20)
 
 static void path_of(const cairn_process *p, const stored_part *part, char path[CAIRN_PATH_BYTES])
 {
     (void)cairn_store_located_path(path, cairn_storage_directory(p, part->level, part->number, path), part->process,
                                    part->location.host);
+}
+
+static bool is_last(const cairn_process *p)
+{
+    return p->checkpoint->stop_heard_at > 0.0;
+}
+
+/* After the last snapshot before a stop, the state in memory can no longer repair a block. So that
+ * one reads all back, but only as much as takes no time to speak of: a time limit may be near. */
+static uint32_t scrub_shares(const cairn_process *p, const cut *c)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < c->state_count; i++) {
+        bytes += c->states[i].bytes;
+    }
+    return is_last(p) ? (uint32_t)(bytes / LAST_SCRUB_BYTES) + 1 : SCRUB_SHARES;
+}
+
+static cairn_write_goal goal_of(const cairn_process *p)
+{
+    if (p->checkpoint->storage->space.is_short || p->checkpoint->storage->space.was_full) {
+        return CAIRN_WRITE_SMALLEST;
+    }
+    return is_last(p) ? CAIRN_WRITE_FASTEST : CAIRN_WRITE_BALANCED;
 }
 
 /* A part is based only on a file of the same name. So no two files of a snapshot share an older one,
@@ -29,8 +55,7 @@ static bool choose_base(const cairn_process *p, part_writing *w)
     }
     path_of(p, base, w->base);
     w->part.generation = base->generation + 1;
-    /* After the last snapshot before a stop, the state in memory can no longer repair a block. */
-    w->contents.scrub.count = p->checkpoint->stop_heard_at > 0.0 ? 1 : SCRUB_SHARES;
+    w->contents.scrub.count = scrub_shares(p, w->cut);
     w->contents.scrub.index = w->part.generation % w->contents.scrub.count;
     w->contents.scrub.damage = &w->damage;
     return true;
@@ -50,6 +75,7 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
                                      .states = c->states,
                                      .state_count = c->state_count,
                                      .message_count = c->node_count,
+                                     .goal = goal_of(p),
                                      .incremental = own->storage->is_incremental}};
     memcpy(w->part.run, p->run, sizeof w->part.run);
     w->reserve = cairn_storage_reserve(p);
@@ -90,9 +116,15 @@ cairn_status cairn_writing_sync(cairn_process *p, const part_writing *w, cairn_e
     return status;
 }
 
-/* Small jobs keep formats 1 and 2, which users' scripts read. Those have counters for all peers. */
+/* Small jobs keep format 1, which users' scripts read. It has counters for all peers, and a seal that
+ * could cover an image only by reading it back. */
 bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w)
 {
+    for (size_t i = 0; i < w->cut->state_count; i++) {
+        if (w->cut->states[i].kind == CAIRN_STATE_CAPTURED) {
+            return true;
+        }
+    }
     return p->checkpoint->storage->has_host_files || w->contents.incremental ||
            w->cut->head.count > CAIRN_SMALL_JOB_MAX;
 }
@@ -158,6 +190,7 @@ void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, c
     } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
         fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s\n", p->self, w->part.number,
                 status != CAIRN_OK ? error->text : "out of memory");
+        p->checkpoint->storage->space.was_full |= status == CAIRN_E_FULL;
         cairn_result_put(p, status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, w->part.number, false);
     }
 }
