@@ -45,7 +45,10 @@ static void groups_of_version_2(void)
     CU_ASSERT(cairn_memory_available(root) == 2000000);
     put("sys/fs/cgroup/job/memory.stat", "anon 1500000\nfile 1500000\ninactive_file 900000\nactive_file 600000\n");
     CU_ASSERT(cairn_memory_available(root) == 3500000);
-    put("sys/fs/cgroup/job/memory.stat", "inactive_file 1500000\nfile_dirty 400000\nfile_writeback 100000\n");
+    put("sys/fs/cgroup/job/memory.stat", "file 900000\nshmem 200000\ninactive_file 1500000\n"); /* MADV_FREE */
+    CU_ASSERT(cairn_memory_available(root) == 2700000);
+    put("sys/fs/cgroup/job/memory.stat",
+        "file 1500000\ninactive_file 1500000\nfile_dirty 400000\nfile_writeback 100000\n");
     CU_ASSERT(cairn_memory_available(root) == 3000000);
     put("sys/fs/cgroup/job/step/memory.high", "1200000\n");
     CU_ASSERT(cairn_memory_available(root) == 200000);
@@ -66,7 +69,8 @@ static void groups_of_version_1(void)
     put("sys/fs/cgroup/memory/memory.usage_in_bytes", "1000000\n");
     CU_ASSERT(cairn_memory_available(root) == UINT64_C(8192000000));
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "7000000\n");
-    put("sys/fs/cgroup/memory/memory.stat", "active_file 1\ntotal_inactive_file 200000\ntotal_active_file 100000\n");
+    put("sys/fs/cgroup/memory/memory.stat",
+        "active_file 1\ntotal_cache 300000\ntotal_inactive_file 200000\ntotal_active_file 100000\n");
     CU_ASSERT(cairn_memory_available(root) == 6300000);
     put("sys/fs/cgroup/memory/memory.stat", "hierarchical_memory_limit 5000000\n"); /* of an invisible group */
     CU_ASSERT(cairn_memory_available(root) == 4000000);

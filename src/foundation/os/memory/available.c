@@ -17,6 +17,7 @@ typedef struct group_files {
     const char *limit, *usage;
     const char *other_limit, *other_usage; /* with swap space; or where the group is throttled */
     const char *cache[2], *unwritten[2];   /* lines of memory.stat */
+    const char *files, *shared;            /* the same: all page cache, and tmpfs among it */
     const char *events;                    /* has the line oom_kill, since Linux 4.13 */
 } group_files;
 
@@ -26,6 +27,8 @@ static const group_files versions[] = {[1] = {"memory.limit_in_bytes",
                                               "memory.memsw.usage_in_bytes",
                                               {"total_active_file", "total_inactive_file"},
                                               {"total_dirty", "total_writeback"},
+                                              "total_cache",
+                                              "total_shmem",
                                               "memory.oom_control"},
                                        [2] = {"memory.max",
                                               "memory.current",
@@ -33,6 +36,8 @@ static const group_files versions[] = {[1] = {"memory.limit_in_bytes",
                                               "memory.current",
                                               {"active_file", "inactive_file"},
                                               {"file_dirty", "file_writeback"},
+                                              "file",
+                                              "shmem",
                                               "memory.events"}};
 
 static uint64_t minus(uint64_t a, uint64_t b)
@@ -78,6 +83,13 @@ static void add_bound(cairn_memory_bounds *bounds, cairn_bound_kind kind, uint64
     }
 }
 
+/* The kernel lists pages that were offered by MADV_FREE with those of files. They may be another
+ * rank's copy, and count as used. */
+static uint64_t offered_pages(uint64_t listed, uint64_t files, uint64_t shared)
+{
+    return minus(listed, minus(files, shared));
+}
+
 static void add_group_limit(cairn_memory_bounds *bounds, const cairn_memory_group *group, uint64_t limit,
                             const char *usage_file)
 {
@@ -87,11 +99,12 @@ static void add_group_limit(cairn_memory_bounds *bounds, const cairn_memory_grou
 
     if (limit != UINT64_MAX && cairn_counter_read(group->path, usage_file, NULL, &usage)) {
         read_counters(group->path, "memory.stat", stat);
-        const uint64_t clean =
-            minus(cairn_counter_in(stat, files->cache[0]) + cairn_counter_in(stat, files->cache[1]),
-                  cairn_counter_in(stat, files->unwritten[0]) + cairn_counter_in(stat, files->unwritten[1]));
+        const uint64_t listed = cairn_counter_in(stat, files->cache[0]) + cairn_counter_in(stat, files->cache[1]);
+        const uint64_t needed =
+            cairn_counter_in(stat, files->unwritten[0]) + cairn_counter_in(stat, files->unwritten[1]) +
+            offered_pages(listed, cairn_counter_in(stat, files->files), cairn_counter_in(stat, files->shared));
 
-        add_bound(bounds, CAIRN_BOUND_RESIDENT, limit, minus(usage, clean));
+        add_bound(bounds, CAIRN_BOUND_RESIDENT, limit, minus(usage, minus(listed, needed)));
     }
 }
 
@@ -102,8 +115,11 @@ static void add_host(cairn_memory_bounds *bounds, const char *root)
 
     read_counters(root, "proc/meminfo", text);
     const uint64_t total = cairn_counter_in(text, "MemTotal");
+    const uint64_t offered = offered_pages(
+        cairn_counter_in(text, "Active(file)") + cairn_counter_in(text, "Inactive(file)"),
+        cairn_counter_in(text, "Cached") + cairn_counter_in(text, "Buffers"), cairn_counter_in(text, "Shmem"));
     const uint64_t left = minus(cairn_counter_in(text, "MemAvailable"),
-                                cairn_counter_in(text, "Dirty") + cairn_counter_in(text, "Writeback"));
+                                offered + cairn_counter_in(text, "Dirty") + cairn_counter_in(text, "Writeback"));
 
     if (total != 0) {
         add_bound(bounds, CAIRN_BOUND_RESIDENT, total * KIB, minus(total, left) * KIB);
