@@ -2,6 +2,7 @@
 
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/memory/available.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 
@@ -117,6 +118,19 @@ static void apply_quotas(int fd, cairn_disk_space *space)
     }
 }
 
+/* Beyond this limit a write does not fail: the kernel kills the job. */
+static void apply_memory(cairn_space_amount *bytes)
+{
+    const cairn_memory_group group = cairn_memory_group_find("");
+    const cairn_memory_bounds bounds = cairn_memory_bounds_read("", &group);
+
+    for (size_t i = 0; i < bounds.count; i++) {
+        if (bounds.of[i].kind == CAIRN_BOUND_RESIDENT) {
+            lower(bytes, bounds.of[i].limit, bounds.of[i].limit - bounds.of[i].left, CAIRN_SPACE_MEMORY);
+        }
+    }
+}
+
 static int open_nearest(char path[static CAIRN_PATH_BYTES])
 {
     for (;;) {
@@ -156,6 +170,9 @@ bool cairn_space_read(const char *directory, cairn_disk_space *space)
     space->may_hide_quotas =
         cairn_fs_kind_of(type) != CAIRN_FS_LOCAL || type == ZFS_TYPE || type == BTRFS_TYPE || type == OVERLAY_TYPE;
     apply_quotas(fd, space);
+    if (type == CAIRN_FS_TMPFS) {
+        apply_memory(&space->bytes);
+    }
     cairn_close(&fd);
     return true;
 }
@@ -165,7 +182,8 @@ const char *cairn_space_limit_name(cairn_space_limit limit)
     static const char *const names[] = {[CAIRN_SPACE_DISK] = "the disk",
                                         [CAIRN_SPACE_USER] = "the user's quota",
                                         [CAIRN_SPACE_GROUP] = "the group's quota",
-                                        [CAIRN_SPACE_PROJECT] = "the project's quota"};
+                                        [CAIRN_SPACE_PROJECT] = "the project's quota",
+                                        [CAIRN_SPACE_MEMORY] = "the job's memory"};
 
     return names[limit];
 }

@@ -20,6 +20,7 @@ typedef enum cairn_space_limit {
     CAIRN_SPACE_USER,
     CAIRN_SPACE_GROUP,
     CAIRN_SPACE_PROJECT,
+    CAIRN_SPACE_MEMORY, /* files on tmpfs count against the memory of the host and the control group */
 } cairn_space_limit;
 
 /* The limit that leaves the least. */
