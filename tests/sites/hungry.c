@@ -68,6 +68,8 @@ static int read_orders(const char *gate, int rank)
 
 static void compute(const char *gate, int rank, size_t later)
 {
+    static bool has_begun;
+
     for (int orders = 0; (orders & END) == 0; step++) {
 #ifdef NAMED
         const cairn_status status = cairn_safepoint(cairn_mpi_process(), step);
@@ -77,6 +79,10 @@ static void compute(const char *gate, int rank, size_t later)
         }
 #endif
         orders = read_orders(gate, rank);
+        if (rank == 0 && !has_begun) {
+            (void)fputs("computing\n", stderr);
+            has_begun = true;
+        }
         if ((orders & GROW) != 0 && later > 0 && scratch == NULL) {
             scratch = memset(allocate(later), 1, later);
             (void)fprintf(stderr, "rank %d has grown\n", rank);

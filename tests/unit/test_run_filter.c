@@ -329,6 +329,7 @@ static void check_srun(const char *text, const char *passes, int process, int si
         CU_ASSERT_EQUAL(report.failed_rank, process);
         CU_ASSERT_EQUAL(report.signal, signal);
         CU_ASSERT_EQUAL(report.exit_status, code);
+        CU_ASSERT_EQUAL(report.memory_kill, strstr(text, "Memory") != NULL || strstr(text, "oom") != NULL);
     }
 }
 
@@ -341,6 +342,9 @@ static void of_srun(void)
     check_srun("srun: Job step aborted: Waiting up to 12 seconds for job step to finish.\n"
                "slurmstepd-moss: error: *** STEP 4.0 ON moss CANCELLED AT 2026-11-22T14:03:05 ***\nsrunning\nsrun\n",
                "srunning\nsrun\n", -1, -1, -1);
+    check_srun("srun: error: moss: task 3: Out Of Memory\n", "", 3, 9, -1);
+    check_srun("slurmstepd: error: Detected 1 oom-kill event(s) in StepId=4.0.\n", "", -1, -1, -1);
+    check_srun("slurmstepd-moss: error: Detected 2 oom_kill events in StepId=4.0.\n", "", -1, -1, -1);
     /* Cut off, and not as it should be. */
     check_srun("srun: error: moss: task 1", "srun: error: moss: task 1", -1, -1, -1);
     check_srun("srun: error: moss: task 1\nsrun: error: moss: task 1:\n", "", -1, -1, -1);

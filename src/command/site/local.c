@@ -135,7 +135,6 @@ uint64_t cairn_probe_try_memory(json_t *results, uint64_t wanted)
     const memory_limit limit = lowest_limit();
     char size[CAIRN_SIZE_TEXT_BYTES];
     char text[160];
-    char cure[200];
 
     if (limit.bytes == UINT64_MAX) {
         SITE_ADD_WEAKER(results, "memory", "mount /proc", "the size of the memory cannot be read");
@@ -147,11 +146,11 @@ uint64_t cairn_probe_try_memory(json_t *results, uint64_t wanted)
         SITE_ADD_IMPOSSIBLE(results, "memory", limit.cure, "%s) is less than the job's %s", text,
                             cairn_format_bytes(size, wanted));
     } else if (wanted > limit.bytes / 2) {
-        (void)snprintf(cure, sizeof cure, "%s, or run named state with --no-copy", limit.cure);
-        SITE_ADD_WEAKER(results, "memory", cure, "%s) does not hold the job's %s and a snapshot's copy of it", text,
+        SITE_ADD_WEAKER(results, "memory", limit.cure,
+                        "%s) does not hold the job's %s and a copy, so ranks wait for the disk", text,
                         cairn_format_bytes(size, wanted));
     } else if (limit.bytes < MEMORY_SMALL) {
-        SITE_ADD_WEAKER(results, "memory", limit.cure, "%s) leaves little for the copy that a snapshot makes", text);
+        SITE_ADD_WEAKER(results, "memory", limit.cure, "%s) leaves little for the program", text);
     } else {
         SITE_ADD_OK(results, "memory", "%s) holds %s and a snapshot's copy of it", text,
                     cairn_format_bytes(size, wanted > 0 ? wanted : limit.bytes / 2));

@@ -325,8 +325,17 @@ static void parse_task_end(cairn_report *report, const char *at)
     if (cairn_take_text(&at, "Exited with exit code ")) {
         note_failure(report, rank, -1, number_at(at));
     } else {
-        note_failure(report, rank, signal_described_as(at), -1);
+        note_failure(report, rank, cairn_starts_with(at, "Out Of Memory") ? SIGKILL : signal_described_as(at), -1);
     }
+}
+
+/* "slurmstepd: error: Detected 1 oom_kill event in StepId=7.0. ...", or "oom-kill event(s)". Slurm
+ * removes the step's control group, and with version 1 its count of kills. */
+static void parse_memory_kill(cairn_report *report, const char *line)
+{
+    static const char *const phrases[] = {" oom_kill event", " oom-kill event", ": Out Of Memory"};
+
+    report->memory_kill = report->memory_kill || contains_any(line, phrases, CAIRN_COUNT_OF(phrases));
 }
 
 /* These lines also come from the srun with which mpirun starts its daemons. */
@@ -418,6 +427,7 @@ void cairn_report_parse_line(cairn_report *report, const char *line)
     parse_orte_daemon(report, line);
     parse_prte_state(report, line);
     parse_srun_error(report, line);
+    parse_memory_kill(report, line);
     parse_start_failure(report, line);
     report->lock_failures += strstr(line, "Please set max locked memory") != NULL;
 }

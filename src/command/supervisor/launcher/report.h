@@ -49,6 +49,7 @@ typedef struct cairn_report {
 
     /* Faults of the hosts. */
     bool start_failed; /* Slurm or a daemon failed before the job could run */
+    bool memory_kill;  /* Slurm has seen the kernel kill a process for lack of memory */
     bool host_lost;
     char lost_host[CAIRN_HOST_NAME_BYTES];
     char load_error[200];   /* why the loader of some host cannot load a library */

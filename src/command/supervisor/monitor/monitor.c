@@ -12,7 +12,9 @@
 #include "command/supervisor/monitor/startup.h"
 #include "command/supervisor/output.h"
 #include "command/supervisor/restart/crashes.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/notices/memory_kill.h"
@@ -51,6 +53,7 @@ struct cairn_monitor {
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
     double guard_read_at;
+    uint64_t memory_kills; /* on this host, before the launch */
     bool output_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
@@ -83,6 +86,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
     beat_file_prepare(options->dir);
     cairn_memory_kill_ignore(options->dir);
+    m->memory_kills = cairn_memory_kills_read("").count;
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
     return m;
 }
@@ -501,10 +505,28 @@ static cairn_verdict final_verdict(cairn_monitor *monitor)
                                                                                : monitor->verdict;
 }
 
+/* A rank may have reported the kill already. The verdict names it too, for `cairn status`. */
+static void report_memory_kill(cairn_monitor *monitor, cairn_verdict *verdict)
+{
+    const char *const dir = monitor->requests.dir;
+    const char *const run = monitor->evidence.plan->run_id;
+    char text[CAIRN_MEMORY_KILL_BYTES] = "";
+
+    if (!cairn_memory_kill_claim(dir, run, text) && monitor->evidence.report.memory_kill) {
+        cairn_memory_kill_adopt(dir, run, text);
+    }
+    if (text[0] != '\0') {
+        cairn_console_print(monitor->console, "%s", text);
+    }
+    if (verdict->outcome == CAIRN_OUTCOME_RESTART &&
+        (text[0] != '\0' || cairn_memory_kills_read("").count > monitor->memory_kills)) {
+        (void)cairn_text_append(verdict->text, sizeof verdict->text, ", after the job ran out of memory");
+    }
+}
+
 cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
 {
     double next_tick = launch->started + CAIRN_TICK_SECONDS;
-    char memory_kill[CAIRN_MEMORY_KILL_BYTES];
 
     monitor->launch = launch;
     monitor->evidence.launcher = launch->pid;
@@ -523,11 +545,9 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
-    if (cairn_memory_kill_claim(monitor->requests.dir, monitor->evidence.plan->run_id, memory_kill)) {
-        cairn_console_print(monitor->console, "%s", memory_kill);
-    }
 
-    const cairn_verdict verdict = final_verdict(monitor);
+    cairn_verdict verdict = final_verdict(monitor);
+    report_memory_kill(monitor, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
     cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);
     return verdict;

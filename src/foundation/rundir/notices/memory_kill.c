@@ -57,14 +57,19 @@ bool cairn_memory_kill_stops_copies(const char *dir, const char *run)
     return now - (now / SAME_LIMIT_SHARE) <= limit;
 }
 
-static void stop_copies(const char *dir, const char *run)
+/* Returns what follows from the kill, for the user. */
+static const char *stop_copies(const char *dir, const char *run)
 {
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES];
 
+    if (cairn_memory_kill_stops_copies(dir, run)) {
+        return "snapshots make no copies any more; if it recurs, ask for more memory or more hosts";
+    }
     (void)cairn_rundir_path(path, dir, RUNDIR_MEMORY_LIMIT, NULL);
     (void)snprintf(line, sizeof line, "%s %" PRIu64 "\n", run, own_limit());
     (void)cairn_replace_file(path, line, strlen(line), NULL);
+    return "from now on snapshots make no copies, and the ranks wait while they are written";
 }
 
 bool cairn_memory_kill_claim(const char *dir, const char *run, char text[static CAIRN_MEMORY_KILL_BYTES])
@@ -76,17 +81,17 @@ bool cairn_memory_kill_claim(const char *dir, const char *run, char text[static 
     if (!claim(dir, &kills)) {
         return false;
     }
-    const bool was_stopped = cairn_memory_kill_stops_copies(dir, run);
-
-    if (!was_stopped) {
-        stop_copies(dir, run);
-    }
     (void)snprintf(text, CAIRN_MEMORY_KILL_BYTES,
                    "the kernel of host %s has killed a process for lack of memory (the job's limit there: %s); %s",
                    cairn_host_name(host), kills.limit != 0 ? cairn_format_bytes(limit, kills.limit) : "none",
-                   was_stopped ? "snapshots make no copies any more, so ask for more memory or more hosts"
-                               : "from now on snapshots make no copies, and the ranks wait while they are written");
+                   stop_copies(dir, run));
     return true;
+}
+
+void cairn_memory_kill_adopt(const char *dir, const char *run, char text[static CAIRN_MEMORY_KILL_BYTES])
+{
+    (void)snprintf(text, CAIRN_MEMORY_KILL_BYTES,
+                   "Slurm reports that the kernel has killed a process for lack of memory; %s", stop_copies(dir, run));
 }
 
 void cairn_memory_kill_ignore(const char *dir)

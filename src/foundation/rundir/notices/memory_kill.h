@@ -16,6 +16,9 @@
 /* Returns true, and the message, if there was a kill on this host that no process has claimed yet.
  * Without any kill it does not touch DIR. */
 bool cairn_memory_kill_claim(const char *dir, const char *run, char text[static CAIRN_MEMORY_KILL_BYTES]);
+/* The same for a kill that only the batch system has seen. This process's limit
+ * stands for that host's. */
+void cairn_memory_kill_adopt(const char *dir, const char *run, char text[static CAIRN_MEMORY_KILL_BYTES]);
 /* Claims the kills that have happened so far, which are not this launch's. */
 void cairn_memory_kill_ignore(const char *dir);
 /* Whether the run has had a kill under a limit that was about as high as this process's, or higher. */
