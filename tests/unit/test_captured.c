@@ -1,6 +1,6 @@
 /* Parts with captured state: what is written is read back, in any size, and damage never is. */
 #include "foundation/rundir/paths.h"
-#include "protocols/snapshot/part/opened.h"
+#include "protocols/snapshot/part/read/opened.h"
 #include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

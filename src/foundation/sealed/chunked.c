@@ -285,57 +285,86 @@ cairn_status cairn_chunked_open(const cairn_sealed_reader *reader, hid_t parent,
     return status;
 }
 
-typedef struct decompressor {
-    char *plain, *frame;
+struct cairn_chunk_reader {
+    const cairn_sealed_reader *file;
+    const cairn_chunked *dataset;
+    char *frame;
     ZSTD_DCtx *zstd;
     XXH3_state_t *hash;
-} decompressor;
+    uint64_t hashed;  /* chunks that are in `hash` */
+    uint64_t *checks; /* of each frame when it was first read; 0: it was not */
+};
 
-static cairn_status read_chunks(const cairn_sealed_reader *reader, const cairn_chunked *dataset, const decompressor *d,
-                                char *data, cairn_error *error)
+cairn_status cairn_chunk_reader_open(cairn_chunk_reader **out, const cairn_sealed_reader *file,
+                                     const cairn_chunked *dataset, cairn_error *error)
 {
-    const size_t chunk_bytes = (size_t)dataset->chunk_bytes;
+    cairn_chunk_reader *reader = malloc(sizeof *reader);
 
-    (void)XXH3_128bits_reset(d->hash);
-    for (uint64_t i = 0; i < dataset->chunk_count; i++) {
-        const uint64_t at = i * chunk_bytes;
-        const size_t bytes = (size_t)smaller(chunk_bytes, dataset->bytes - at);
-        const size_t stored = (size_t)dataset->table[(2 * i) + 1];
-        char *to = data != NULL && bytes == chunk_bytes ? data + at : d->plain;
-        const cairn_status status =
-            cairn_read_at(reader->fd, d->frame, stored, dataset->table[2 * i], reader->path, error);
-
-        if (status != CAIRN_OK) {
-            return status;
-        }
-        if (ZSTD_decompressDCtx(d->zstd, to, chunk_bytes, d->frame, stored) != chunk_bytes) {
-            return damaged(reader, dataset, "a chunk cannot be decompressed", error);
-        }
-        (void)XXH3_128bits_update(d->hash, to, bytes);
-        if (data != NULL && to == d->plain) {
-            memcpy(data + at, to, bytes);
-        }
+    if (reader != NULL) {
+        *reader = (cairn_chunk_reader){.file = file,
+                                       .dataset = dataset,
+                                       .frame = malloc(ZSTD_compressBound((size_t)dataset->chunk_bytes)),
+                                       .zstd = ZSTD_createDCtx(),
+                                       .hash = XXH3_createState(),
+                                       .checks = calloc((size_t)dataset->chunk_count + 1, sizeof *reader->checks)};
     }
-    return cairn_digest_equal(digest_of(d->hash), dataset->digest)
-               ? CAIRN_OK
-               : damaged(reader, dataset, "checksum does not match", error);
+    if (reader == NULL || reader->frame == NULL || reader->zstd == NULL || reader->hash == NULL ||
+        reader->checks == NULL) {
+        cairn_chunk_reader_close(reader);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: no memory to decompress it", file->path, dataset->name);
+    }
+    (void)XXH3_128bits_reset(reader->hash);
+    *out = reader;
+    return CAIRN_OK;
 }
 
-cairn_status cairn_chunked_read(const cairn_sealed_reader *reader, const cairn_chunked *dataset, void *data,
-                                cairn_error *error)
+cairn_status cairn_chunk_read(cairn_chunk_reader *reader, uint64_t index, char *to, cairn_error *error)
 {
-    const decompressor d = {.plain = malloc((size_t)dataset->chunk_bytes),
-                            .frame = malloc(ZSTD_compressBound((size_t)dataset->chunk_bytes)),
-                            .zstd = ZSTD_createDCtx(),
-                            .hash = XXH3_createState()};
+    const cairn_chunked *dataset = reader->dataset;
+    const size_t chunk_bytes = (size_t)dataset->chunk_bytes;
+    const size_t stored = (size_t)dataset->table[(2 * index) + 1];
     const cairn_status status =
-        d.plain == NULL || d.frame == NULL || d.zstd == NULL || d.hash == NULL
-            ? cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: no memory to decompress it", reader->path, dataset->name)
-            : read_chunks(reader, dataset, &d, data, error);
+        cairn_read_at(reader->file->fd, reader->frame, stored, dataset->table[2 * index], reader->file->path, error);
 
-    (void)XXH3_freeState(d.hash);
-    (void)ZSTD_freeDCtx(d.zstd);
-    free(d.frame);
-    free(d.plain);
-    return status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const uint64_t check = XXH3_64bits(reader->frame, stored) | 1;
+
+    if (reader->checks[index] != 0 && reader->checks[index] != check) {
+        return damaged(reader->file, dataset, "changed while it was read", error);
+    }
+    reader->checks[index] = check;
+    if (ZSTD_decompressDCtx(reader->zstd, to, chunk_bytes, reader->frame, stored) != chunk_bytes) {
+        return damaged(reader->file, dataset, "a chunk cannot be decompressed", error);
+    }
+    if (index == reader->hashed) {
+        (void)XXH3_128bits_update(reader->hash, to,
+                                  (size_t)smaller(chunk_bytes, dataset->bytes - (index * chunk_bytes)));
+        reader->hashed++;
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_chunk_reader_check(cairn_chunk_reader *reader, char *scratch, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && reader->hashed < reader->dataset->chunk_count) {
+        status = cairn_chunk_read(reader, reader->hashed, scratch, error);
+    }
+    return status != CAIRN_OK || cairn_digest_equal(digest_of(reader->hash), reader->dataset->digest)
+               ? status
+               : damaged(reader->file, reader->dataset, "checksum does not match", error);
+}
+
+void cairn_chunk_reader_close(cairn_chunk_reader *reader)
+{
+    if (reader != NULL) {
+        (void)XXH3_freeState(reader->hash);
+        (void)ZSTD_freeDCtx(reader->zstd);
+        free(reader->checks);
+        free(reader->frame);
+        free(reader);
+    }
 }

@@ -26,8 +26,17 @@ typedef struct cairn_chunked {
 /* Checks that all chunks lie inside the file. */
 cairn_status cairn_chunked_open(const cairn_sealed_reader *reader, hid_t parent, hid_t tables, const char *name,
                                 cairn_chunked *out, cairn_error *error);
-/* Decompresses and checks all of it. With `data` NULL it only checks. HDF5 is not called. */
-cairn_status cairn_chunked_read(const cairn_sealed_reader *reader, const cairn_chunked *dataset, void *data,
-                                cairn_error *error);
+
+/* Reads chunks in any order. HDF5 is not called. The dataset has only one checksum, so what was read
+ * counts only after cairn_chunk_reader_check. */
+typedef struct cairn_chunk_reader cairn_chunk_reader;
+
+cairn_status cairn_chunk_reader_open(cairn_chunk_reader **out, const cairn_sealed_reader *file,
+                                     const cairn_chunked *dataset, cairn_error *error);
+/* `to` has chunk_bytes, also for the last chunk. */
+cairn_status cairn_chunk_read(cairn_chunk_reader *reader, uint64_t index, char *to, cairn_error *error);
+/* Reads the chunks that were not read in their turn into `scratch`, and compares the checksum. */
+cairn_status cairn_chunk_reader_check(cairn_chunk_reader *reader, char *scratch, cairn_error *error);
+void cairn_chunk_reader_close(cairn_chunk_reader *reader); /* accepts NULL */
 
 #endif

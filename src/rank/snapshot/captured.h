@@ -3,6 +3,8 @@
 #ifndef CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 #define CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 
+#include "foundation/base/byte_source.h"
+
 #include <cairn/snapshot.h>
 
 typedef struct cairn_capture cairn_capture;
@@ -41,9 +43,10 @@ typedef struct cairn_capturer {
     cairn_status (*sync)(void *context, cairn_error *error);
     /* No snapshot before this one can be restored any more. In the writer's thread. */
     void (*pruned)(void *context, uint64_t oldest_snapshot);
-    /* A snapshot is loaded. The bytes stay valid until cairn_captured_unload, or until the rank
-     * next records or recovers. */
-    void (*load)(void *context, const void *data, size_t bytes);
+    /* A snapshot is loaded, and its file has matched its checksums. The source stays valid until
+     * cairn_captured_unload, or until the rank next records or recovers. What it has given counts
+     * once `release`, if it has one, has accepted all bytes. */
+    void (*load)(void *context, const cairn_byte_source *source, size_t bytes);
     /* About how many bytes a capture would take now, or 0 if that is unknown. It is called twice a
      * second and before `begin`, in any thread. May be NULL. */
     size_t (*estimate)(void *context);
@@ -58,8 +61,8 @@ typedef struct cairn_capturer {
 CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, const char *name,
                                                      const cairn_capturer *capturer, void *context);
 
-/* The bytes that `load` got are not needed any more, so their memory may be given back. A new
- * launch reports only now that it has restarted. */
+/* The source that `load` got is not needed any more. A new launch
+ * reports only now that it has restarted. */
 void cairn_captured_unload(cairn_process *process);
 
 #endif

@@ -101,6 +101,21 @@ static cairn_status undo(companion *c, failure *own, uint64_t *worst)
     return agree(c, own, worst);
 }
 
+/* A program that has died of a wrong image is reported as that, too. */
+static cairn_status launch_checked(companion *c, cairn_error *error)
+{
+    const cairn_status status = program_launch(c, error);
+    const uint64_t bytes = c->image_bytes + cairn_windows_slice_bytes(c->windows);
+    cairn_error damage;
+
+    if (c->image != NULL && c->image->release != NULL &&
+        c->image->release(c->image->context, bytes, &damage) != CAIRN_OK) {
+        *error = damage;
+        return damage.status;
+    }
+    return status;
+}
+
 static cairn_status launch(companion *c, failure *own, uint64_t *worst)
 {
     const cairn_status status = cairn_relay_begin(c->relay);
@@ -110,7 +125,7 @@ static cairn_status launch(companion *c, failure *own, uint64_t *worst)
         return status;
     }
     cairn_relay_offer(c->relay, cairn_windows_external(c->windows).fd);
-    if (program_launch(c, &error) != CAIRN_OK) {
+    if (launch_checked(c, &error) != CAIRN_OK) {
         fail_to_launch(c, &error, own);
     }
     return agree(c, own, worst);

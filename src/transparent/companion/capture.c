@@ -237,11 +237,11 @@ static void pruned(void *context, uint64_t oldest_snapshot)
     cairn_journal_prune(((companion *)context)->journal, oldest_snapshot);
 }
 
-static void load_image(void *context, const void *data, size_t bytes)
+static void load_image(void *context, const cairn_byte_source *source, size_t bytes)
 {
     companion *const c = context;
 
-    c->image = data;
+    c->image = source;
     c->image_bytes = bytes;
 }
 

@@ -106,9 +106,9 @@ typedef struct companion {
     program program;
 
     saved_program saved;
-    uint64_t committed_age_ms; /* in the newest snapshot that is known to be committed */
-    uint64_t snapshot;         /* that is loaded; 0: none */
-    const void *image;         /* in it */
+    uint64_t committed_age_ms;      /* in the newest snapshot that is known to be committed */
+    uint64_t snapshot;              /* that is loaded; 0: none */
+    const cairn_byte_source *image; /* in it, followed by the slices of windows */
     size_t image_bytes;
     cairn_error refusal; /* why it cannot be loaded */
 

@@ -87,21 +87,13 @@ static cairn_tree_options options_of(companion *c)
                                 .warn = warn};
 }
 
-static const void *view_image(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
-{
-    (void)bytes;
-    (void)buffer;
-    (void)error;
-    return (const char *)((const companion *)context)->image + offset;
-}
-
 cairn_status program_check(companion *c, cairn_error *error)
 {
     const cairn_tree_options options = options_of(c);
 
     return c->snapshot == 0 || c->saved.state != PROGRAM_RUNS
                ? CAIRN_OK
-               : cairn_tree_check(&options, &(cairn_byte_source){view_image, NULL, c}, c->image_bytes, error);
+               : cairn_tree_check(&options, c->image, c->image_bytes, error);
 }
 
 static cairn_status start(companion *c, const cairn_tree_options *options, cairn_error *error)
@@ -148,8 +140,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
     options.journal = journal;
     status = c->snapshot == 0 ? start(c, &options, error)
-                              : cairn_tree_restore(&own->tree, &options, &(cairn_byte_source){view_image, NULL, c},
-                                                   c->image_bytes, error);
+                              : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
     free_externals(options.externals);
     if (status == CAIRN_OK) {
         cairn_relay_watch(c->relay, own->tree);

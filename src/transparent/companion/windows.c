@@ -18,6 +18,7 @@
 
 #define FORMAT       1
 #define MEMORY_BYTES (UINT64_C(1) << 62) /* of the sparse memfd */
+#define PIECE_BYTES  ((size_t)1 << 20)
 #define MEMORY_NAME  "the memory of shared windows"
 
 /* The state "windows" is this, and then the entries of the table. */
@@ -290,7 +291,24 @@ static cairn_status fill(const cairn_windows *windows, slice to, const char *dat
     return CAIRN_OK;
 }
 
-static cairn_status restore(const cairn_windows *windows, const char *slices, cairn_error *error)
+static cairn_status load_slice(const cairn_windows *windows, slice to, const cairn_byte_source *source, uint64_t offset,
+                               cairn_error *error)
+{
+    char *buffer = malloc(PIECE_BYTES);
+    cairn_status status = buffer != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory to load a window");
+
+    for (size_t at = 0; status == CAIRN_OK && at < to.bytes; at += PIECE_BYTES) {
+        const slice piece = {to.offset + at, to.bytes - at < PIECE_BYTES ? to.bytes - at : PIECE_BYTES};
+        const char *data = source->view(source->context, offset + at, piece.bytes, buffer, error);
+
+        status = data != NULL ? fill(windows, piece, data, error) : error->status;
+    }
+    free(buffer);
+    return status;
+}
+
+static cairn_status restore(const cairn_windows *windows, const cairn_byte_source *source, uint64_t offset,
+                            cairn_error *error)
 {
     const slice table = {window_region(windows->host, windows->rank), windows->entry_count * sizeof(window_entry)};
     cairn_status status = table.bytes == 0 ? CAIRN_OK : fill(windows, table, (const char *)windows->entries, error);
@@ -298,16 +316,14 @@ static cairn_status restore(const cairn_windows *windows, const char *slices, ca
     for (size_t i = 0; i < windows->entry_count && status == CAIRN_OK; i++) {
         const slice one = slice_of(&windows->entries[i]);
 
-        if (one.bytes > 0) {
-            status = fill(windows, one, slices, error);
-            slices += one.bytes;
-        }
+        status = load_slice(windows, one, source, offset, error);
+        offset += one.bytes;
     }
     return status;
 }
 
-static cairn_status prepare(cairn_windows *windows, const window_address *addresses, const void *slices,
-                            cairn_error *error)
+static cairn_status prepare(cairn_windows *windows, const window_address *addresses, const cairn_byte_source *source,
+                            uint64_t offset, cairn_error *error)
 {
     const uint32_t lowest = lowest_beside(addresses, windows->rank);
     uint64_t region = 0;
@@ -328,10 +344,11 @@ static cairn_status prepare(cairn_windows *windows, const window_address *addres
     host->ranks[windows->rank].is_here = true;
     host->ranks[windows->rank].is_in_use = windows->head.region_bytes != 0;
     host->ranks[windows->rank].entries = (uint32_t)windows->entry_count;
-    return restore(windows, slices, error);
+    return restore(windows, source, offset, error);
 }
 
-cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_t *bytes, cairn_error *refusal)
+cairn_status cairn_windows_begin(cairn_windows *windows, const cairn_byte_source *data, size_t *bytes,
+                                 cairn_error *refusal)
 {
     const size_t words = windows->count * (sizeof(window_address) / sizeof(uint64_t));
     const size_t slice_bytes = cairn_windows_slice_bytes(windows);
@@ -348,7 +365,7 @@ cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_
         (void)cairn_fail(refusal, CAIRN_E_CORRUPT, "its shared windows are incomplete");
     } else if (status == CAIRN_OK) {
         *bytes -= slice_bytes;
-        refusal->status = prepare(windows, addresses, slice_bytes == 0 ? "" : (const char *)data + *bytes, refusal);
+        refusal->status = prepare(windows, addresses, data, *bytes, refusal);
     }
     free(addresses);
     return status;

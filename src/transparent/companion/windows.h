@@ -6,6 +6,7 @@
 #ifndef CAIRN_COMPANION_WINDOWS_H
 #define CAIRN_COMPANION_WINDOWS_H
 
+#include "foundation/base/byte_source.h"
 #include "transparent/image/tree.h"
 
 #include <cairn/process.h>
@@ -23,7 +24,8 @@ size_t cairn_windows_slice_bytes(const cairn_windows *windows);
  * when this rank's earlier program is gone; no program may run until all ranks have returned. The
  * result is that of the communication. A failure of this rank is in refusal->status, which is
  * CAIRN_E_MISMATCH if ranks that share a window are on different hosts now. */
-cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_t *bytes, cairn_error *refusal);
+cairn_status cairn_windows_begin(cairn_windows *windows, const cairn_byte_source *data, size_t *bytes,
+                                 cairn_error *refusal);
 cairn_tree_external cairn_windows_external(const cairn_windows *windows);
 
 /* Whether the program has aborted because it cannot create a window with this placement of

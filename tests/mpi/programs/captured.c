@@ -19,6 +19,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -35,7 +36,7 @@ typedef struct job {
     enum phase phase;
     uint64_t *words;
     long faults;
-    const uint64_t *loaded;
+    const cairn_byte_source *loaded;
     size_t loaded_bytes;
 } job;
 
@@ -162,11 +163,11 @@ static void pruned(void *context, uint64_t oldest)
     (void)dprintf(j->log, "%" PRIu32 " pruned %" PRIu64 "\n", j->rank, oldest);
 }
 
-static void load(void *context, const void *data, size_t bytes)
+static void load(void *context, const cairn_byte_source *source, size_t bytes)
 {
     job *j = context;
 
-    j->loaded = data;
+    j->loaded = source;
     j->loaded_bytes = bytes;
 }
 
@@ -177,6 +178,26 @@ static size_t estimate(void *context)
     return size_of(j, j->captures);
 }
 
+static void compare_loaded(const job *j)
+{
+    static uint64_t buffer[50000];
+    const cairn_byte_source *source = j->loaded;
+    cairn_error error;
+
+    for (size_t at = 0; at < j->loaded_bytes; at += sizeof buffer) {
+        const size_t bytes = j->loaded_bytes - at < sizeof buffer ? j->loaded_bytes - at : sizeof buffer;
+        const void *piece = source->view(source->context, at, bytes, buffer, &error);
+
+        require(piece != NULL, "the state cannot be read");
+        memmove(buffer, piece, bytes);
+        for (size_t i = 0; i < bytes / 8; i++) {
+            require(buffer[i] == word_at(j, (at / 8) + i), "the state has other bytes");
+        }
+    }
+    require(source->release == NULL || source->release(source->context, j->loaded_bytes, &error) == CAIRN_OK,
+            "the state has another checksum");
+}
+
 static void check_loaded(job *j, const cairn_restored *restored)
 {
     j->rank = cairn_id(j->process);
@@ -184,9 +205,7 @@ static void check_loaded(job *j, const cairn_restored *restored)
     if (restored->restored) {
         require(j->saved[0] == restored->number, "the array is of another snapshot");
         require(j->loaded != NULL && j->loaded_bytes == size_of(j, j->saved[1]), "the state has another size");
-        for (size_t i = 0; i < j->loaded_bytes / 8; i++) {
-            require(j->loaded[i] == word_at(j, i), "the state has other bytes");
-        }
+        compare_loaded(j);
         j->loaded = NULL;
         cairn_captured_unload(j->process);
     }

@@ -68,8 +68,10 @@ typedef struct cairn_block_reader {
 } cairn_block_reader;
 
 cairn_block_reader cairn_block_reader_begin(const cairn_stored_part *part);
-/* Reads a range of a state of the part, and checks each block that it touches. An image can only be
- * read whole. */
+/* Reads `count` whole blocks of an image, and checks them. */
+cairn_status cairn_block_read_image(cairn_block_reader *reader, const cairn_state *state, size_t first, size_t count,
+                                    void *data, cairn_error *error);
+/* Reads a range of any other state, and checks each block that it touches. */
 cairn_status cairn_block_read(cairn_block_reader *reader, const cairn_state *state, uint64_t at, uint64_t bytes,
                               void *data, cairn_error *error);
 void cairn_block_reader_end(cairn_block_reader *reader);

@@ -1,10 +1,8 @@
-/* Captured state on its way into a cut, and back to its owner. In the cut's arena it follows the
- * arrays. */
+/* Captured state on its way into a cut. In the cut's arena it follows the arrays. */
 #include "rank/snapshot/captured/parts.h"
 
 #include "foundation/base/text.h"
 #include "foundation/os/memory/available.h"
-#include "foundation/os/memory/populate.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
@@ -17,29 +15,6 @@ struct cairn_capture {
     size_t bytes;
     bool reserved, failed;
 };
-
-static void unload(struct captured *own)
-{
-    if (own->loaded.data != NULL) {
-        cairn_next_arena_put(&own->next, own->loaded);
-        own->loaded = (sized_arena){0};
-    }
-}
-
-void cairn_captured_unload(cairn_process *process)
-{
-    cairn_enter(process);
-    struct captured *own = process->checkpoint->captured;
-
-    if (own != NULL) {
-        (void)fputs(own->restarted, stderr);
-        own->restarted[0] = '\0';
-        unload(own);
-    }
-    cairn_exit_call(process);
-}
-
-/* ---------------------------------------------------------------- recording */
 
 /* The arrays that the cut has already move with the arena. */
 static bool grow_cut(cut *c, size_t bytes)
@@ -64,7 +39,7 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
 {
     struct captured *own = p->checkpoint->captured;
 
-    unload(own);
+    cairn_captured_release(p);
     own->prepare_until = 0.0;
     if (c != NULL) {
         const sized_arena arena = cairn_next_arena_take(&own->next);
@@ -163,52 +138,11 @@ void cairn_captured_recorded(cairn_process *p)
     }
 }
 
-/* ---------------------------------------------------------------- loading */
-
-void cairn_captured_load(cairn_process *p, const void *data, size_t bytes)
-{
-    struct captured *own = p->checkpoint->captured;
-
-    if (data != own->loaded.data) {
-        unload(own);
-    }
-    own->last_bytes = bytes;
-    own->last_estimate = 0;
-    own->expected = bytes;
-    own->hooks->load(own->context, data, bytes);
-}
-
-/* The available memory is not checked: it is an estimate, and without a restore the run is over. */
-cairn_status cairn_captured_load_part(cairn_process *p, cairn_part *part, const cairn_state *state)
-{
-    struct captured *own = p->checkpoint->captured;
-
-    unload(own);
-    own->loaded = cairn_next_arena_take(&own->next);
-    const size_t present = own->loaded.bytes;
-
-    if (!cairn_arena_extend(&own->loaded, (size_t)state->bytes)) {
-        return cairn_fail(&p->error, CAIRN_E_NOMEM, "state %s: no memory for its %" PRIu64 " bytes", state->name,
-                          state->bytes);
-    }
-    cairn_arena_trim(&own->loaded, (size_t)state->bytes);
-    cairn_populate *pages = state->bytes > present
-                                ? cairn_populate_begin(own->loaded.data + present, (size_t)state->bytes - present)
-                                : NULL;
-    const cairn_status status = cairn_part_read(part, state, own->loaded.data, &p->error);
-
-    cairn_populate_end(pages);
-    if (status == CAIRN_OK) {
-        cairn_captured_load(p, own->loaded.data, (size_t)state->bytes);
-    }
-    return status;
-}
-
 void cairn_captured_free(cairn_process *p)
 {
     struct captured *own = p->checkpoint->captured;
 
-    unload(own);
+    cairn_captured_release(p);
     cairn_next_arena_free(&own->next);
     free(own);
     p->checkpoint->captured = NULL;

@@ -191,7 +191,7 @@ void cairn_captured_drive(cairn_process *p, double now, double due)
         return;
     }
     /* An arena that is in use becomes the next one, so a second one is not prepared. */
-    const bool in_use = all->cut != NULL || all->abandoned != NULL || own->loaded.data != NULL;
+    const bool in_use = all->cut != NULL || all->abandoned != NULL;
     const size_t estimate = own->hooks->estimate == NULL ? 0 : own->hooks->estimate(own->context);
     const size_t bytes = cairn_array_bytes(p) + cairn_captured_expect(own, estimate);
 

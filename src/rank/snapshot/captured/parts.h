@@ -4,7 +4,8 @@
  *
  *   arena.c    the arena between two snapshots
  *   notices.c  what ranks tell each other beside the snapshot protocol
- *   capture.c  calls the owner's hooks when the rank records or loads */
+ *   load.c     hands the state of a snapshot to its owner
+ *   capture.c  calls the owner's hooks when the rank records */
 #ifndef CAIRN_PROCESS_SNAPSHOT_CAPTURED_PARTS_H
 #define CAIRN_PROCESS_SNAPSHOT_CAPTURED_PARTS_H
 
@@ -27,7 +28,7 @@ struct captured {
     const cairn_capturer *hooks;
     void *context;
     next_arena next;
-    sized_arena loaded;              /* has the bytes that `load` got from a file */
+    cairn_byte_source loaded;        /* that `load` has got; zeros: none */
     char restarted[RESTARTED_BYTES]; /* the line for cairn_captured_unload to print */
 
     size_t last_bytes;    /* of the newest state that was captured or loaded */
@@ -61,6 +62,15 @@ size_t cairn_captured_expect(struct captured *own, size_t estimate);
 /* `due`: when the next snapshot begins, if this is the coordinator and one will; otherwise 0. */
 void cairn_captured_drive(cairn_process *p, double now, double due);
 
+/* --- load.c --- */
+cairn_status cairn_captured_load_part(cairn_process *p, cairn_part *part);
+/* From the kept cut. */
+void cairn_captured_load(cairn_process *p, const void *data, size_t bytes);
+/* Whether the owner may be reading a state, also without the gate. Any rank may ask. */
+bool cairn_captured_is_loading(const cairn_process *p);
+/* The owner reads it no longer. */
+void cairn_captured_release(cairn_process *p);
+
 /* --- capture.c --- */
 /* Gives the cut, which may be NULL, its arena, and calls `begin`. */
 cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt);
@@ -69,8 +79,6 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt);
 void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_status status);
 /* Calls `all_recorded` if that is due. Until then the cut must be neither read nor recycled. */
 void cairn_captured_recorded(cairn_process *p);
-cairn_status cairn_captured_load_part(cairn_process *p, cairn_part *part, const cairn_state *state);
-void cairn_captured_load(cairn_process *p, const void *data, size_t bytes);
 void cairn_captured_free(cairn_process *p);
 
 #endif

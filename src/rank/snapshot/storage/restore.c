@@ -43,7 +43,7 @@ static cairn_status load_whole(cairn_process *p, cairn_region *r, cairn_part *pa
         return load_bytes(p, r, part, s, p->self, p->count);
     }
     if (s->kind == CAIRN_STATE_CAPTURED) {
-        return cairn_captured_load_part(p, part, s);
+        return cairn_captured_load_part(p, part);
     }
     cairn_populate *pages = cairn_populate_begin(r->data, (size_t)s->bytes);
 

@@ -4,7 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "protocols/snapshot/part/attributes.h"
-#include "protocols/snapshot/part/opened.h"
+#include "protocols/snapshot/part/read/opened.h"
 
 #include <inttypes.h>
 #include <stdio.h>

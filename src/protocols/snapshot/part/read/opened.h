@@ -7,6 +7,7 @@
 
 struct cairn_part {
     char *path;
+    unsigned sharers; /* that close it too, beside its opener */
     cairn_sealed_reader reader;
     cairn_part_head head;
     char waits[CAIRN_WAITS_BYTES], left_out[CAIRN_LEFT_OUT_BYTES]; /* of a deadlock */

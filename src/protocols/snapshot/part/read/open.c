@@ -1,5 +1,5 @@
 /* Opening a part of any format, and what an open part tells. */
-#include "protocols/snapshot/part/opened.h"
+#include "protocols/snapshot/part/read/opened.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +41,20 @@ static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_par
     return CAIRN_OK;
 }
 
+/* Format 2. */
+static cairn_status check_chunks(const cairn_part *part, cairn_error *error)
+{
+    char *scratch = malloc((size_t)part->compressed.chunk_bytes);
+    cairn_chunk_reader *reader = NULL;
+    cairn_status status = scratch != NULL ? cairn_chunk_reader_open(&reader, &part->reader, &part->compressed, error)
+                                          : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory to check it", part->path);
+
+    status = status == CAIRN_OK ? cairn_chunk_reader_check(reader, scratch, error) : status;
+    cairn_chunk_reader_close(reader);
+    free(scratch);
+    return status;
+}
+
 static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_kind kind, uint32_t process,
                               const cairn_part_seal *expected, cairn_part_depth depth, cairn_error *error)
 {
@@ -63,7 +77,7 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     if (status == CAIRN_OK && cairn_part_is_indexed(part)) {
         status = get_from_index(part, process, depth, error);
     } else if (status == CAIRN_OK && depth == CAIRN_PART_ALL && part->captured != NULL) {
-        status = cairn_chunked_read(&part->reader, &part->compressed, NULL, error);
+        status = check_chunks(part, error);
     }
     if (status != CAIRN_OK) {
         cairn_part_close(part);
@@ -95,7 +109,7 @@ cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64
 
 void cairn_part_close(cairn_part *part)
 {
-    if (part == NULL) {
+    if (part == NULL || part->sharers-- > 0) {
         return;
     }
     cairn_sealed_close(&part->reader);

@@ -145,11 +145,19 @@ static cairn_status read_blocks(cairn_block_reader *reader, const cairn_state *s
     return status;
 }
 
+cairn_status cairn_block_read_image(cairn_block_reader *reader, const cairn_state *state, size_t first, size_t count,
+                                    void *data, cairn_error *error)
+{
+    const cairn_blocks *blocks = &reader->part->blocks[state - reader->part->manifest.states];
+
+    return read_blocks(reader, state, &blocks->items[first], count, data, CAIRN_CHECK_OLDER | CAIRN_CHECK_IMAGE, error);
+}
+
 cairn_status cairn_block_read(cairn_block_reader *reader, const cairn_state *state, uint64_t at, uint64_t bytes,
                               void *data, cairn_error *error)
 {
     const cairn_blocks *blocks = &reader->part->blocks[state - reader->part->manifest.states];
-    const unsigned checks = CAIRN_CHECK_OLDER | CAIRN_CHECK_IMAGE;
+    const unsigned checks = CAIRN_CHECK_OLDER;
     const uint64_t block_bytes = cairn_array_block_bytes(state->bytes);
     char *to = data;
     cairn_status status = CAIRN_OK;

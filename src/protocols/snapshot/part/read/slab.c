@@ -1,6 +1,7 @@
 /* Reading elements of an open part: a whole state, or where a slab and a wanted box of the global array overlap. */
 #include "foundation/base/xxh3.h"
-#include "protocols/snapshot/part/opened.h"
+#include "protocols/snapshot/part/read/captured_source.h"
+#include "protocols/snapshot/part/read/opened.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,9 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
 
 cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
 {
+    if (state == part->captured) {
+        return cairn_captured_read(part, data, error);
+    }
     if (cairn_part_is_indexed(part)) {
         cairn_block_reader reader = cairn_block_reader_begin(&part->stored);
         const cairn_status status = cairn_block_read(&reader, state, 0, state->bytes, data, error);
@@ -48,8 +52,7 @@ cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *d
         cairn_block_reader_end(&reader);
         return status;
     }
-    return state == part->captured ? cairn_chunked_read(&part->reader, &part->compressed, data, error)
-                                   : read_plain(part, state, data, error);
+    return read_plain(part, state, data, error);
 }
 
 /* The elements are visited in the order of the file; short runs come out of a window that moves along with them. */
