@@ -329,11 +329,44 @@ static void an_image_shifts(void)
     memmove(data + middle + 64 + (3 * PAGE), data + middle, bytes - middle);
     memmove(data + 64, data, middle);
     change(0, middle + 64, 3 * PAGE);
-    CU_ASSERT_TRUE(take() < 400 * KIB);
+    CU_ASSERT_TRUE(take() < 80 * KIB);
     change(0, 3 * MIB, 10);
-    CU_ASSERT_TRUE(take() < 300 * KIB);
+    CU_ASSERT_TRUE(take() < 48 * KIB);
     change(0, 0, bytes - (200 * KIB)); /* what is left of the older files is compressed again */
     CU_ASSERT_TRUE(take() > 3 * MIB);
+    end();
+}
+
+/* The pieces begin anywhere in a page. Pages are also added, as when a program first touches them. */
+static void a_tenth_of_an_image(void)
+{
+    static const struct {
+        size_t piece, percent;
+    } cases[] = {{1600 * KIB, 11}, {200 * KIB, 12}, {64 * KIB, 14}, {16 * KIB, 22}};
+    const size_t bytes = (16000 * KIB) + 320;
+
+    begin(1, (cairn_state){"image", CAIRN_STATE_CAPTURED, CAIRN_U8, .rank = 1, .shape = {bytes}});
+    (void)take();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const size_t piece = cases[i].piece;
+
+        for (size_t at = 0; at + (10 * piece) <= bytes; at += 10 * piece) {
+            change(0, at + (sample_random(&seed) % (9 * piece)), piece);
+        }
+        CU_ASSERT_TRUE(take() < bytes * cases[i].percent / 100);
+    }
+    for (size_t at = 320 + (2 * PAGE); at < 8 * MIB; at += 99 * PAGE) {
+        const size_t before = (size_t)ranks[0].states[0].bytes;
+
+        resize(before + PAGE);
+        memmove(model_data(ranks[0].states) + at + PAGE, model_data(ranks[0].states) + at, before - at);
+        change(0, at, PAGE);
+    }
+    CU_ASSERT_TRUE(take() < 512 * KIB);
+    CU_ASSERT_TRUE(take() < 80 * KIB); /* the short blocks beside the new pages are found too */
+    change(0, 0, (size_t)ranks[0].states[0].bytes);
+    CU_ASSERT_TRUE(take() > bytes);
+    CU_ASSERT_TRUE(take() < 80 * KIB);
     end();
 }
 
@@ -402,5 +435,6 @@ UNIT_MAIN("incremental", {"five percent", five_percent}, {"a box through HDF5", 
           {"every byte of an older file", every_byte_of_an_older_file_flipped},
           {"a lost older file", a_lost_older_file_forces_a_full_write}, {"unusable bases", unusable_bases},
           {"a state changes its size", a_state_changes_its_size}, {"an image shifts", an_image_shifts},
+          {"a tenth of an image", a_tenth_of_an_image},
           {"an abandoned attempt, and another placement", an_abandoned_attempt_and_another_placement},
           {"copies", copies_are_incremental_too})

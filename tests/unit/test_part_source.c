@@ -157,7 +157,7 @@ static void written_and_released(void)
         CU_ASSERT_EQUAL(finished, rank.state_count);
         CU_ASSERT_TRUE(sources[0].finished < sources[1].finished);
         CU_ASSERT_TRUE(sources[0].largest_release <= 3 * MIB);
-        if (kind == FORMAT_2 || kind == FORMAT_3) {
+        if (kind != FORMAT_1) {
             CU_ASSERT_EQUAL(sources[5].viewed, rank.states[5].bytes);
             CU_ASSERT_TRUE(sources[5].largest_release <= 2 * MIB);
         }

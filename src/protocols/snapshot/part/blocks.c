@@ -6,10 +6,10 @@
 #define PAGE_BYTES       4096 /* of images; and the block of a short array */
 #define LONG_BLOCK_BYTES ((uint32_t)64 << 10)
 #define LONG_ARRAY_BYTES ((uint64_t)4 << 20)
-#define PAGES_MIN        4
 #define PAGES_MAX        (CAIRN_BLOCK_BYTES_MAX / PAGE_BYTES)
-#define PAGES_PER_END    16 /* one page in so many ends a block */
-#define VIEW_BYTES       ((uint64_t)1 << 20)
+#define SHARED_PAGES     4 /* in a block of an incremental image */
+#define SHARED_BYTES     ((size_t)SHARED_PAGES * PAGE_BYTES)
+#define WINDOW_PAGES     ((2 * SHARED_PAGES) - 1) /* so many hold a whole block, wherever it begins */
 #define SAMPLES          32
 #define SAMPLED_MIN      256 /* blocks */
 #define RUNS_MIN         32
@@ -69,6 +69,10 @@ typedef struct division {
     const atomic_bool *unwanted;
     cairn_status status;
     cairn_error *error;
+    /* Of an image. */
+    size_t capacity; /* of its blocks */
+    uint32_t *known; /* a hash table of the base's blocks: their numbers, from 1 */
+    size_t known_mask;
 } division;
 
 /* NULL after an error. */
@@ -83,7 +87,8 @@ static const char *view(division *d, uint64_t offset, size_t bytes)
     return d->status == CAIRN_OK ? piece : NULL;
 }
 
-static void divide_evenly(division *d, uint32_t block_bytes)
+/* The short block of an image is its first, because its pages are counted from the end. */
+static void divide_evenly(division *d, uint32_t block_bytes, bool is_image)
 {
     const uint64_t state_bytes = d->pieces.bytes;
     const size_t count = (size_t)((state_bytes + block_bytes - 1) / block_bytes);
@@ -95,10 +100,28 @@ static void divide_evenly(division *d, uint32_t block_bytes)
     }
     d->blocks->count = count;
     for (size_t i = 0; i < count; i++) {
-        const uint32_t bytes = i + 1 < count ? block_bytes : (uint32_t)(state_bytes - (i * block_bytes));
+        const uint32_t bytes =
+            i != (is_image ? 0 : count - 1) ? block_bytes : (uint32_t)(state_bytes - ((count - 1) * block_bytes));
 
         d->blocks->items[i] = (cairn_block){.bytes = bytes, .stored_bytes = bytes};
     }
+}
+
+/* A state that has changed throughout is hashed while it is written, which overlaps with the disk.
+ * The samples are spread by the golden ratio, so that no regular pattern of changes hits them all. */
+static bool seems_all_changed(division *d, size_t count, bool (*is_unchanged)(division *d, size_t i))
+{
+    if (count < SAMPLED_MIN) {
+        return false;
+    }
+    for (uint64_t i = 1; i <= SAMPLES; i++) {
+        const uint64_t fraction = (i * UINT64_C(0x9e3779b97f4a7c15)) >> 32;
+
+        if (is_unchanged(d, (size_t)((fraction * count) >> 32))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---------------------------------------------------------------- arrays */
@@ -114,23 +137,6 @@ static bool is_unchanged(division *d, size_t i)
     }
     block->digest = cairn_digest_of(data, block->bytes);
     return i < d->base->blocks->count && is_same(block, &d->base->blocks->items[i]);
-}
-
-/* An array that has changed throughout is hashed while it is written, which overlaps with the disk.
- * The samples are spread by the golden ratio, so that no regular pattern of changes hits them all. */
-static bool seems_all_changed(division *d)
-{
-    if (d->blocks->count < SAMPLED_MIN) {
-        return false;
-    }
-    for (uint64_t i = 1; i <= SAMPLES; i++) {
-        const uint64_t fraction = (i * UINT64_C(0x9e3779b97f4a7c15)) >> 32;
-
-        if (is_unchanged(d, (size_t)((fraction * d->blocks->count) >> 32))) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* Each run is a mapping of a virtual dataset. While there are too many, the shortest runs in older
@@ -170,8 +176,9 @@ static void divide_array(division *d, const cairn_state *state)
 {
     cairn_blocks *blocks = d->blocks;
 
-    divide_evenly(d, cairn_array_block_bytes(state->bytes));
-    if (d->base == NULL || !has_same_blocks(state, d->base->state) || seems_all_changed(d)) {
+    divide_evenly(d, cairn_array_block_bytes(state->bytes), false);
+    if (d->base == NULL || !has_same_blocks(state, d->base->state) ||
+        seems_all_changed(d, blocks->count, is_unchanged)) {
         return;
     }
     for (size_t i = 0; d->status == CAIRN_OK && i < blocks->count; i++) {
@@ -185,84 +192,162 @@ static void divide_array(division *d, const cairn_state *state)
 
 /* ---------------------------------------------------------------- images */
 
-/* The pages of a process are the last section of its image (image/format.h), so they are counted
- * from the end, and only the first one can be short. A block's digest is that of its pages' digests,
- * so that each byte is hashed once. With `may_end` the block ends where its contents say. */
-static cairn_block hash_pages(const char *data, uint64_t left, bool may_end)
+/* The pages of a process are the end of its image (image/format.h), so they are counted from there,
+ * and only the first one can be short. A block's digest is that of its pages' digests, so that a
+ * block can be looked for at every page although each byte is hashed once. */
+static cairn_block block_of(const cairn_digest *pages, size_t count, size_t bytes)
 {
-    cairn_digest pages[PAGES_MAX];
+    return (cairn_block){.digest = cairn_digest_of(pages, count * sizeof *pages), .bytes = (uint32_t)bytes};
+}
+
+/* Returns their number. */
+static size_t hash_pages(const char *data, size_t bytes, cairn_digest pages[static PAGES_MAX])
+{
     size_t count = 0;
-    uint32_t bytes = 0;
 
-    while (bytes < left && count < PAGES_MAX) {
-        const uint32_t page_bytes = (uint32_t)((left - bytes - 1) % PAGE_BYTES) + 1;
+    for (size_t at = 0; at < bytes && count < PAGES_MAX;) {
+        const size_t page_bytes = ((bytes - at - 1) % PAGE_BYTES) + 1;
 
-        pages[count++] = cairn_digest_of(data + bytes, page_bytes);
-        bytes += page_bytes;
-        if (may_end && count >= PAGES_MIN && pages[count - 1].low % PAGES_PER_END == 0) {
-            break;
-        }
+        pages[count++] = cairn_digest_of(data + at, page_bytes);
+        at += page_bytes;
     }
-    return (cairn_block){.digest = cairn_digest_of(pages, count * sizeof *pages), .bytes = bytes};
+    return count;
 }
 
 cairn_digest cairn_image_block_digest(const char *data, size_t bytes)
 {
-    return hash_pages(data, bytes, false).digest;
+    cairn_digest pages[PAGES_MAX];
+
+    return block_of(pages, hash_pages(data, bytes, pages), bytes).digest;
 }
 
-static int by_digest(const void *left, const void *right)
+/* The entry of the base's block with these contents, or the empty one where it would be. */
+static uint32_t *entry_of(const division *d, const cairn_block *block)
 {
-    return memcmp(&((const cairn_block *)left)->digest, &((const cairn_block *)right)->digest, sizeof(cairn_digest));
+    size_t at = (size_t)block->digest.low & d->known_mask;
+
+    while (d->known[at] != 0 && !is_same(block, &d->base->blocks->items[d->known[at] - 1])) {
+        at = (at + 1) & d->known_mask;
+    }
+    return &d->known[at];
 }
 
-static void match_image(const cairn_blocks *blocks, const cairn_block_base *base)
+static bool know_base(division *d)
 {
-    cairn_block *sorted = base->blocks->items;
-    const size_t count = base->blocks->count;
+    const cairn_blocks *old = d->base->blocks;
+    size_t entries = 1;
 
-    qsort(sorted, count, sizeof *sorted, by_digest);
-    for (size_t i = 0; i < blocks->count; i++) {
-        const cairn_block *old = bsearch(&blocks->items[i], sorted, count, sizeof *sorted, by_digest);
+    while (entries <= 2 * old->count) {
+        entries *= 2;
+    }
+    d->known = old->count < UINT32_MAX ? calloc(entries, sizeof *d->known) : NULL;
+    d->known_mask = entries - 1;
+    for (size_t i = 0; d->known != NULL && i < old->count; i++) {
+        *entry_of(d, &old->items[i]) = (uint32_t)i + 1;
+    }
+    return d->known != NULL;
+}
 
-        if (old != NULL && is_same(old, &blocks->items[i])) {
-            take_over(&blocks->items[i], old, base);
+static bool is_known(const division *d, const cairn_digest pages[static SHARED_PAGES])
+{
+    const cairn_block block = block_of(pages, SHARED_PAGES, SHARED_BYTES);
+
+    return *entry_of(d, &block) != 0;
+}
+
+static bool has_known_block(division *d, size_t i)
+{
+    const size_t bytes = (size_t)WINDOW_PAGES * PAGE_BYTES;
+    const char *data = view(d, (d->pieces.bytes % PAGE_BYTES) + (i * bytes), bytes);
+    cairn_digest pages[PAGES_MAX];
+    const size_t count = data != NULL ? hash_pages(data, bytes, pages) : 0;
+
+    for (size_t first = 0; first + SHARED_PAGES <= count; first++) {
+        if (is_known(d, &pages[first])) {
+            return true;
         }
     }
+    return false;
 }
 
-/* Takes the blocks that surely end within one view, and returns where the next one begins. */
-static uint64_t divide_view(division *d, uint64_t at, size_t *capacity)
+static void add_block(division *d, cairn_block block)
 {
     cairn_blocks *blocks = d->blocks;
-    const uint64_t total = d->pieces.bytes;
-    const uint64_t end = total - at < VIEW_BYTES ? total : at + VIEW_BYTES;
-    const char *data = view(d, at, (size_t)(end - at));
+    const uint32_t known = *entry_of(d, &block);
 
-    while (data != NULL && at < end && (end == total || end - at >= CAIRN_BLOCK_BYTES_MAX)) {
-        const cairn_block block = hash_pages(data, total - at, true);
-
-        if (!CAIRN_RESERVE(blocks->items, *capacity, blocks->count + 1)) {
-            d->status = CAIRN_E_NOMEM;
-            break;
-        }
-        blocks->items[blocks->count++] = block;
-        data += block.bytes;
-        at += block.bytes;
+    if (known != 0) {
+        take_over(&block, &d->base->blocks->items[known - 1], d->base);
     }
-    return at;
+    if (CAIRN_RESERVE(blocks->items, d->capacity, blocks->count + 1)) {
+        blocks->items[blocks->count++] = block;
+    } else {
+        d->status = CAIRN_E_NOMEM;
+    }
 }
 
-static void divide_image(division *d)
-{
-    size_t capacity = 0;
+/* The newest pages, which belong to no block yet. */
+typedef struct window {
+    cairn_digest pages[WINDOW_PAGES];
+    size_t count;
+} window;
 
-    for (uint64_t at = 0; d->status == CAIRN_OK && at < d->pieces.bytes;) {
-        at = divide_view(d, at, &capacity);
+static void take_pages(division *d, window *w, size_t count)
+{
+    if (count > 0) {
+        add_block(d, block_of(w->pages, count, count * PAGE_BYTES));
+        w->count -= count;
+        memmove(w->pages, &w->pages[count], w->count * sizeof *w->pages);
     }
-    if (d->status == CAIRN_OK && d->base != NULL) {
-        match_image(d->blocks, d->base);
+}
+
+static void add_page(division *d, window *w, cairn_digest page)
+{
+    w->pages[w->count++] = page;
+    if (w->count >= SHARED_PAGES && is_known(d, &w->pages[w->count - SHARED_PAGES])) {
+        take_pages(d, w, w->count - SHARED_PAGES);
+        take_pages(d, w, SHARED_PAGES);
+    } else if (w->count == WINDOW_PAGES) {
+        take_pages(d, w, SHARED_PAGES);
     }
+}
+
+static void match_image(division *d)
+{
+    const uint64_t total = d->pieces.bytes;
+    const size_t head = (size_t)(total % PAGE_BYTES);
+    const char *data = head > 0 ? view(d, 0, head) : NULL;
+    window w = {.count = 0};
+
+    if (data != NULL) {
+        add_block(d, (cairn_block){.digest = cairn_image_block_digest(data, head), .bytes = (uint32_t)head});
+    }
+    for (uint64_t at = head; d->status == CAIRN_OK && at < total; at += CAIRN_BLOCK_BYTES_MAX) {
+        const size_t bytes = total - at < CAIRN_BLOCK_BYTES_MAX ? (size_t)(total - at) : CAIRN_BLOCK_BYTES_MAX;
+        cairn_digest pages[PAGES_MAX];
+
+        data = view(d, at, bytes);
+        const size_t count = data != NULL ? hash_pages(data, bytes, pages) : 0;
+
+        for (size_t i = 0; i < count; i++) {
+            add_page(d, &w, pages[i]);
+        }
+    }
+    take_pages(d, &w, w.count > SHARED_PAGES ? SHARED_PAGES : 0);
+    take_pages(d, &w, w.count);
+}
+
+static void divide_image(division *d, bool is_incremental)
+{
+    const size_t windows = (size_t)(d->pieces.bytes / PAGE_BYTES / WINDOW_PAGES);
+
+    if (d->base != NULL && !know_base(d)) {
+        d->status = CAIRN_E_NOMEM;
+    } else if (d->base != NULL && !seems_all_changed(d, windows, has_known_block)) {
+        match_image(d);
+    } else {
+        divide_evenly(d, is_incremental ? SHARED_BYTES : CAIRN_BLOCK_BYTES_MAX, true);
+    }
+    free(d->known);
 }
 
 cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, bool is_incremental,
@@ -270,15 +355,17 @@ cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, b
 {
     const bool is_image = state->kind == CAIRN_STATE_CAPTURED;
     const bool is_alike = base != NULL && is_image == (base->state->kind == CAIRN_STATE_CAPTURED);
-    division d = {blocks, cairn_pieces_of(state), is_alike ? base : NULL, unwanted, CAIRN_OK, error};
+    division d = {.blocks = blocks,
+                  .pieces = cairn_pieces_of(state),
+                  .base = is_alike ? base : NULL,
+                  .unwanted = unwanted,
+                  .error = error};
 
     *blocks = (cairn_blocks){0};
-    if (!is_image) {
-        divide_array(&d, state);
-    } else if (is_incremental) {
-        divide_image(&d);
+    if (is_image) {
+        divide_image(&d, is_incremental);
     } else {
-        divide_evenly(&d, CAIRN_BLOCK_BYTES_MAX);
+        divide_array(&d, state);
     }
     cairn_pieces_end(&d.pieces);
     return d.status;

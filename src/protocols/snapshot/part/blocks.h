@@ -1,8 +1,8 @@
 /* The blocks into which format 3 divides a state, and how unchanged ones are found.
  *
  * An array has blocks of one size, which are compared by position. A process image has blocks of
- * whole pages that end where the contents say so, and are compared by digest: a mapping that grows
- * moves all pages behind it, but leaves their blocks the same. */
+ * whole pages, which are looked for by digest at every page, as rsync does: a mapping that grows
+ * moves all pages behind it, but their blocks are still found. */
 #ifndef CAIRN_SNAPSHOT_BLOCKS_H
 #define CAIRN_SNAPSHOT_BLOCKS_H
 
@@ -52,10 +52,9 @@ typedef struct cairn_block_base {
     uint32_t number; /* that its own file gets as an older one */
 } cairn_block_base;
 
-/* Divides a state, and takes from `base` (or NULL) where its unchanged blocks are, which reorders
- * the base's blocks of an image. An array that has changed throughout is left unhashed, and so is an
- * image that is not incremental. The caller frees blocks->items, also after an error. Only an error
- * of the state's source sets `error`. `unwanted` may be NULL. */
+/* Divides a state, and takes from `base` (or NULL) where its unchanged blocks are. Without a base, or
+ * if it has changed throughout, it is left unhashed. The caller frees blocks->items, also after an
+ * error. Only a failure to read the state sets `error`. `unwanted` may be NULL. */
 cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, bool is_incremental,
                                const cairn_block_base *base, const atomic_bool *unwanted, cairn_error *error);
 

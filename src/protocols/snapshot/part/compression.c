@@ -3,8 +3,10 @@
 #include <string.h>
 #include <zstd.h>
 
-#define PERIOD_BYTES   ((uint64_t)8 << 20) /* more than a writer may be ahead of the disk */
-#define SKIP_BYTES_MAX ((uint64_t)8 << 20)
+#define PERIOD_BYTES   ((uint64_t)8 << 20)  /* more than a writer may be ahead of the disk */
+#define BLIND_BYTES    ((uint64_t)32 << 20) /* are compressed while the disk is not known */
+#define SKIP_BYTES_MAX ((uint64_t)64 << 20)
+#define PROBE_SHARE    32 /* tries that do not pay take one in so many seconds */
 #define COST_DECAY     0.9
 #define SMALL_SHARE    4 /* a block that shrinks to one in so many is worth more than time */
 
@@ -18,17 +20,21 @@ bool cairn_compression_tries(cairn_compression *compression, size_t bytes)
 
 static bool has_paid(const cairn_compression *compression, size_t bytes, size_t stored_bytes, double seconds)
 {
-    return compression->goal == CAIRN_WRITE_SMALLEST || compression->disk_cost <= 0.0 ||
+    return compression->goal == CAIRN_WRITE_SMALLEST ||
+           (compression->disk_cost <= 0.0 && compression->tried_bytes <= BLIND_BYTES) ||
            (compression->goal == CAIRN_WRITE_BALANCED && stored_bytes <= bytes / SMALL_SHARE) ||
            seconds <= ((double)bytes - (double)stored_bytes) * compression->disk_cost;
 }
 
 void cairn_compression_tried(cairn_compression *compression, size_t bytes, size_t stored_bytes, double seconds)
 {
-    const uint64_t longer = (2 * compression->skip_all) + bytes;
-    const uint64_t skip = longer < SKIP_BYTES_MAX ? longer : SKIP_BYTES_MAX;
-
-    compression->skip_all = has_paid(compression, bytes, stored_bytes, seconds) ? 0 : skip;
+    compression->tried_bytes += bytes;
+    if (has_paid(compression, bytes, stored_bytes, seconds)) {
+        compression->skip_all = 0;
+    } else if (compression->skip_all < SKIP_BYTES_MAX &&
+               (double)compression->skip_all * compression->disk_cost < PROBE_SHARE * seconds) {
+        compression->skip_all = (2 * compression->skip_all) + bytes;
+    }
     compression->skip_left = compression->skip_all;
 }
 
@@ -49,7 +55,7 @@ void cairn_compression_wrote(cairn_compression *compression, uint64_t bytes, dou
     const double least = compression->period.writing_seconds / (double)compression->period.bytes;
     const double most = (now - compression->period.began) / (double)compression->period.bytes;
     const double decayed = compression->disk_cost * COST_DECAY;
-    const double capped = decayed <= 0.0 || decayed > most ? most : decayed;
+    const double capped = decayed < most ? decayed : most;
 
     compression->disk_cost = capped > least ? capped : least;
     compression->period.bytes = 0;

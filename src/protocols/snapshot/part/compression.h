@@ -9,6 +9,7 @@
 typedef struct cairn_compression {
     cairn_write_goal goal;
     double disk_cost; /* seconds for a stored byte; 0: not known yet */
+    uint64_t tried_bytes;
     struct {
         double began, writing_seconds;
         uint64_t bytes;
