@@ -1,8 +1,9 @@
 /* A program that has touched some memory, and notices when it has stood still.
  *
- *   mpi_memory copy MIB   measures one copy of it, by memcpy and by process_vm_readv
- *   mpi_memory run MIB    runs until it is stopped, and writes "pause RANK PID END SECONDS" to
- *                         standard error after each pause; its first line has 0 seconds
+ *   mpi_memory copy MIB         measures one copy of it, by memcpy and by process_vm_readv
+ *   mpi_memory write MIB FILE   measures a write of it to a new file, with fsync
+ *   mpi_memory run MIB          runs until it is stopped, and writes "pause RANK PID END SECONDS" to
+ *                               standard error after each pause; its first line has 0 seconds
  *
  * END is the time of day, so a process that is restored reports when it computes again. */
 #include "mpi.h"
@@ -48,6 +49,17 @@ static void measure_copy(double *numbers, size_t bytes)
     free(copy);
 }
 
+static void measure_write(const double *numbers, size_t bytes, const char *path)
+{
+    const double begun = time_of_day();
+    FILE *file = fopen(path, "wxe");
+
+    mpi_must(file != NULL && fwrite(numbers, 1, bytes, file) == bytes && fflush(file) == 0 &&
+                 fsync(fileno(file)) == 0 && fclose(file) == 0,
+             "write");
+    mpi_took("write", time_of_day() - begun);
+}
+
 static void report_pauses(const double *numbers)
 {
     double last = time_of_day();
@@ -70,12 +82,14 @@ static void report_pauses(const double *numbers)
 int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
-    mpi_must(argc == 3, "arguments");
+    mpi_must(argc > 2 && argc == (strcmp(argv[1], "write") == 0 ? 4 : 3), "arguments");
     const size_t bytes = (size_t)strtoul(argv[2], NULL, 10) << 20;
     double *numbers = touched_memory(bytes);
 
     if (strcmp(argv[1], "copy") == 0) {
         measure_copy(numbers, bytes);
+    } else if (argc == 4) {
+        measure_write(numbers, bytes, argv[3]);
     } else {
         report_pauses(numbers);
     }

@@ -1,0 +1,52 @@
+# shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
+# Snapshots of a program that fills its host. The functions for a job are those of transparent.sh.
+
+# Prints a new memory control group with this limit, in MiB.
+new_memory_group() {
+    local own group file=memory.limit_in_bytes
+    own=$(sed -n 's/^[0-9]*:memory:/\/memory/p' /proc/self/cgroup)
+    [ -n "$own" ] || own=$(sed -n 's/^0:://p' /proc/self/cgroup) file=memory.max
+    group=/sys/fs/cgroup$own/cairn-bench-$$
+    mkdir "$group" || return
+    echo "$1M" >"$group/$file" || ! rmdir "$group" || return
+    echo "$group"
+}
+
+# The variant `full` has a limit that leaves 5 % and 64 MiB. A kill for memory ends the benchmarks.
+full_node_round() (
+    group='' transparent+=(--restarts 0 --grace 0)
+    if [ "$1" = plain ]; then
+        sampled "${launch[@]}" -n 1 "$build/bin/mpi_memory" write "$mib" "$dir/plain"
+        return
+    fi
+    if [ "$1" = full ]; then
+        group=$(new_memory_group $((mib * 105 / 100 + 64)))
+        # shellcheck disable=SC2016 # for the inner shell
+        transparent=(sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" "${transparent[@]}")
+    fi
+    start_transparent -n 1 --interval off -- "$build/bin/mpi_memory" run "$mib"
+    trap 'stop_transparent; [ -z "$group" ] || rmdir "$group"' EXIT
+    await_job program_pid 0 >/dev/null
+    "$cairn" snapshot "$dir" >/dev/null
+    await_job grep -q '"event":"snapshot"' "$dir/log/events.jsonl"
+    sample durable "$(sed -n '/"event":"snapshot"/s/.*"duration":\([^,}]*\).*/\1/p' "$dir/log/events.jsonl")"
+    awk '$1 == "pause" && $5 > longest { longest = $5 } END { print "SAMPLE\tpause\t" longest }' "$work/err"
+)
+
+bench_memory() {
+    local mib group
+    section 'Full nodes' 'One transparent rank with noisy doubles. The baseline is a write of them to a new file, with
+        fsync. A full node is a control group that leaves 5 % and 64 MiB, for cairn run and mpirun too.'
+    if [ ! -e "$build/libexec/cairn/cairn-companion" ] || ! group=$(new_memory_group 64 2>/dev/null); then
+        not_measured all 'needs --transparent, and the right to make a control group'
+        return
+    fi
+    rmdir "$group"
+    for mib in ${CAIRN_BENCH_MIB:-200 2000}; do
+        measure full_node_round free plain full
+        row "$mib MiB with free memory, until durable" s '<=1.15' free:durable plain:write
+        row "$mib MiB with free memory, pause" s none free:pause plain:write
+        row "$mib MiB on a full node, until durable" s '<=1.15' full:durable plain:write
+        row "$mib MiB on a full node, pause" s '<=1.15' full:pause plain:write
+    done
+}
