@@ -174,6 +174,11 @@ static void drop_copy(cairn_process *p, const cairn_frame *frame)
     cairn_copies_frame(p, frame, true);
 }
 
+static bool send_to_partners(cairn_process *p, const cut *c)
+{
+    return !c->is_partial && cairn_copies_taken(p, c);
+}
+
 const cairn_hooks cairn_hook_table = {.drive = drive,
                                       .timers = timers,
                                       .frame = take_frame,
@@ -182,9 +187,10 @@ const cairn_hooks cairn_hook_table = {.drive = drive,
                                       .add_to_cut = cairn_checkpoint_keeps,
                                       .first_send = cairn_checkpoint_sends,
                                       .waits_for_held = cairn_checkpoint_waits_for_held,
-                                      .others_stand_still = cairn_no_copy_stops_others,
+                                      .others_stand_still = cairn_lenders_block,
+                                      .excuses_wait = cairn_lenders_excuse_wait,
                                       .patience = cairn_checkpoint_patience,
                                       .lost = cairn_checkpoint_lost,
-                                      .recorded = cairn_copies_taken,
+                                      .recorded = send_to_partners,
                                       .released = cairn_copies_gone,
                                       .committed = cairn_copies_committed};

@@ -565,6 +565,15 @@ static void rest(unsigned round)
     cairn_exit_call(process);
 }
 
+static bool is_excused(void)
+{
+    cairn_enter(process);
+    const bool excuses = process->hooks->excuses_wait(process);
+
+    cairn_exit_call(process);
+    return excuses;
+}
+
 _Noreturn static void give_up(uint32_t from)
 {
     back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from rank %u within %.3g s", from, deadline);
@@ -591,7 +600,7 @@ static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
             if (front->release_sends()) {
                 return false;
             }
-            if (let_go_at > deadline) {
+            if (let_go_at > deadline && !is_excused()) {
                 give_up(from);
             }
             let_go(from);

@@ -167,7 +167,7 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     if (w->since <= 0.0) {
         w->since = cairn_monotonic();
         w->deadline = w->since + p->deadline;
-    } else if ((w->passes & 15) == 0 && cairn_monotonic() > w->deadline) {
+    } else if ((w->passes & 15) == 0 && cairn_monotonic() > w->deadline && !p->hooks->excuses_wait(p)) {
         return CAIRN_E_TIMEOUT;
     }
     if (is_busy) { /* the caller looks at what has come, before the core is given away */

@@ -30,8 +30,11 @@ typedef struct cairn_hooks {
     void (*first_send)(cairn_process *p, uint32_t to);
     /* The job waits for a message that is held. */
     void (*waits_for_held)(cairn_process *p);
-    /* Whether other ranks send nothing until this one has recorded, which is as if it were held. */
-    bool (*others_stand_still)(const cairn_process *p);
+    /* Whether a wait for `from` or CAIRN_ANY, which began at `since`, is for a rank that sends
+     * nothing until this one has recorded. That is as if the message were held. */
+    bool (*others_stand_still)(cairn_process *p, uint32_t from, double since);
+    /* Whether a wait that has timed out may be for a rank that was stopped for a snapshot. */
+    bool (*excuses_wait)(const cairn_process *p);
 
     /* --- from membership/ --- */
     /* Seconds that a process may be silent for, since it records. */

@@ -1,5 +1,5 @@
-/* Captured state: bytes that their owner copies straight into a snapshot's memory, such as the
- * image of a process. Parts store it compressed. A rank has at most one such state. */
+/* Captured state: bytes that a snapshot reads from their owner, such as the image of a process.
+ * Parts store it compressed. A rank has at most one such state. */
 #ifndef CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 #define CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 
@@ -9,10 +9,18 @@
 
 typedef struct cairn_capture cairn_capture;
 
-/* Memory for the state, aligned to 64 bytes; call it once in `capture`. Its pages are present
- * already, up to the size that `estimate` gave or that the last state had. NULL: there is not
- * enough memory, which the runtime reports. */
-void *cairn_capture_reserve(cairn_capture *capture, size_t bytes);
+typedef struct cairn_captured_state {
+    cairn_byte_source source; /* its `release` is not used */
+    uint64_t bytes;
+    uint64_t late_bytes; /* at the end: they are read only when all ranks have recorded */
+} cairn_captured_state;
+
+/* Copies the end of the state, as far as memory allows; call it once in `capture`. The first
+ * *lent_bytes are read when the part is written. After CAIRN_OK the state must stay as it is until
+ * `returned`, which may come before this function returns. The errors are CAIRN_E_NOMEM and those of
+ * the source. */
+cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_state *state, uint64_t *lent_bytes,
+                                cairn_error *error);
 
 typedef struct cairn_refusal {
     uint32_t rank;
@@ -31,14 +39,15 @@ typedef struct cairn_refusal {
 typedef struct cairn_capturer {
     /* The rank records. This comes before any of its states is saved. */
     cairn_status (*begin)(void *context, uint64_t attempt);
-    /* Runs after all other states are saved. */
+    /* Runs after the states of callbacks are saved. After CAIRN_OK it must have given its own. */
     cairn_status (*capture)(void *context, cairn_capture *capture);
     /* All states are saved, or one has failed. It follows every `begin`. */
     void (*end)(void *context);
-    /* All ranks have recorded, or the attempt is over. Once after every `end`, in any thread. If
-     * `capture` has succeeded, the reserved memory may still be written here: nothing reads or
-     * frees it before this returns. */
+    /* All ranks have recorded and the late bytes are copied, or the attempt is over. Once after
+     * every `end`, in any thread. */
     void (*all_recorded)(void *context);
+    /* The state that was given is not read any more. In any thread, before the next `begin`. */
+    void (*returned)(void *context);
     /* In the writer's thread, before the rank's part counts, on any level. */
     cairn_status (*sync)(void *context, cairn_error *error);
     /* No snapshot before this one can be restored any more. In the writer's thread. */
@@ -47,8 +56,8 @@ typedef struct cairn_capturer {
      * cairn_captured_unload, or until the rank next records or recovers. What it has given counts
      * once `release`, if it has one, has accepted all bytes. */
     void (*load)(void *context, const cairn_byte_source *source, size_t bytes);
-    /* About how many bytes a capture would take now, or 0 if that is unknown. It is called twice a
-     * second and before `begin`, in any thread. May be NULL. */
+    /* About how many bytes a capture would take now, or 0 if that is unknown. It is called very
+     * often, in any thread. May be NULL. */
     size_t (*estimate)(void *context);
     /* Why `begin` or `capture` has just failed, or NULL. The coordinator gets that in `refused`, in
      * any thread, before the attempt ends. Both may be NULL. */
@@ -61,8 +70,8 @@ typedef struct cairn_capturer {
 CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, const char *name,
                                                      const cairn_capturer *capturer, void *context);
 
-/* The source that `load` got is not needed any more. A new launch
- * reports only now that it has restarted. */
+/* The source that `load` got is not needed any more. A new launch reports only now that it has
+ * restarted. */
 void cairn_captured_unload(cairn_process *process);
 
 #endif

@@ -1,4 +1,5 @@
 /* What rank/snapshot does as a whole: beginning, going back, ending. */
+#include "rank/runtime/allowance.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -14,7 +15,7 @@ cairn_status cairn_checkpoint_new(cairn_process *p)
     if (own == NULL) {
         return CAIRN_E_NOMEM;
     }
-    (void)pthread_mutex_init(&own->reserve.mutex, NULL);
+    cairn_idle_arena_init(&own->copying.idle);
     own->storage = calloc(1, sizeof *own->storage);
     return own->storage != NULL ? CAIRN_OK : CAIRN_E_NOMEM;
 }
@@ -33,7 +34,7 @@ cairn_status cairn_carry_process(cairn_process *p, uint64_t latest)
         status = cairn_storage_start(p, &p->error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_no_copy_start(p, &p->error);
+        status = cairn_supply_start(p, &p->error);
     }
     if (status == CAIRN_OK) {
         status = cairn_kills_start(p, &p->error);
@@ -56,14 +57,14 @@ void cairn_checkpoint_drive(cairn_process *p)
 
 double cairn_checkpoint_patience(const cairn_process *p)
 {
-    const double blocked = p->checkpoint->no_copy ? 0.0 : p->checkpoint->stats.blocked; /* a wait is not silent */
+    const double blocked = p->checkpoint->copying.seconds; /* a wait for the writer is not silent */
 
     return p->is_active ? (4.0 * blocked) + ((double)cairn_copied_bytes(p) / COPIED_PER_SECOND) : 0.0;
 }
 
 bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes)
 {
-    return p->checkpoint->captured == NULL || bytes == 0 || cairn_arena_fits(bytes);
+    return (void)p, cairn_allowance(bytes, 0) == bytes;
 }
 
 /* ---------------------------------------------------------------- lost processes */
@@ -103,6 +104,9 @@ void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
         cairn_captured_recorded(p);
     }
     end_cut(p, snapshot);
+    if (own->kept != NULL && own->kept->copy != NULL && !cairn_copy_pin(own->kept->copy)) {
+        cairn_cut_keep(p, NULL);
+    }
     cl_restart(own->core);
     cairn_gather_clear(&own->parts);
     cairn_storage_forget_attempt(p);

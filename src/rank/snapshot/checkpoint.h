@@ -31,13 +31,13 @@ void cairn_checkpoint_settle(cairn_process *p);
 double cairn_checkpoint_patience(const cairn_process *p);
 size_t cairn_array_bytes(const cairn_process *p);  /* of the protected arrays */
 size_t cairn_copied_bytes(const cairn_process *p); /* the same, with about those of captured state */
-/* Whether copies of state may take this much more memory. Only captured state is held to the memory
- * that is available, since its size is not the user's choice. */
+/* Whether copies of state may take this much more memory. */
 bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes);
 /* Hooks of the runtime. */
 void cairn_checkpoint_arrives(cairn_process *p, uint32_t from, bool *hold, bool *in_cut);
 void cairn_checkpoint_waits_for_held(cairn_process *p);
-bool cairn_no_copy_stops_others(const cairn_process *p);
+bool cairn_lenders_block(cairn_process *p, uint32_t from, double since);
+bool cairn_lenders_excuse_wait(const cairn_process *p);
 void cairn_checkpoint_sends(cairn_process *p, uint32_t to);
 /* CAIRN_KIND_SNAPSHOT came. */
 void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame);
@@ -157,7 +157,7 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out);
 cairn_status cairn_layouts_of_newest(cairn_process *p);
 /* The largest snapshot number of earlier launches, as far as cairn_restore_newest found it in the log. */
 uint64_t cairn_checkpoint_before(const cairn_process *p);
-/* Room for the first cuts, touched, before a snapshot needs it. */
+/* Brings in the memory for the next cut before a snapshot needs it, if there is plenty. */
 void cairn_prepare_cuts(cairn_process *p);
 
 #endif

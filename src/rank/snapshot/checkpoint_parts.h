@@ -5,9 +5,12 @@
  *   absence.c      warnings about a process that comes to no safe point
  *   gather.c       an entry of each rank, collected over the tree (gather.h)
  *   results.c      results of what was begun, for core.c
+ *   copy/          arenas, and the copy of a state in one (copy/copy.h)
  *   cut.c          memory for what is recorded
- *   captured/      state that its owner copies into a cut (captured.h)
  *   levels.c       where a snapshot is; committing those that are not in DIR
+ *   notices.c      what ranks tell each other beside the snapshot protocol
+ *   copy/supply.c  how much is copied, and for how long it is held
+ *   captured/      state that is read from its owner, such as a process (captured.h)
  *   record.c       state and channels, copied into a cut
  *   final/tentative.c   a cut of the newest safe point, in case it is the last
  *   deadlocked.c   how this process stands in a deadlock, before `cairn run` ends the job
@@ -15,7 +18,7 @@
  *   stop.c         the messages that stop a job
  *   schedule.c     when the next one is due
  *   core.c         steps the core, with all results, and carries out what it says
- *   no_copy.c      waiting while the arrays themselves are written
+ *   copy/wait.c    waiting while the arrays themselves are written
  *   initiate.c     who asks for a snapshot
  *   requests/signals.c  ... from outside
  *   rehearsal.c    ... at given steps, for a rehearsal
@@ -32,6 +35,8 @@
 #include "protocols/snapshot/store/store.h"
 #include "rank/membership/membership.h"
 #include "rank/snapshot/checkpoint.h"
+#include "rank/snapshot/copy/copy.h"
+#include "rank/snapshot/copy/idle.h"
 #include "rank/snapshot/final/tentative.h"
 #include "rank/snapshot/gather.h"
 #include "rank/snapshot/storage/file_hooks.h"
@@ -109,12 +114,38 @@ typedef struct snapshot_traffic {
     message_counts sent, received;
 } snapshot_traffic;
 
-/* cut.c: cuts that the writer allocates ahead of the first snapshot. */
-typedef struct cut_reserve {
-    pthread_mutex_t mutex; /* held while one is allocated */
-    uint32_t wanted;       /* still to be allocated */
-    cut *ready;
-} cut_reserve;
+/* copy/supply.c and copy/wait.c. Times are those of cairn_monotonic. */
+typedef struct copying {
+    bool is_off; /* CAIRN_NO_COPY */
+    idle_arena idle;
+    bool has_task; /* the writer prepares it */
+    double prepare_at, prepare_until;
+    double announced; /* coordinator: the time of the snapshot that all were told to prepare for */
+    double ended_at;  /* of the newest attempt */
+    double seconds;   /* that the newest recording took */
+
+    uint32_t losses;             /* of copies, on any rank, since one has last been committed */
+    uint32_t uncopied_left;      /* snapshots that go without a copy for that reason */
+    uint32_t refusals_for_space; /* attempts in a row that did not fit on the disk */
+
+    uint64_t lending;        /* the newest attempt in which some rank is known to lend its state */
+    uint64_t lending_told;   /* ... and of which this subtree has reported that */
+    double lenders_ended_at; /* 0: there has been no such attempt */
+    uint32_t doubts;         /* attempts that were abandoned since a wait might have been for a lender */
+
+    uint64_t partial_count; /* coordinator: committed snapshots that were not wholly copied */
+    gather_totals partial;  /* ... and the newest of them */
+} copying;
+
+/* notices.c: by rising severity. */
+typedef enum refusal_kind { REFUSAL_NONE, REFUSAL_TEMPORARY, REFUSAL_LOST_COPY, REFUSAL_LASTING } refusal_kind;
+
+typedef struct refusal {
+    uint64_t attempt;
+    refusal_kind kind;
+    uint32_t rank;
+    bool has_cause;
+} refusal;
 
 /* What the log says of a snapshot in DIR: the value of its key. */
 typedef struct commit_value {
@@ -157,6 +188,7 @@ typedef struct levels {
     uint64_t local;
     void_report voided; /* the newest one that was heard of */
     uint64_t forwarded; /* the newest view whose report was passed on */
+    bool has_warned;    /* that snapshots in memory go to DIR */
     uint64_t noted;     /* the number that was last given to DIR/last-number */
 } levels;
 
@@ -216,9 +248,8 @@ typedef struct checkpoint {
     cut *kept; /* recover: of the newest committed snapshot */
     cut *free_cuts;
     cut *abandoned; /* the newest one that is of no use, while the writer still has it */
-    cut_reserve reserve;
-    bool no_copy;                      /* cuts borrow the program's arrays */
-    uint32_t borrowing_cuts;           /* that do so now */
+    copying copying;
+    refusal refused;                   /* the worst one in this subtree, of the newest attempt that had any */
     atomic_uint_least64_t rests_until; /* parts are not written before that: cairn_now_us() */
     cairn_unfreed unfreed;             /* the part of attempt `voided`, until all go on */
     uint64_t voided;
@@ -317,6 +348,38 @@ bool cairn_cut_take(cut *c, node *n);
 /* As in snapshot/store/cut.h. */
 uint64_t cairn_cut_checksum(const cut *c);
 
+/* --- notices.c --- */
+/* They travel as cl_messages whose kinds the core does not have. */
+typedef enum notice_kind {
+    NOTICE_PREPARE = 64, /* from the coordinator: a snapshot is due soon */
+    NOTICE_REFUSED,      /* up the tree, with the rank and its cause. reason: refusal_kind */
+    NOTICE_PRUNED,       /* from the coordinator: no snapshot before `attempt` is left */
+    NOTICE_LENDS,        /* up the tree: a rank has not copied all of its state */
+    NOTICE_LENDERS,      /* the same, from the coordinator */
+    NOTICE_COPY_LOST     /* from the coordinator: the next attempts are to go without a copy */
+} notice_kind;
+
+/* From the coordinator to all ranks. */
+void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt);
+/* NOTICE_REFUSED, with the cause that the owner of captured state gives. */
+void cairn_notice_refuse(cairn_process *p, uint64_t attempt, refusal_kind reason);
+void cairn_notice_lend(cairn_process *p, uint64_t attempt);
+void cairn_notice_take(cairn_process *p, const cairn_frame *frame);
+/* Seconds before a snapshot at which it is announced. */
+double cairn_notice_lead(const cairn_process *p);
+
+/* --- copy/supply.c --- */
+/* Reads CAIRN_NO_COPY. */
+cairn_status cairn_supply_start(cairn_process *p, cairn_error *error);
+/* Gives the cut an arena for a copy of `whole` bytes, of which `least` cannot be lent. Returns how
+ * many it can hold. It may be repeated. */
+size_t cairn_supply_provide(cairn_process *p, cut *c, size_t least, size_t whole);
+/* Copies what fits of the cut's states, which are as cairn_copy_order describes them. */
+cairn_status cairn_supply_copy(cairn_process *p, cut *c, uint64_t late_bytes, cairn_error *error);
+void cairn_supply_ended(cairn_process *p, uint64_t attempt, bool is_committed, bool lacks_space);
+/* `due`: when the next snapshot begins, if this is the coordinator and one will; otherwise 0. */
+void cairn_supply_drive(cairn_process *p, double now, double due);
+
 /* --- record.c --- */
 void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step);
 /* What `save` says now, in memory of its own. The status is that of `save`. */
@@ -331,12 +394,12 @@ void cairn_core_event(cairn_process *p, cl_event_kind kind, uint64_t step_or_att
 /* Attempts up to this number were made. */
 void cairn_checkpoint_skip(cairn_process *p, uint64_t number);
 
-/* --- no_copy.c --- */
-/* Reads CAIRN_NO_COPY. */
-cairn_status cairn_no_copy_start(cairn_process *p, cairn_error *error);
-/* Before the program continues from a safe point: waits until no cut borrows its arrays, also after
- * an error. Returns a fatal status or CAIRN_E_STOPPED. */
-cairn_status cairn_await_written(cairn_process *p);
+/* --- copy/wait.c --- */
+/* Before the program continues from a safe point: waits until its arrays are not lent any more.
+ * That also holds after an error. Returns a fatal status or CAIRN_E_STOPPED. */
+cairn_status cairn_await_returned(cairn_process *p);
+/* Whether some rank is known to wait like that during the attempt that is under way. */
+bool cairn_lenders_exist(const cairn_process *p);
 
 /* --- storage/ --- */
 /* Reads CAIRN_FILES, CAIRN_INCREMENTAL and CAIRN_DISK_RESERVE. */
@@ -423,7 +486,9 @@ bool cairn_levels_due(cairn_process *p, double now);
 void cairn_levels_note_number(cairn_process *p, uint64_t number);
 /* The coordinator records: on which level. */
 void cairn_levels_decide(cairn_process *p, uint64_t attempt);
-/* The other ranks learn that with COMPLETE. */
+/* Coordinator: an attempt that some rank has not wholly copied cannot stay in memory. */
+void cairn_levels_heed_lenders(cairn_process *p);
+/* The other ranks learn the level with COMPLETE. */
 void cairn_levels_told(cairn_process *p, uint64_t attempt, uint32_t level);
 /* Coordinator: a rank has requested this attempt. Returns the first from it on that can be in DIR. */
 uint64_t cairn_levels_requested(cairn_process *p, uint64_t attempt);

@@ -100,6 +100,7 @@ static void note_abandoned(cairn_process *p, uint64_t attempt, cl_reason reason)
     own->stats.attempts++;
     own->stats.abandoned++;
     own->stats.failed += failed;
+    cairn_supply_ended(p, attempt, false, reason == CL_REASON_NO_SPACE);
     cairn_snapshot_ended(p, false, failed, attempt);
     if (failed && p->self == COORDINATOR && own->retries == 0) { /* a temporary refusal is no miss */
         cairn_launch_history_missed(attempt, cairn_level_of(p, attempt), reason == CL_REASON_NO_SPACE);
@@ -133,6 +134,7 @@ static void note_committed(cairn_process *p, uint64_t attempt)
     own->stats.attempts++;
     own->stats.committed++;
     own->absence.abandoned = 0;
+    cairn_supply_ended(p, attempt, true, false);
     own->last_traffic = own->traffic[attempt % 2];
     cairn_set_newest(p, attempt);
     cairn_note(p, TRACE_COMMIT, 0, 0, attempt);
@@ -141,6 +143,7 @@ static void note_committed(cairn_process *p, uint64_t attempt)
         tell_supervisor(p, own->cut);
         if (p->recover && !own->cut->writing && !own->cut->dead) {
             cairn_cut_keep_current(p);
+            cairn_prepare_cuts(p);
         } else {
             cairn_cut_forget(p);
         }
@@ -236,6 +239,18 @@ static void step(cairn_process *p, const cl_event *event)
 
 /* ---------------------------------------------------------------- the core's events */
 
+/* The coordinator must hear of a lost copy before the attempt fails, to repeat it at once. */
+static void end_part(cairn_process *p, core_result result)
+{
+    const cut *c = p->checkpoint->cut;
+
+    if (!result.done && c != NULL && c->head.number == result.number && c->copy != NULL &&
+        cairn_copy_get_status(c->copy).is_lost) {
+        cairn_notice_refuse(p, result.number, REFUSAL_LOST_COPY);
+    }
+    step(p, &(cl_event){.kind = result.done ? CL_PART_DURABLE : CL_FAILED, .attempt = result.number});
+}
+
 void cairn_checkpoint_settle(cairn_process *p)
 {
     core_result r;
@@ -243,7 +258,7 @@ void cairn_checkpoint_settle(cairn_process *p)
     while (cairn_result_take(p, &r)) {
         switch (r.kind) {
         case RESULT_PART:
-            step(p, &(cl_event){.kind = r.done ? CL_PART_DURABLE : CL_FAILED, .attempt = r.number});
+            end_part(p, r);
             break;
         case RESULT_COMMIT:
             step(p, &(cl_event){.kind = r.done ? CL_COMMIT_DURABLE : CL_FAILED, .attempt = r.number});
@@ -279,9 +294,7 @@ void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
     }
     memcpy(message, frame->payload, sizeof *message);
     if (message->kind >= NOTICE_PREPARE) {
-        if (own->captured != NULL) {
-            cairn_notice_take(p, frame);
-        }
+        cairn_notice_take(p, frame);
         return;
     }
     count_message(own, message, false);

@@ -1,40 +1,16 @@
 /* Cuts: memory for what is recorded, used again and again.
  *
- * However slow the writer is, a process holds one copy of its state, and with recovery in place a
- * second one of the newest committed snapshot. So a new cut is allocated only when the writer
- * neither is about to deliver one nor holds the pages of an abandoned one. */
+ * However slow the writer is, a process holds at most one copy of its state, and with recovery in
+ * place a second one of the newest committed snapshot. So the pages of an abandoned cut that the
+ * writer still has are given back before the next one is recorded. */
 #include "protocols/snapshot/store/cut.h"
 #include "foundation/base/array.h"
 #include "rank/runtime/tracing.h"
-#include "rank/snapshot/captured/parts.h"
+#include "rank/snapshot/checkpoint_parts.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
-
-#define HUGE_BYTES ((size_t)2 << 20)
-
-char *cairn_arena_new(size_t bytes)
-{
-    size_t whole = (bytes + HUGE_BYTES - 1) / HUGE_BYTES * HUGE_BYTES;
-    char *arena = mmap(NULL, whole, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-
-    if (arena == MAP_FAILED) {
-        return NULL;
-    }
-    (void)madvise(arena, whole, MADV_HUGEPAGE);
-    for (size_t at = 0; at < whole; at += 4096) {
-        ((volatile char *)arena)[at] = 0;
-    }
-    return arena;
-}
-
-void cairn_arena_free(char *arena, size_t bytes)
-{
-    if (arena != NULL) {
-        (void)munmap(arena, (bytes + HUGE_BYTES - 1) / HUGE_BYTES * HUGE_BYTES);
-    }
-}
 
 static void cut_release_nodes(cairn_process *p, cut *c)
 {
@@ -46,6 +22,8 @@ static void cut_release_nodes(cairn_process *p, cut *c)
 
 static void cut_release_states(cut *c)
 {
+    cairn_copy_free(c->copy);
+    c->copy = NULL;
     for (size_t i = 0; i < c->state_count; i++) {
         if (c->states[i].kind == CAIRN_STATE_BYTES) {
             free((void *)(uintptr_t)c->states[i].data);
@@ -56,7 +34,7 @@ static void cut_release_states(cut *c)
 
 static void cut_free(cut *c)
 {
-    cairn_arena_free(c->arena, c->arena_bytes);
+    cairn_arena_shrink(&c->arena, 0);
     free(c->states);
     free(c->channels.items);
     free(c->vector);
@@ -71,17 +49,16 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
     p->hooks->released(p, c);
     cut_release_nodes(p, c);
     cut_release_states(c);
-    own->borrowing_cuts -= c->borrows;
-    c->borrows = false;
     if (c->emptied) { /* another cut has taken its place */
         cut_free(c);
         return;
     }
-    if (own->captured != NULL) {
-        cairn_next_arena_put(&own->captured->next, (sized_arena){c->arena, c->arena_bytes});
-        c->arena = NULL;
-        c->arena_bytes = 0;
+    if (c->is_partial) { /* its pages were given back as they were written */
+        cairn_arena_shrink(&c->arena, 0);
     }
+    cairn_idle_arena_put(&own->copying.idle, c->arena);
+    c->arena = (cairn_arena){0};
+    c->is_partial = false;
     own->abandoned = own->abandoned == c ? NULL : own->abandoned;
     c->complete = false;
     c->writing = false;
@@ -146,7 +123,7 @@ static void empty_abandoned(checkpoint *own)
     }
     own->abandoned = NULL;
     c->emptied = true;
-    release_pages(c->arena, c->arena_bytes);
+    release_pages(c->arena.data, c->arena.bytes);
     for (size_t i = 0; i < c->state_count; i++) {
         if (c->states[i].kind == CAIRN_STATE_BYTES) {
             release_pages(c->states[i].data, (size_t)c->states[i].bytes);
@@ -165,22 +142,10 @@ static cut *pop(cut **list)
     return c;
 }
 
-/* Waits for a cut that is being allocated. NULL: the caller allocates it, and the writer one less. */
-static cut *take_reserved(cut_reserve *reserve)
-{
-    cut *c;
-
-    (void)pthread_mutex_lock(&reserve->mutex);
-    c = pop(&reserve->ready);
-    reserve->wanted -= c == NULL && reserve->wanted > 0;
-    (void)pthread_mutex_unlock(&reserve->mutex);
-    return c;
-}
-
 cut *cairn_cut_new(cairn_process *p, size_t state_count)
 {
     checkpoint *own = p->checkpoint;
-    cut *c = own->free_cuts != NULL ? pop(&own->free_cuts) : take_reserved(&own->reserve);
+    cut *c = pop(&own->free_cuts);
 
     empty_abandoned(own);
     if (c == NULL) {
@@ -214,10 +179,9 @@ void cairn_cut_keep_current(cairn_process *p)
     cut *c = own->cut;
 
     own->cut = NULL;
-    if (c->borrows) {
+    cairn_cut_keep(p, c->is_partial ? NULL : c);
+    if (c->is_partial) {
         cairn_cut_recycle(p, c);
-    } else {
-        cairn_cut_keep(p, c);
     }
 }
 
@@ -234,6 +198,7 @@ void cairn_cut_forget(cairn_process *p)
         c->dead = true; /* the writer's result gives it back */
         atomic_store(&c->unwanted, true);
         own->abandoned = c;
+        cairn_copy_revoke(c->copy);
     } else {
         cairn_cut_recycle(p, c);
     }
@@ -249,70 +214,11 @@ void cairn_cuts_free(cairn_process *p)
     checkpoint *own = p->checkpoint;
 
     cairn_cut_forget(p);
-    if (own->kept != NULL) {
-        cairn_cut_recycle(p, own->kept);
-        own->kept = NULL;
-    }
+    cairn_cut_keep(p, NULL);
     while (own->free_cuts != NULL) {
         cut_free(pop(&own->free_cuts));
     }
-    while (own->reserve.ready != NULL) { /* the writer has ended */
-        cut_free(pop(&own->reserve.ready));
-    }
-}
-
-/* ---------------------------------------------------------------- before the first one */
-
-typedef struct reserve_task {
-    cairn_task base; /* first */
-    size_t arena_bytes;
-} reserve_task;
-
-static cut *allocate(const reserve_task *t)
-{
-    cut *c = calloc(1, sizeof *c);
-
-    if (c == NULL) {
-        return NULL;
-    }
-    c->arena = t->arena_bytes == 0 ? NULL : cairn_arena_new(t->arena_bytes);
-    c->arena_bytes = c->arena == NULL ? 0 : t->arena_bytes;
-    return c;
-}
-
-static void reserve_cut(cairn_process *p, cairn_task *base)
-{
-    cut_reserve *reserve = &p->checkpoint->reserve;
-    cut *c;
-
-    (void)pthread_mutex_lock(&reserve->mutex);
-    c = reserve->wanted > 0 ? allocate((const reserve_task *)base) : NULL;
-    if (c != NULL) {
-        reserve->wanted--;
-        c->next = reserve->ready;
-        reserve->ready = c;
-    }
-    (void)pthread_mutex_unlock(&reserve->mutex);
-}
-
-void cairn_prepare_cuts(cairn_process *p)
-{
-    checkpoint *own = p->checkpoint;
-    const uint32_t count = p->recover && own->kept == NULL ? 2 : 1; /* one is kept, the next is recorded */
-
-    if (own->captured != NULL || own->no_copy) { /* the size of the first is not known yet */
-        return;
-    }
-    own->reserve.wanted = count; /* the writer has no such task yet */
-    for (uint32_t i = 0; i < count; i++) {
-        reserve_task *t = calloc(1, sizeof *t);
-
-        if (t == NULL) {
-            return;
-        }
-        *t = (reserve_task){.base = {.work = reserve_cut}, .arena_bytes = cairn_array_bytes(p)};
-        cairn_writer_post(&p->writer, &t->base);
-    }
+    cairn_idle_arena_free(&own->copying.idle); /* the writer has ended */
 }
 
 cairn_in_flight *cairn_cut_messages(const cut *c)

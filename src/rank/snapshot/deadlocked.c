@@ -51,8 +51,7 @@ static void leave_out(state_task *t, const char *name)
     }
 }
 
-/* false: no memory for the copies. */
-static bool record_states(cairn_process *p, state_task *t, bool safe)
+static void record_states(cairn_process *p, state_task *t, bool safe)
 {
     cut *c = t->cut;
     int memory = cairn_peek_open_own();
@@ -62,15 +61,11 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
     for (cairn_region *r = p->checkpoint->regions; r != NULL && is_located; r = r->next) {
         is_located = cairn_region_locate(r, NULL) == CAIRN_OK;
     }
-    const size_t bytes = p->checkpoint->no_copy ? 0 : cairn_array_bytes(p);
+    const size_t bytes = cairn_array_bytes(p);
+    const bool has_copy = !p->checkpoint->copying.is_off && cairn_supply_provide(p, c, 0, bytes) == bytes;
 
-    if (bytes > c->arena_bytes) {
-        cairn_arena_free(c->arena, c->arena_bytes);
-        c->arena = cairn_arena_new(bytes);
-        c->arena_bytes = c->arena == NULL ? 0 : bytes;
-    }
-    at = c->arena;
-    for (const cairn_region *r = p->checkpoint->regions; r != NULL && c->arena_bytes >= bytes; r = r->next) {
+    at = c->arena.data;
+    for (const cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
         cairn_state *s = &c->states[c->state_count];
         bool there;
 
@@ -80,7 +75,7 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
         *s = r->state;
         if (r->save != NULL) {
             there = safe && cairn_region_save(r, s) == CAIRN_OK;
-        } else if (s->kind == CAIRN_STATE_CAPTURED || p->checkpoint->no_copy || (r->locate != NULL && !is_located)) {
+        } else if (s->kind == CAIRN_STATE_CAPTURED || !has_copy || (r->locate != NULL && !is_located)) {
             there = false;
         } else {
             there =
@@ -95,7 +90,6 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
         }
     }
     cairn_close(&memory);
-    return c->arena_bytes >= bytes;
 }
 
 /* Only what is whole and stays as it is: the receive that waits may go on. */
@@ -154,11 +148,8 @@ static bool begin(cairn_process *p, const cairn_blocked *wait)
     c->head.waits = t->waits;
     c->head.left_out = t->left_out;
     own->cut = c;
-    if (record_states(p, t, wait->safe != 0)) {
-        cairn_channels_visit(p, add_message);
-    } else {
-        c->dead = true;
-    }
+    record_states(p, t, wait->safe != 0);
+    cairn_channels_visit(p, add_message);
     own->cut = NULL;
     if (c->dead) {
         cairn_cut_discard(p, c);

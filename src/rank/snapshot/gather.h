@@ -10,9 +10,10 @@
 #include "rank/runtime/runtime.h"
 
 typedef struct gather_totals {
-    uint64_t checksum;    /* the sum, modulo 2^64 */
-    uint64_t bytes;       /* the sum */
-    double cost, blocked; /* the maxima */
+    uint64_t checksum;                 /* the sum, modulo 2^64 */
+    uint64_t bytes;                    /* the sum */
+    uint64_t copied_bytes, lent_bytes; /* the sums */
+    double cost, blocked;              /* the maxima */
 } gather_totals;
 
 /* All zero at first. It holds one round: a higher `number` replaces it, and a lower one is

@@ -1,5 +1,5 @@
 /* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
-#include "rank/snapshot/captured/parts.h"
+#include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
@@ -82,14 +82,15 @@ static double next_due(const cairn_process *p)
 }
 
 /* A rank warns that it is late when it has a marker (absence.c), but no channel to it may be open.
- * So a rank that has waited long for the barrier opens those to its neighbours in the tree. */
+ * So a rank that has waited long for the barrier opens those to its neighbours in the tree. One
+ * that waits with its state lent opens all that it has used, since their peers may wait for it. */
 static void announce_recording(cairn_process *p, double now)
 {
     checkpoint *own = p->checkpoint;
     const spanning_tree tree = spanning_of(p->count);
 
     if (cl_get_standing(own->core) != CL_RECORDED || own->absence.announced == cl_attempt(own->core) ||
-        (now - own->recorded_at < ANNOUNCE_SECONDS && !cairn_no_copy_stops_others(p))) {
+        (now - own->recorded_at < ANNOUNCE_SECONDS && !(cairn_lenders_exist(p) && cl_is_unaligned(own->core)))) {
         return;
     }
     own->absence.announced = cl_attempt(own->core);
@@ -99,6 +100,11 @@ static void announce_recording(cairn_process *p, double now)
     for (uint32_t child = spanning_next_child(&tree, p->self, p->self); child != SPANNING_NONE;
          child = spanning_next_child(&tree, p->self, child)) {
         cairn_checkpoint_sends(p, child);
+    }
+    for (size_t i = 0; own->cut != NULL && own->cut->is_partial && i < own->cut->head.channel_count; i++) {
+        if (own->cut->head.channels[i].peer != p->self) {
+            cairn_checkpoint_sends(p, own->cut->head.channels[i].peer);
+        }
     }
 }
 
@@ -110,9 +116,8 @@ void cairn_schedule_drive(cairn_process *p, double now)
     cairn_absence_drive(p, now);
     cairn_stop_drive(p);
     cairn_tentative_drive(p, now);
-    if (own->captured != NULL) {
-        cairn_captured_drive(p, now, next_due(p));
-    } else if (p->is_active) {
+    cairn_supply_drive(p, now, next_due(p));
+    if (own->captured == NULL && p->is_active) {
         announce_recording(p, now);
     }
     /* In cairn_init all agree on many things, which takes seconds on a busy machine. A process that

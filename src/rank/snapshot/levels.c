@@ -118,6 +118,23 @@ void cairn_levels_note_number(cairn_process *p, uint64_t number)
     }
 }
 
+void cairn_levels_heed_lenders(cairn_process *p)
+{
+    levels *level = &p->checkpoint->level;
+
+    if (cairn_level_of(p, p->checkpoint->copying.lending) != CAIRN_LEVEL_MEMORY) {
+        return;
+    }
+    level->of = CAIRN_LEVEL_SHARED;
+    if (!level->has_warned) {
+        level->has_warned = true;
+        fprintf(stderr,
+                "cairn: snapshot %" PRIu64 " is written to DIR instead of memory, since a whole copy of a rank's state "
+                "does not fit; so are later ones, until it does\n",
+                level->attempt);
+    }
+}
+
 void cairn_levels_decide(cairn_process *p, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -125,6 +142,7 @@ void cairn_levels_decide(cairn_process *p, uint64_t attempt)
     if (own->level.on && p->self == COORDINATOR) {
         own->level.attempt = attempt;
         own->level.of = own->level.wanted;
+        cairn_levels_heed_lenders(p);
         /* Going back learns of a local snapshot only by this, so it is written before the part. */
         if (own->level.of == CAIRN_LEVEL_LOCAL) {
             cairn_levels_note_number(p, attempt);

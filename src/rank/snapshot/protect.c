@@ -341,9 +341,6 @@ cairn_status cairn_protect_captured(cairn_process *p, const char *name, const ca
     if (own->captured != NULL || own->restored_once) {
         return cairn_say(p, CAIRN_E_STATE, "protect: only one captured state is possible, before cairn_restore");
     }
-    if (own->no_copy) {
-        return cairn_say(p, CAIRN_E_INVALID, "CAIRN_NO_COPY does not work with --transparent");
-    }
     struct captured *captured = calloc(1, sizeof *captured);
 
     if (captured == NULL) {
@@ -357,7 +354,6 @@ cairn_status cairn_protect_captured(cairn_process *p, const char *name, const ca
     }
     captured->hooks = capturer;
     captured->context = context;
-    cairn_next_arena_init(&captured->next);
     cairn_enter(p);
     own->captured = captured;
     own->captured_region = region;

@@ -72,27 +72,12 @@ static bool locate_regions(cairn_process *p, cut *c)
     return true;
 }
 
-static bool record_states(cairn_process *p, cut *c)
+/* Saves the states of callbacks. Those of arrays point to the program's memory. */
+static bool list_states(cairn_process *p, cut *c)
 {
-    checkpoint *own = p->checkpoint;
-    char *at;
-
     if (!locate_regions(p, c)) {
         return false;
     }
-    c->borrows = own->no_copy;
-    own->borrowing_cuts += c->borrows;
-    const size_t needed = c->borrows ? 0 : cairn_array_bytes(p);
-
-    if (needed > c->arena_bytes) {
-        cairn_arena_free(c->arena, c->arena_bytes);
-        c->arena = cairn_arena_new(needed);
-        c->arena_bytes = c->arena == NULL ? 0 : needed;
-        if (c->arena == NULL) {
-            return false;
-        }
-    }
-    at = c->arena;
     for (const cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
         cairn_state *s = &c->states[c->state_count];
 
@@ -109,18 +94,17 @@ static bool record_states(cairn_process *p, cut *c)
                 c->refused = true;
                 return false;
             }
-        } else if (c->borrows) {
-            s->data = s->bytes != 0 ? r->data : "";
         } else {
-            if (s->bytes != 0) {
-                memcpy(at, r->data, (size_t)s->bytes);
-            }
-            s->data = at;
-            at += (s->bytes + 63) / 64 * 64;
+            s->data = r->data;
         }
         c->state_count++;
     }
     return true;
+}
+
+static bool record_states(cairn_process *p, cut *c)
+{
+    return list_states(p, c) && cairn_supply_copy(p, c, 0, NULL) == CAIRN_OK;
 }
 
 void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step)
@@ -166,7 +150,7 @@ static void record_with_captured(cairn_process *p, cut *c, uint64_t attempt)
 {
     const cairn_status status = cairn_captured_begin(p, c, attempt);
 
-    if (c != NULL && status == CAIRN_OK && !record_states(p, c)) {
+    if (c != NULL && status == CAIRN_OK && !list_states(p, c)) {
         c->dead = true;
     }
     cairn_captured_finish(p, c, attempt, status);
@@ -178,7 +162,7 @@ cut *cairn_record_aside(cairn_process *p, uint64_t step)
 
     if (c != NULL) {
         cairn_record_head(p, c, 0, step);
-        c->dead = c->dead || !record_states(p, c);
+        c->dead = c->dead || p->checkpoint->captured != NULL || !record_states(p, c);
     }
     return c;
 }
@@ -212,6 +196,7 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     c->recorded_at = begin;
     own->recorded_at = begin;
     c->blocked = cairn_monotonic() - begin;
+    own->copying.seconds = c->blocked;
     own->stats.blocked = c->blocked;
     own->stats.blocked_total += c->blocked;
     cairn_levels_decide(p, attempt);

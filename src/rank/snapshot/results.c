@@ -3,6 +3,8 @@
 
 #include "foundation/base/array.h"
 
+#include <math.h>
+
 void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done)
 {
     core_results *all = &p->checkpoint->results;
@@ -17,11 +19,15 @@ void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool 
 void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t bytes, uint64_t checksum,
                        double writer_seconds)
 {
-    const double cost = c->borrows ? cairn_monotonic() - c->recorded_at : c->blocked + writer_seconds;
+    const cairn_copy_status copy = cairn_copy_get_status(c->copy);
+    const bool still_waits = p->checkpoint->copying.is_off && p->checkpoint->captured == NULL;
+    const double waited = !c->is_partial ? 0.0 : (still_waits ? cairn_monotonic() : copy.returned_at) - c->recorded_at;
     const gather_totals totals = {.checksum = checksum,
                                   .bytes = p->checkpoint->stats.bytes,
-                                  .cost = cost,
-                                  .blocked = c->borrows ? cost : c->blocked};
+                                  .copied_bytes = copy.copied_bytes,
+                                  .lent_bytes = copy.lent_bytes,
+                                  .cost = fmax(waited, c->blocked + writer_seconds),
+                                  .blocked = fmax(waited, c->blocked)};
 
     cairn_gather_own(p, &p->checkpoint->parts, c->head.number, entry, bytes, totals);
     cairn_result_put(p, RESULT_PART, c->head.number, true);

@@ -37,13 +37,11 @@ static void depart(cairn_process *p)
  *
  * A job may need this process to bring another one to its safe point. So the wait is unlimited only
  * from when all have recorded until the commit. */
-static cairn_status await_stop(cairn_process *p)
+static cairn_status await_stop(cairn_process *p, uint64_t attempt, uint64_t abandoned)
 {
     const checkpoint *own = p->checkpoint;
-    const uint64_t attempt = cl_attempt(own->core);
-    const uint64_t abandoned = own->stats.abandoned;
     const double waited = own->recorded_at - own->stop_heard_at;
-    double limit = own->recorded_at + (waited > OTHERS_SECONDS ? waited : OTHERS_SECONDS);
+    double limit = own->recorded_at + own->stats.blocked + (waited > OTHERS_SECONDS ? waited : OTHERS_SECONDS);
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
@@ -110,11 +108,13 @@ static cairn_status pass(cairn_process *p, uint64_t step, bool is_planned)
         cairn_keep_fatal(p, status);
     }
     own->at_safepoint = false;
-    const cairn_status written = cairn_await_written(p);
+    const uint64_t attempt = cl_attempt(own->core);
+    const uint64_t abandoned = own->stats.abandoned;
+    const cairn_status written = cairn_await_returned(p);
 
     status = status == CAIRN_OK ? written : status;
     if (status == CAIRN_OK && own->stop_heard_at > 0.0 && own->recorded_at > recorded_before) {
-        status = await_stop(p);
+        status = await_stop(p, attempt, abandoned);
     }
     return status;
 }
@@ -258,7 +258,7 @@ static cairn_status serve_depart(cairn_process *p)
     if (own->at_safepoint && status == CAIRN_OK) {
         depart(p);
     }
-    return status == CAIRN_OK && own->no_copy ? cairn_await_written(p) : status;
+    return status == CAIRN_OK && own->cut != NULL ? cairn_await_returned(p) : status;
 }
 
 /* The job would outrun the snapshots of a rehearsal, so the coordinator waits for the previous
@@ -351,7 +351,7 @@ cairn_status cairn_serve(cairn_process *p, const cairn_handlers *handlers, void 
     if (own->at_safepoint && !cl_must_stay(own->core)) {
         depart(p);
     }
-    (void)cairn_await_written(p); /* only an error leaves something to wait for */
+    (void)cairn_await_returned(p); /* only an error leaves something to wait for */
     if (status == CAIRN_OK && own->tentative != NULL) {
         cairn_tentative_served(p);
     }

@@ -1,5 +1,5 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
-#include "rank/snapshot/captured/parts.h"
+#include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
@@ -63,9 +63,7 @@ void cairn_expect_no_restore(cairn_process *p)
 
 static refusal refusal_of(const cairn_process *p, uint64_t attempt)
 {
-    const struct captured *captured = p->checkpoint->captured;
-
-    return captured != NULL && captured->refused.attempt == attempt ? captured->refused : (refusal){0};
+    return p->checkpoint->refused.attempt == attempt ? p->checkpoint->refused : (refusal){0};
 }
 
 /* Each attempt stops the other ranks' programs, so the pause is at least as long as it took. */
@@ -96,6 +94,31 @@ static void note_lasting_refusal(cairn_process *p, refusal refused)
                    refused.rank, lost);
 }
 
+static void print_partial(const char *which, const gather_totals *totals)
+{
+    char copied[CAIRN_SIZE_TEXT_BYTES];
+    char all[CAIRN_SIZE_TEXT_BYTES];
+
+    fprintf(stderr, "cairn: %s: %s of %s was copied; ranks waited up to %.3g s while the rest was written\n", which,
+            cairn_format_bytes(copied, totals->copied_bytes),
+            cairn_format_bytes(all, totals->copied_bytes + totals->lent_bytes), totals->blocked);
+}
+
+/* However short the interval is, the job computes for at least as long as it has waited. */
+static void note_partial(cairn_process *p, uint64_t attempt, double now)
+{
+    checkpoint *own = p->checkpoint;
+    char which[80];
+
+    own->not_before = now + own->parts.totals.blocked;
+    own->copying.partial = own->parts.totals;
+    if (own->copying.partial_count++ == 0 && !own->copying.is_off && !own->stop_begun &&
+        !cairn_config_is_set(CONFIG_QUIET)) {
+        (void)snprintf(which, sizeof which, "snapshot %" PRIu64 " had no memory for a whole copy", attempt);
+        print_partial(which, &own->copying.partial);
+    }
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -108,7 +131,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     const refusal refused = refusal_of(p, attempt);
 
     cairn_levels_note_number(p, cl_latest(own->core));
-    if (refused.kind == REFUSAL_TEMPORARY && own->retries < RETRIES_MAX) {
+    if ((refused.kind == REFUSAL_TEMPORARY || refused.kind == REFUSAL_LOST_COPY) && own->retries < RETRIES_MAX) {
         schedule_retry(p, attempt, now);
         return;
     }
@@ -136,6 +159,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     if (!committed) {
         own->stop_begun = false; /* a last snapshot is tried again */
         return;
+    }
+    if (own->parts.totals.lent_bytes > 0) {
+        note_partial(p, attempt, now);
     }
     if (!shared) {
         return;
@@ -199,6 +225,11 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
     fprintf(stderr, "cairn: snapshots: %llu attempt%s, %llu committed, %llu abandoned%s\n",
             (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
             (unsigned long long)own->stats.committed, (unsigned long long)own->stats.abandoned, cost);
+    if (own->copying.partial_count > 0) {
+        (void)snprintf(cost, sizeof cost, "snapshots without a whole copy: %" PRIu64 "; the last one",
+                       own->copying.partial_count);
+        print_partial(cost, &own->copying.partial);
+    }
 }
 
 /* ---------------------------------------------------------------- begin */

@@ -136,21 +136,24 @@ static cairn_status begin(void *context, uint64_t attempt)
     return CAIRN_OK;
 }
 
-typedef struct reservation {
-    cairn_capture *capture;
-    size_t slice_bytes;
-    char *slices;
-    bool has_failed;
-} reservation;
-
-static void *reserve(void *context, size_t bytes)
+/* The image, and behind it the slices. In any thread. */
+static const void *view_state(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
 {
-    reservation *const r = context;
-    char *const memory = cairn_capture_reserve(r->capture, bytes + r->slice_bytes);
+    const companion *const c = context;
+    const uint64_t border = c->hold.image_bytes;
+    const size_t first = offset >= border ? 0 : border - offset < bytes ? (size_t)(border - offset) : bytes;
 
-    r->has_failed = memory == NULL;
-    r->slices = memory == NULL ? NULL : memory + bytes;
-    return memory;
+    if (first > 0) {
+        const cairn_byte_source image = cairn_tree_image_source(c->hold.image);
+
+        if (image.view(image.context, offset, first, buffer, error) == NULL) {
+            return NULL;
+        }
+    }
+    return first == bytes || cairn_windows_read(c->windows, offset + first - border, bytes - first,
+                                                (char *)buffer + first, error) == CAIRN_OK
+               ? buffer
+               : NULL;
 }
 
 /* Returns those that were there before. */
@@ -166,31 +169,34 @@ static cairn_tree_files *exchange_files(companion *c, cairn_tree_files *files)
 static cairn_status capture(void *context, cairn_capture *into)
 {
     companion *const c = context;
-    reservation r = {.capture = into, .slice_bytes = cairn_windows_slice_bytes(c->windows)};
+    hold *const own = &c->hold;
+    uint64_t lent_bytes = 0;
     cairn_error error;
 
-    if (c->program.tree == NULL) {
-        c->hold.slices = r.slice_bytes == 0 ? NULL : reserve(&r, 0);
-        return r.has_failed ? CAIRN_E_NOMEM : CAIRN_OK;
+    if (c->program.tree != NULL && program_capture(c, &own->image, &error) != CAIRN_OK) {
+        return refuse(c, &error);
     }
-    cairn_tree_image *image = NULL;
-    cairn_status status = program_capture(c, &image, &error);
-    if (status == CAIRN_OK) {
-        const cairn_byte_source source = cairn_tree_image_source(image);
-        const size_t bytes = cairn_tree_image_bytes(image);
-        void *const memory = reserve(&r, bytes);
+    own->image_bytes = own->image != NULL ? cairn_tree_image_bytes(own->image) : 0;
+    own->is_lent = true;
+    const size_t slice_bytes = cairn_windows_slice_bytes(c->windows);
+    const cairn_captured_state state = {.source = {.view = view_state, .context = c},
+                                        .bytes = own->image_bytes + slice_bytes,
+                                        .late_bytes = slice_bytes};
 
-        status = memory == NULL                                                  ? CAIRN_E_NOMEM
-                 : source.view(source.context, 0, bytes, memory, &error) == NULL ? error.status
-                                                                                 : CAIRN_OK;
-        cairn_tree_image_free(image);
+    if (cairn_capture_give(into, &state, &lent_bytes, &error) != CAIRN_OK) {
+        hold_returned(c);
+        return refuse(c, &error);
     }
-    if (status != CAIRN_OK) {
-        return r.has_failed ? status : refuse(c, &error); /* the runtime reports a lack of memory */
+    own->are_slices_lent = lent_bytes > own->image_bytes;
+    if (c->program.tree != NULL) {
+        cairn_tree_files_free(exchange_files(c, cairn_tree_take_files(c->program.tree)));
     }
-    c->hold.slices = r.slices;
-    cairn_tree_files_free(exchange_files(c, cairn_tree_take_files(c->program.tree)));
     return CAIRN_OK;
+}
+
+static void returned(void *context)
+{
+    hold_returned(context);
 }
 
 static void end(void *context)
@@ -256,6 +262,7 @@ cairn_status capture_protect(companion *c)
                                             .capture = capture,
                                             .end = end,
                                             .all_recorded = all_recorded,
+                                            .returned = returned,
                                             .sync = sync_files,
                                             .pruned = pruned,
                                             .load = load_image,

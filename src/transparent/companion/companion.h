@@ -80,9 +80,14 @@ typedef struct obstacle_log {
 
 /* A program that stays stopped after its cut. */
 typedef struct hold {
-    atomic_bool is_on;
-    int timer;    /* readable: call hold_review */
-    void *slices; /* the snapshot's memory for shared windows, until it is filled */
+    atomic_bool is_on;            /* it waits for other ranks */
+    atomic_bool has_all_recorded; /* ... which have recorded */
+    atomic_bool is_lent;          /* the snapshot still reads its image or its slices of windows */
+    atomic_bool are_slices_lent;  /* they are not wholly copied when all have recorded */
+    bool has_saved_files;
+    int timer;               /* readable: call hold_review */
+    cairn_tree_image *image; /* while it is lent */
+    uint64_t image_bytes;
 } hold;
 
 typedef struct companion {
@@ -190,8 +195,9 @@ void ending_abort(companion *c) __attribute__((noreturn));
 /* --- hold.c --- */
 /* The program's states are saved: it resumes, or is held. */
 void hold_after_cut(companion *c);
-/* In any thread. */
+/* These two run in any thread. */
 void hold_all_recorded(companion *c);
+void hold_returned(companion *c);
 void hold_review(companion *c);
 /* Resumes the program if it is stopped for an attempt. */
 void hold_release(companion *c);

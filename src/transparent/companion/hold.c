@@ -1,12 +1,11 @@
 /* When a program resumes after its cut. Most do at once. But shared windows, file locks and mapped
  * files carry information between ranks, and no marker travels with it. A program that has one of
  * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped
- * files are copied. */
+ * files are copied. Any program stays stopped while the snapshot reads from it what was not copied. */
 #include "transparent/companion/companion.h"
 
 #include "foundation/os/time.h"
 
-#include <signal.h>
 #include <sys/timerfd.h>
 
 #define REVIEW_SECONDS 2e-4
@@ -19,46 +18,65 @@ static void set_timer(const companion *c, double seconds)
     (void)timerfd_settime(c->hold.timer, 0, &period, NULL); /* fails only on wrong arguments */
 }
 
-void hold_release(companion *c)
+/* If the mapped files cannot be saved, the event loop ends the run. */
+static void cease_waiting_for_others(companion *c)
 {
-    set_timer(c, 0);
-    c->hold.is_on = false;
-    /* If the files cannot be saved, the event loop ends the run. */
-    if (c->is_stopped_for_it && cairn_journal_save_mapped(c->journal)) {
+    hold *const own = &c->hold;
+
+    own->is_on = false;
+    own->has_saved_files = own->has_saved_files || (c->is_stopped_for_it && cairn_journal_save_mapped(c->journal));
+    if (c->is_stopped_for_it && own->has_saved_files && !own->is_lent) {
         c->is_stopped_for_it = false;
         cairn_tree_resume(c->program.tree);
     }
 }
 
+void hold_release(companion *c)
+{
+    set_timer(c, 0);
+    cease_waiting_for_others(c);
+    c->hold.are_slices_lent = false;
+}
+
 void hold_after_cut(companion *c)
 {
+    c->hold.has_all_recorded = false;
+    c->hold.has_saved_files = false;
     c->hold.is_on =
         c->is_stopped_for_it && (cairn_windows_hold(c->windows) || cairn_tree_holds_locks(c->program.tree) ||
                                  cairn_journal_has_mapped(c->journal));
-    if (!c->hold.is_on) {
-        hold_release(c);
-    }
+    hold_review(c);
 }
 
 void hold_all_recorded(companion *c)
 {
-    cairn_error error;
-
-    if (cairn_windows_copy(c->windows, c->hold.slices, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: %s\n", c->rank, error.text);
-        (void)raise(SIGKILL); /* the part must not be written */
+    if (!c->hold.are_slices_lent || !c->hold.is_lent) {
+        cairn_windows_note_copied(c->windows);
     }
-    c->hold.slices = NULL;
+    c->hold.has_all_recorded = true;
     if (c->hold.is_on) {
         set_timer(c, REVIEW_SECONDS);
     }
 }
 
+void hold_returned(companion *c)
+{
+    cairn_tree_image_free(c->hold.image);
+    c->hold.image = NULL;
+    if (c->hold.are_slices_lent) {
+        cairn_windows_note_copied(c->windows);
+    }
+    c->hold.is_lent = false;
+    set_timer(c, REVIEW_SECONDS);
+}
+
+/* The timer is stopped before the flags are read, so that no other thread's change is missed. */
 void hold_review(companion *c)
 {
-    if (!c->hold.is_on || cairn_windows_are_copied(c->windows)) {
-        hold_release(c);
-    } else {
+    set_timer(c, 0);
+    if (!c->hold.is_on || (c->hold.has_all_recorded && cairn_windows_are_copied(c->windows))) {
+        cease_waiting_for_others(c);
+    } else if (c->hold.has_all_recorded) {
         set_timer(c, REVIEW_SECONDS);
     }
 }

@@ -439,19 +439,28 @@ bool cairn_windows_hold(const cairn_windows *windows)
     return false;
 }
 
-cairn_status cairn_windows_copy(cairn_windows *windows, void *slices, cairn_error *error)
+cairn_status cairn_windows_read(const cairn_windows *windows, uint64_t offset, size_t bytes, void *data,
+                                cairn_error *error)
 {
-    char *to = slices;
+    char *to = data;
     cairn_status status = CAIRN_OK;
 
-    for (size_t i = 0; to != NULL && i < windows->entry_count && status == CAIRN_OK; i++) {
+    for (size_t i = 0; bytes > 0 && i < windows->entry_count && status == CAIRN_OK; i++) {
         const slice one = slice_of(&windows->entries[i]);
+        const uint64_t skipped = offset < one.bytes ? offset : one.bytes;
+        const size_t taken = one.bytes - skipped < bytes ? (size_t)(one.bytes - skipped) : bytes;
 
-        status = read_memory(windows, one, to, error);
-        to += one.bytes;
+        status = read_memory(windows, (slice){one.offset + skipped, taken}, to, error);
+        offset -= skipped;
+        to += taken;
+        bytes -= taken;
     }
-    windows->host->ranks[windows->rank].copied = windows->attempt;
     return status;
+}
+
+void cairn_windows_note_copied(cairn_windows *windows)
+{
+    windows->host->ranks[windows->rank].copied = windows->attempt;
 }
 
 /* A rank that has not been held for this attempt by now has no window, or the attempt is

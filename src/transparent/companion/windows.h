@@ -36,9 +36,12 @@ bool cairn_windows_are_misplaced(const cairn_windows *windows, cairn_error *caus
 cairn_status cairn_windows_cut(cairn_windows *windows, uint64_t attempt, cairn_error *error);
 /* Whether it must stay stopped, until cairn_windows_are_copied. */
 bool cairn_windows_hold(const cairn_windows *windows);
-/* All ranks have recorded, or the attempt is over. `slices` may be NULL. In any thread. */
-cairn_status cairn_windows_copy(cairn_windows *windows, void *slices, cairn_error *error);
-/* After cairn_windows_copy: whether the other companions of the host have done the same. */
+/* Reads a range of this rank's slices, once all ranks have recorded. In any thread. */
+cairn_status cairn_windows_read(const cairn_windows *windows, uint64_t offset, size_t bytes, void *data,
+                                cairn_error *error);
+/* This rank has read its slices, or the attempt is over. In any thread. */
+void cairn_windows_note_copied(cairn_windows *windows);
+/* Whether all companions of the host have noted that. */
 bool cairn_windows_are_copied(const cairn_windows *windows);
 
 #endif

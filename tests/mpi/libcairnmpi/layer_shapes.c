@@ -349,7 +349,7 @@ static void run(bool is_restored)
         }
         pass_safepoint();
         cairn_snapshot_get_stats(process, &stats);
-        stats.committed = has("behind") ? 2 * stats.failed : stats.committed;
+        stats.committed = has("behind") ? stats.abandoned / 10 : stats.committed;
         MPI_Allreduce(MPI_IN_PLACE, &stats.committed, 1, MPI_UINT64_T, MPI_MIN, MPI_COMM_WORLD);
         exchange(step == first && !is_restored);
         if (end == UINT64_MAX && stats.committed >= 2 && !has("stop")) {

@@ -24,8 +24,6 @@ rollback() {
 refusals() {
     fresh 2 '' 2 --no-copy --spares 1 --copies partner
     says 'no-copy does not work with --copies partner'
-    fresh 2 '' 2 --no-copy --transparent
-    says '--transparent'
 }
 
 [ $# -gt 0 ] || set -- memory rollback refusals

@@ -64,7 +64,7 @@ no_copy_departure() {
     what='a rank has left cairn_serve'
     run "$cairn" run --quiet --dir "$dir" -n 2 --no-copy --interval off -- "$tools/program_state" in-turn
     expect_code 0 "$what"
-    never_says 'restart|with --no-copy every rank must'
+    never_says 'restart|every rank must reach'
 }
 
 no_copy_stop() {
@@ -79,8 +79,8 @@ no_copy_stop() {
 }
 
 no_copy_dependent() {
-    fresh 0 behind 2 --no-copy --wait-timeout $((2 * slowness))
-    says 'rank 1: snapshot . abandoned: with --no-copy every rank must reach its safe point'
+    fresh 0 behind 2 --no-copy
+    says 'rank 0: 16 snapshots in a row abandoned, since this rank needs a message before its safe point'
     never_says 'restart'
 }
 

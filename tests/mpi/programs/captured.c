@@ -4,12 +4,11 @@
  *   program_captured CONTROL MIB
  *
  * Files in the directory CONTROL steer it: `end` ends it, and rank 1 refuses attempts while `again`
- * or `never` exists, asks for all memory while `huge` does, and fails to sync while `unsynced`
- * does. With `plain` it has no captured state, and with `together` rank 0 waits for rank 1 in
+ * or `never` exists, and fails to sync while `unsynced` does.
+ * With `plain` it has no captured state, and with `together` rank 0 waits for rank 1 in
  * `begin`. It appends what happens to CONTROL/log. */
 #include "rank/snapshot/captured.h"
 #include "foundation/base/parse.h"
-#include "foundation/os/memory/available.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 
@@ -23,6 +22,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#define LATE_BYTES 8
+
 enum phase { IDLE, BEGUN, ENDED };
 
 typedef struct job {
@@ -33,8 +34,9 @@ typedef struct job {
     _Atomic uint32_t rank;
     _Atomic uint64_t captures;
     uint64_t saved[2]; /* protected: the attempt, and `captures` then */
-    enum phase phase;
-    uint64_t *words;
+    _Atomic enum phase phase;
+    uint64_t given_bytes;
+    atomic_bool is_lent;
     long faults;
     const cairn_byte_source *loaded;
     size_t loaded_bytes;
@@ -99,10 +101,10 @@ static cairn_status begin(void *context, uint64_t attempt)
     job *j = context;
 
     require(j->phase == IDLE, "begin before all_recorded");
+    require(!j->is_lent, "begin before `returned`");
     j->phase = BEGUN;
     j->saved[0] = attempt;
     j->saved[1] = j->captures;
-    j->words = NULL;
     meet(j);
     if (is_told(j, "again") || is_told(j, "never")) {
         (void)dprintf(j->log, "%" PRIu32 " refused %" PRIu64 "\n", j->rank, attempt);
@@ -111,25 +113,46 @@ static cairn_status begin(void *context, uint64_t attempt)
     return CAIRN_OK;
 }
 
+static const void *view(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
+{
+    const job *j = context;
+    uint64_t *words = buffer;
+
+    (void)error;
+    require(j->is_lent, "the state is read after `returned`");
+    require(offset + bytes <= j->given_bytes - LATE_BYTES || j->phase != BEGUN, "late bytes are read early");
+    require((offset | bytes) % 8 == 0, "a word is split");
+    for (size_t i = 0; i < bytes / 8; i++) {
+        words[i] = word_at(j, (offset / 8) + i);
+    }
+    return buffer;
+}
+
 static cairn_status capture(void *context, cairn_capture *into)
 {
     job *j = context;
-    const size_t bytes = is_told(j, "huge") ? (size_t)cairn_memory_available("") / 16 * 17 : size_of(j, j->captures);
+    const cairn_captured_state state = {
+        .source = {.view = view, .context = j}, .bytes = size_of(j, j->captures), .late_bytes = LATE_BYTES};
     const long faults = page_faults();
+    uint64_t lent = 0;
 
     require(j->phase == BEGUN, "capture without begin");
-    j->words = cairn_capture_reserve(into, bytes);
-    if (j->words == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    for (size_t i = 1; i < bytes / 8; i++) {
-        j->words[i] = word_at(j, i);
-    }
-    j->words[0] = ~word_at(j, 0);
+    j->given_bytes = state.bytes;
+    j->is_lent = true;
+    require(cairn_capture_give(into, &state, &lent, NULL) == CAIRN_OK, "the state is not taken");
     j->faults = page_faults() - faults;
     j->captures++;
-    (void)dprintf(j->log, "%" PRIu32 " captured %" PRIu64 " faults %ld\n", j->rank, j->saved[0], j->faults);
+    (void)dprintf(j->log, "%" PRIu32 " captured %" PRIu64 " faults %ld lent %" PRIu64 "\n", j->rank, j->saved[0],
+                  j->faults, lent);
     return CAIRN_OK;
+}
+
+static void returned(void *context)
+{
+    job *j = context;
+
+    require(j->is_lent, "`returned` without a state");
+    j->is_lent = false;
 }
 
 static void end(void *context)
@@ -145,9 +168,6 @@ static void all_recorded(void *context)
     job *j = context;
 
     require(j->phase == ENDED, "all_recorded without end");
-    if (j->words != NULL) {
-        j->words[0] = word_at(j, 0);
-    }
     j->phase = IDLE;
 }
 
@@ -223,8 +243,15 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
 
 static cairn_status run(job *j)
 {
-    static const cairn_capturer hooks = {begin,  capture, end,      all_recorded, sync_files,
-                                         pruned, load,    estimate, NULL,         NULL};
+    static const cairn_capturer hooks = {.begin = begin,
+                                         .capture = capture,
+                                         .end = end,
+                                         .all_recorded = all_recorded,
+                                         .returned = returned,
+                                         .sync = sync_files,
+                                         .pruned = pruned,
+                                         .load = load,
+                                         .estimate = estimate};
     static const cairn_handlers handlers = {.on_idle = on_idle};
     cairn_restored restored = {0};
     cairn_status status = cairn_protect_array(j->process, "saved", CAIRN_U64, 1, (uint64_t[]){2}, j->saved, NULL);

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 180
 # Captured state in the runtime, with a job that checks its hooks and the bytes that it gets back:
-# all levels, recovery in place, refusals, lack of memory, and what `pruned` is told.
+# all levels, recovery in place, refusals, and what `pruned` is told.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
@@ -79,10 +79,9 @@ touch "$control/unsynced"
 await_message 'not written: the journal cannot be synced'
 failed=$(sed -n 's/.*snapshot \([0-9]*\) not written.*/\1/p' "$err" | head -n 1)
 [ ! -e "$dir/snapshots/$(printf %06d "$failed")/process-000001.h5" ] || fail "$what: a part without its sync"
-mv "$control/unsynced" "$control/huge"
+mv "$control/unsynced" "$control/never"
 "$cairn" stop "$dir" >/dev/null 2>&1
 finish
-expect_text "$err" 'rank 1: snapshot [0-9]+ not taken: not enough memory for a copy' "$what"
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
 
 start "the memory of a rank, and the cost of a snapshot" -n 1 --interval auto --mtbf 1

@@ -283,7 +283,6 @@ static int check_transparent(command_line *line)
         {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
         {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
         {options->hang_timeout > 0, "--hang-timeout", "Cairn cannot tell a hang from a long computation"},
-        {options->no_copy, "--no-copy", "a process image is always copied first"},
         {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
         {options->costs, "--costs", "messages within a host are not counted"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},

@@ -66,7 +66,7 @@ static const cairn_usage_row rows[] = {
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
     FLAG("no-copy", no_copy,
-         "for jobs that fill their memory: write the protected arrays from where they are, while all ranks wait"),
+         "copy nothing, even if memory is free: write the state from where it is, while the ranks wait"),
     FLAG("incremental", incremental,
          "write only the blocks that have changed since the last snapshot; the others are in hard links to its files"),
     FLAG("undo-files", undo_files,

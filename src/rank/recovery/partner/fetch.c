@@ -108,8 +108,7 @@ static cairn_status adopt(cairn_process *p, uint64_t number, const cut **out)
     if (k == NULL) {
         return status;
     }
-    k->arena = c->rebuilt;
-    k->arena_bytes = c->rebuilt_bytes;
+    k->arena = (cairn_arena){.data = c->rebuilt, .bytes = c->rebuilt_bytes};
     c->rebuilt = NULL;
     c->rebuilt_bytes = 0;
     cairn_cut_keep(p, k);

@@ -128,10 +128,11 @@ void cairn_unblock_held(cairn_process *p, uint32_t from, uint32_t stream, const 
     if (!p->is_active) {
         return;
     }
-    const bool is_held = holds(p, from, stream);
+    const bool is_coming = from != CAIRN_ANY && channel_of(p, from)->box[stream].first != NULL;
 
-    if ((is_held && from != CAIRN_ANY) || ((is_held || p->hooks->others_stand_still(p)) && w->since > 0.0 &&
-                                           cairn_monotonic() - w->since > HELD_ANY_SECONDS)) {
+    if (holds(p, from, stream)
+            ? from != CAIRN_ANY || (w->since > 0.0 && cairn_monotonic() - w->since > HELD_ANY_SECONDS)
+            : !is_coming && p->hooks->others_stand_still(p, from, w->since)) {
         p->hooks->waits_for_held(p);
     }
 }

@@ -1,8 +1,6 @@
-/* Captured state on its way into a cut. In the cut's arena it follows the arrays. */
+/* Captured state on its way into a cut, where it follows all other states. */
 #include "rank/snapshot/captured/parts.h"
 
-#include "foundation/base/text.h"
-#include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
@@ -12,112 +10,53 @@
 struct cairn_capture {
     cairn_process *process;
     cut *cut;
-    size_t bytes;
-    bool reserved, failed;
 };
 
-/* The arrays that the cut has already move with the arena. */
-static bool grow_cut(cut *c, size_t bytes)
-{
-    const uintptr_t before = (uintptr_t)c->arena;
-    sized_arena arena = {c->arena, c->arena_bytes};
-    const bool grown = cairn_arena_grow(&arena, bytes);
-
-    c->arena = arena.data;
-    c->arena_bytes = arena.bytes;
-    for (size_t i = 0; i < c->state_count; i++) {
-        cairn_state *s = &c->states[i];
-
-        if (s->kind != CAIRN_STATE_BYTES && s->bytes != 0) {
-            s->data = c->arena + ((uintptr_t)s->data - before);
-        }
-    }
-    return grown;
-}
-
+/* The arena is brought in before the owner stops anything. */
 cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
 {
     struct captured *own = p->checkpoint->captured;
 
     cairn_captured_release(p);
-    own->prepare_until = 0.0;
     if (c != NULL) {
-        const sized_arena arena = cairn_next_arena_take(&own->next);
-        const size_t estimate = own->hooks->estimate == NULL ? 0 : own->hooks->estimate(own->context);
-
-        c->arena = arena.data;
-        c->arena_bytes = arena.bytes;
-        c->estimate = estimate;
-        (void)grow_cut(c, cairn_array_bytes(p) + cairn_captured_expect(own, estimate)); /* or in the capture */
+        c->estimate = cairn_captured_expect(p);
+        (void)cairn_supply_provide(p, c, cairn_array_bytes(p), cairn_copied_bytes(p));
     }
     return own->hooks->begin(own->context, attempt);
 }
 
-void *cairn_capture_reserve(cairn_capture *capture, size_t bytes)
+cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_state *state, uint64_t *lent_bytes,
+                                cairn_error *error)
 {
-    const size_t offset = cairn_array_bytes(capture->process);
-
-    capture->bytes = bytes;
-    capture->reserved = bytes < PTRDIFF_MAX - offset && grow_cut(capture->cut, offset + (bytes == 0 ? 1 : bytes));
-    capture->failed = !capture->reserved;
-    return capture->reserved ? capture->cut->arena + offset : NULL;
-}
-
-static void report_memory(cairn_process *p, const cairn_capture *capture)
-{
-    struct captured *own = p->checkpoint->captured;
-    char needed[CAIRN_SIZE_TEXT_BYTES];
-    char available[CAIRN_SIZE_TEXT_BYTES];
-
-    if (!own->short_of_memory) {
-        fprintf(stderr,
-                "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not taken: not enough memory for a copy of the program "
-                "(%s; %s available to this host's ranks); a job needs %s times its program's memory\n",
-                p->self, capture->cut->head.number, cairn_format_bytes(needed, capture->bytes),
-                cairn_format_bytes(available, cairn_memory_available("") + capture->cut->arena_bytes),
-                p->copies != NULL ? "up to 5"
-                : p->recover      ? "3"
-                                  : "2");
-    }
-    own->short_of_memory = true;
-}
-
-static void add_state(cairn_process *p, const cairn_capture *capture)
-{
-    struct captured *own = p->checkpoint->captured;
+    cairn_process *p = capture->process;
     cut *c = capture->cut;
-    const size_t offset = cairn_array_bytes(p);
-    sized_arena arena = {c->arena, c->arena_bytes};
     cairn_state *s = &c->states[c->state_count++];
 
     *s = p->checkpoint->captured_region->state;
-    s->data = capture->reserved ? c->arena + offset : NULL;
-    s->bytes = capture->bytes;
-    s->shape[0] = capture->bytes;
-    cairn_arena_trim(&arena, offset + capture->bytes + 1);
-    c->arena_bytes = arena.bytes;
-    own->last_bytes = capture->bytes;
-    own->last_estimate = c->estimate;
-    own->short_of_memory = false;
+    s->source = &state->source;
+    s->bytes = state->bytes;
+    s->shape[0] = state->bytes;
+    const cairn_status status = cairn_supply_copy(p, c, state->late_bytes, error);
+
+    if (status == CAIRN_OK) {
+        p->checkpoint->captured->last_bytes = (size_t)state->bytes;
+        p->checkpoint->captured->last_estimate = c->estimate;
+        *lent_bytes = cairn_copy_get_status(c->copy).lent_bytes;
+    }
+    return status;
 }
 
 void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_status status)
 {
     struct captured *own = p->checkpoint->captured;
-    cairn_capture capture = {.process = p, .cut = c};
     const bool is_alive = c != NULL && !c->dead;
 
     if (status == CAIRN_OK && is_alive) {
-        status = own->hooks->capture(own->context, &capture);
+        status = own->hooks->capture(own->context, &(cairn_capture){.process = p, .cut = c});
     }
     own->hooks->end(own->context);
     own->awaits_others = true;
-    if (is_alive && capture.failed) {
-        report_memory(p, &capture);
-        status = CAIRN_E_NOMEM;
-    }
     if (status == CAIRN_OK && is_alive) {
-        add_state(p, &capture);
         return;
     }
     if (is_alive) {
@@ -127,12 +66,25 @@ void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_sta
     cairn_notice_refuse(p, attempt, status == CAIRN_E_AGAIN ? REFUSAL_TEMPORARY : REFUSAL_LASTING);
 }
 
+static void copy_late_bytes(const cairn_process *p, cut *c)
+{
+    cairn_error error;
+
+    if (c != NULL && c->copy != NULL && cairn_copy_finish(c->copy, &error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not recorded: %s\n", p->self, c->head.number,
+                error.text);
+        c->dead = true;
+        c->refused = true;
+    }
+}
+
 void cairn_captured_recorded(cairn_process *p)
 {
     struct captured *own = p->checkpoint->captured;
 
     if (own->awaits_others) {
         own->awaits_others = false;
+        copy_late_bytes(p, p->checkpoint->cut);
         own->hooks->all_recorded(own->context);
         cairn_launch_history_paused(cairn_monotonic() - p->checkpoint->recorded_at);
     }
@@ -140,10 +92,7 @@ void cairn_captured_recorded(cairn_process *p)
 
 void cairn_captured_free(cairn_process *p)
 {
-    struct captured *own = p->checkpoint->captured;
-
     cairn_captured_release(p);
-    cairn_next_arena_free(&own->next);
-    free(own);
+    free(p->checkpoint->captured);
     p->checkpoint->captured = NULL;
 }

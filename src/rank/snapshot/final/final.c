@@ -43,7 +43,8 @@ static const char *find_obstacle(const cairn_process *p, const uint64_t facts[FA
         return "the state could not be copied, or the files not be cut: --undo-files needs a loop with the same steps "
                "on every rank for that";
     }
-    return facts[FACT_FAILED] != 0 ? "the state could not be copied: out of memory, or a save callback failed" : NULL;
+    return facts[FACT_FAILED] != 0 ? "a whole copy of the state did not fit into memory, or a save callback failed"
+                                   : NULL;
 }
 
 /* The core has been told that the program is finished. It is reopened at one more safe point. */

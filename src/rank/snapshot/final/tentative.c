@@ -36,7 +36,7 @@ cairn_status cairn_tentative_start(cairn_process *p, cairn_error *error)
         return cairn_fail(error, CAIRN_E_INVALID, "%s needs %s", cairn_config_name(CONFIG_FINAL_SNAPSHOT),
                           cairn_config_name(CONFIG_DIR));
     }
-    if (p->checkpoint->no_copy) {
+    if (p->checkpoint->copying.is_off) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s does not work with %s, which keeps a copy of the last safe point",
                           cairn_config_name(CONFIG_NO_COPY), cairn_config_name(CONFIG_FINAL_SNAPSHOT));
     }
