@@ -46,13 +46,34 @@ static size_t walk(const cairn_image *image)
             low = mapping->end;
             for (uint32_t n = 0; n < mapping->run_count; n++, run++) {
                 require(run->start >= mapping->start && run->end <= mapping->end && run->start < run->end);
-                require(run->is_guard || run->end - run->start <= end - pages);
-                pages += run->is_guard ? 0 : run->end - run->start;
+                if (cairn_run_is_inherited(run)) {
+                    require(cairn_mapping_is_private(mapping->kind));
+                    require(cairn_run_offset(run, run->start) < cairn_run_offset(run, run->end) &&
+                            cairn_run_offset(run, run->end) <= image->bytes[CAIRN_SECTION_INHERITED]);
+                } else if (run->contents != CAIRN_RUN_GUARD) {
+                    require(run->contents == CAIRN_RUN_OWN && run->end - run->start <= end - pages);
+                    pages += run->end - run->start;
+                }
             }
         }
     }
     require(pages == end && running > 0);
     return running;
+}
+
+static void walk_preloads(const cairn_image *image)
+{
+    uint64_t left = image->bytes[CAIRN_SECTION_INHERITED];
+
+    for (size_t i = 0; i < image->preload_count; i++) {
+        const cairn_image_preload *preload = &image->preloads[i];
+
+        require(preload->child < image->process_count && preload->mapping < image->mapping_count);
+        require(image->mappings[preload->mapping].start <= preload->start && preload->start < preload->end &&
+                preload->end <= image->mappings[preload->mapping].end && preload->end - preload->start <= left);
+        left -= preload->end - preload->start;
+    }
+    require(left == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -68,6 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
         require(image.offsets[i] <= size && image.bytes[i] <= size - image.offsets[i]);
     }
+    walk_preloads(&image);
     (void)cairn_descriptors_read(&descriptors, image.sections[CAIRN_SECTION_DESCRIPTORS],
                                  image.bytes[CAIRN_SECTION_DESCRIPTORS], image.bytes[CAIRN_SECTION_UNNAMED],
                                  walk(&image), NULL);

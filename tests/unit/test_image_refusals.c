@@ -97,7 +97,7 @@ static void unusable_images(void)
                    {CAIRN_SECTION_MAPPINGS, offsetof(cairn_image_mapping, kind), CAIRN_MAPPING_OBJECT},
                    {CAIRN_SECTION_MAPPINGS, offsetof(cairn_image_mapping, source), 1000},
                    {CAIRN_SECTION_RUNS, offsetof(cairn_image_run, start), 1},
-                   {CAIRN_SECTION_RUNS, offsetof(cairn_image_run, is_guard), 1}};
+                   {CAIRN_SECTION_RUNS, offsetof(cairn_image_run, contents), CAIRN_RUN_GUARD}};
     uint64_t offsets[CAIRN_SECTIONS];
     cairn_image_header header;
     tree_bed bed;

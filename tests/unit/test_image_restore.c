@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 
 #define CASE(name)                                                                                                     \
@@ -26,24 +25,13 @@ CASE(timers)
 CASE(children)
 CASE(shell)
 
-static bool has_page_scan(void)
-{
-    const int fd = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
-    uint64_t request[12] = {sizeof request};
-    const bool has = ioctl(fd, _IOWR('f', 16, uint64_t[12]), request) == 0;
-
-    (void)close(fd);
-    return has;
-}
-
 static void sparse(void)
 {
     tree_bed bed;
 
     bed_start(&bed, SUBJECT("sparse"));
     bed_cycle(&bed);
-    /* Older kernels do not tell the page of zeros from others. */
-    CU_ASSERT(bed.bytes < (size_t)(has_page_scan() ? 8 : 72) << 20);
+    CU_ASSERT(bed.bytes < 8 << 20);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
@@ -152,6 +140,7 @@ static void with_few_calls(void)
     bed_refuse_call(SYS_process_vm_readv, EPERM);
     bed_refuse_call(SYS_vmsplice, EPERM);
     bed_refuse_call(SYS_ioctl, ENOTTY);
+    sparse();
     bed_start_with(&bed, SUBJECT("memory"), "NO_GUARDS=1", false);
     bed_cycle(&bed);
     /* What Yama would make necessary. */

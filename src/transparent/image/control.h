@@ -60,7 +60,15 @@ typedef struct cairn_tree_control_ring {
 #define CAIRN_SLOT_DECLINED 4U /* with WANTED: the signal must be sent again */
 #define CAIRN_SLOT_FLAGS    7U
 
-#define CAIRN_LEND_MEMORY (-1)
+#define CAIRN_LEND_MEMORY    (-1)
+#define CAIRN_LEND_RESIDENCY (-2) /* nothing is sent: the answer is in the control block */
+
+/* The arguments and the result of mincore. Agents of image versions 1 and 2 never answer. */
+typedef struct cairn_tree_control_residency {
+    uint64_t start, bytes;
+    uint32_t is_answered;
+    unsigned char pages[1 << 16];
+} cairn_tree_control_residency;
 
 /* A restored tree has its old ids for real if the keeper can give it a PID namespace
  * (keeper/namespace.h). The table of ids is then empty once it runs. All ids in the control block
@@ -166,6 +174,7 @@ typedef struct cairn_tree_control {
         _Atomic int32_t is_begun, is_complete;
         char text[500];
     } refusal; /* cairn_agent_note_refusal */
+    cairn_tree_control_residency residency;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

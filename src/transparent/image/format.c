@@ -61,6 +61,15 @@ static bool avoids_loader(uint64_t start, uint64_t end)
     return end <= CAIRN_LOADER_START || start >= CAIRN_LOADER_END;
 }
 
+static bool has_contents(const cairn_image *image, const cairn_image_mapping *mapping, const cairn_image_run *run)
+{
+    const uint64_t bytes = image->bytes[CAIRN_SECTION_INHERITED];
+
+    return run->contents <= CAIRN_RUN_GUARD ||
+           (cairn_run_is_inherited(run) && cairn_mapping_is_private(mapping->kind) && run->contents < bytes &&
+            cairn_run_offset(run, run->end) <= bytes);
+}
+
 static const char *check_runs(cursor *at, const cairn_image_mapping *mapping)
 {
     const bool is_object = mapping->kind == CAIRN_MAPPING_OBJECT;
@@ -74,12 +83,12 @@ static const char *check_runs(cursor *at, const cairn_image_mapping *mapping)
     for (uint32_t i = 0; i < mapping->run_count; i++) {
         const cairn_image_run *run = &at->image->runs[at->run++];
 
-        if (!is_range(run->start, run->end, low, mapping->end) || run->is_guard > 1 ||
+        if (!is_range(run->start, run->end, low, mapping->end) || !has_contents(at->image, mapping, run) ||
             (is_object && mapping->offset + (run->end - mapping->start) > at->image->objects[mapping->source])) {
             return "a run of pages";
         }
         low = run->end;
-        at->page_bytes += run->is_guard ? 0 : run->end - run->start;
+        at->page_bytes += run->contents == CAIRN_RUN_OWN ? run->end - run->start : 0;
         if (at->page_bytes > at->image->bytes[CAIRN_SECTION_PAGES]) {
             return "the number of pages";
         }
@@ -219,6 +228,26 @@ static const char *check_process(cursor *at, size_t index)
     return check_mappings(at, process);
 }
 
+static const char *check_preloads(const cairn_image *image)
+{
+    uint64_t left = image->bytes[CAIRN_SECTION_INHERITED];
+
+    for (size_t i = 0; i < image->preload_count; i++) {
+        const cairn_image_preload *preload = &image->preloads[i];
+        const cairn_image_mapping *mapping =
+            preload->mapping < image->mapping_count ? &image->mappings[preload->mapping] : NULL;
+
+        if (mapping == NULL || !cairn_mapping_is_private(mapping->kind) || preload->child >= image->process_count ||
+            !is_range(preload->start, preload->end, mapping->start, mapping->end) ||
+            (i > 0 && preload[-1].child == preload->child && preload[-1].end > preload->start) ||
+            preload->end - preload->start > left) {
+            return "a range of inherited pages";
+        }
+        left -= preload->end - preload->start;
+    }
+    return left == 0 ? NULL : "the number of inherited pages";
+}
+
 /* Returns what is wrong, or NULL. */
 static const char *check(const cairn_image *image)
 {
@@ -239,7 +268,7 @@ static const char *check(const cairn_image *image)
                           at.run != image->run_count || at.page_bytes != image->bytes[CAIRN_SECTION_PAGES])) {
         return "the size of a section";
     }
-    return wrong;
+    return wrong != NULL ? wrong : check_preloads(image);
 }
 
 static cairn_status damaged(cairn_error *error, const char *what)
@@ -310,6 +339,7 @@ cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *sour
         read.runs = array_of(&read, CAIRN_SECTION_RUNS, sizeof *read.runs, &read.run_count, &ok);
         read.objects = array_of(&read, CAIRN_SECTION_OBJECTS, sizeof *read.objects, &read.object_count, &ok);
         read.affinities = array_of(&read, CAIRN_SECTION_AFFINITIES, sizeof *read.affinities, &read.affinity_count, &ok);
+        read.preloads = array_of(&read, CAIRN_SECTION_PRELOADS, sizeof *read.preloads, &read.preload_count, &ok);
         const char *wrong = ok ? check(&read) : "the size of a section";
         status = wrong == NULL ? CAIRN_OK : damaged(error, wrong);
     }

@@ -2,7 +2,8 @@
  * numbers are little-endian, and the structures here are stored as they are.
  *
  * A process's threads and mappings, and a mapping's runs, follow those of the one before it. The
- * section PAGES has the contents of all runs in their order.
+ * section PAGES has the contents of all own runs in their order. Pages that several processes have
+ * from a fork are in the section INHERITED once, in the order of the preloads.
  *
  * The bulk is the sections that have the program's data. From version 3 on they consist of whole
  * pages and come last, in the order in which a restore reads them. */
@@ -36,9 +37,11 @@ typedef enum cairn_image_section {
     /* Version 1 ends here. Each of the others may be empty. */
     CAIRN_SECTION_IDENTITIES, /* origin.h */
     CAIRN_SECTION_SYSTEM_V,   /* ipc/ipc.h */
-    /* Version 2 ends here, and has the bytes of the next two in SYSTEM_V and DESCRIPTORS. */
-    CAIRN_SECTION_SEGMENTS,
-    CAIRN_SECTION_UNNAMED,
+    /* Version 2 ends here. */
+    CAIRN_SECTION_PRELOADS,
+    CAIRN_SECTION_SEGMENTS, /* the bytes of System V segments, which version 2 has in SYSTEM_V */
+    CAIRN_SECTION_UNNAMED,  /* those of unnamed files, which version 2 has in DESCRIPTORS */
+    CAIRN_SECTION_INHERITED,
     CAIRN_SECTIONS
 } cairn_image_section;
 
@@ -129,11 +132,18 @@ static inline bool cairn_mapping_is_private_file(uint32_t kind)
     return kind == CAIRN_MAPPING_FILE || kind == CAIRN_MAPPING_PRIVATE_UNNAMED;
 }
 
+/* Whether its runs can be inherited. */
+static inline bool cairn_mapping_is_private(uint32_t kind)
+{
+    return kind <= CAIRN_MAPPING_STACK || cairn_mapping_is_private_file(kind);
+}
+
 /* The bits of `advice`, lowest first: the name in /proc/PID/smaps, and the argument of madvise. The
  * last stands for mlock. */
 #define CAIRN_ADVICE_LIST(X)                                                                                           \
     X("sr", 2) X("rr", 1) X("dc", 10) X("mg", 12) X("hg", 14) X("nh", 15) X("dd", 16) X("wf", 18) X("lo", -1)
-#define CAIRN_ADVICE_COUNT 9
+#define CAIRN_ADVICE_COUNT      9
+#define CAIRN_ADVICE_HUGE_PAGES (3U << 4) /* "hg" and "nh" */
 
 typedef struct cairn_image_mapping {
     uint64_t start, end, offset, source;
@@ -143,10 +153,40 @@ typedef struct cairn_image_mapping {
 /* Pages that differ from what a new mapping has. */
 typedef struct cairn_image_run {
     uint64_t start, end;
-    uint64_t is_guard; /* they have no contents, and an access faults */
+    uint64_t contents;
 } cairn_image_run;
 
-/* An image whose form has been checked, without its bulk. The arrays are the first sections. */
+enum {
+    CAIRN_RUN_OWN,      /* the next bytes of the section PAGES */
+    CAIRN_RUN_GUARD,    /* none, and an access faults */
+    CAIRN_RUN_INHERITED /* plus the offset of a page in the section INHERITED */
+};
+
+static inline cairn_image_run cairn_inherited_run(uint64_t start, uint64_t bytes, uint64_t offset)
+{
+    return (cairn_image_run){start, start + bytes, offset + CAIRN_RUN_INHERITED};
+}
+
+static inline bool cairn_run_is_inherited(const cairn_image_run *run)
+{
+    return run->contents % CAIRN_PAGE_BYTES == CAIRN_RUN_INHERITED;
+}
+
+/* Where an address of an inherited run is in the section INHERITED. */
+static inline uint64_t cairn_run_offset(const cairn_image_run *run, uint64_t address)
+{
+    return run->contents - CAIRN_RUN_INHERITED + (address - run->start);
+}
+
+/* Pages that a restore gives the parent of a process just before it forks that process. Those of one
+ * child are adjacent, by rising addresses. */
+typedef struct cairn_image_preload {
+    uint64_t start, end;
+    uint32_t mapping; /* one that contains them, of any process */
+    uint32_t child;
+} cairn_image_preload;
+
+/* An image whose form has been checked, without its bulk. The arrays are its sections. */
 typedef struct cairn_image {
     cairn_image_tree *tree;
     cairn_image_process *processes;
@@ -155,7 +195,8 @@ typedef struct cairn_image {
     cairn_image_run *runs;
     uint64_t *objects;
     cairn_image_affinity *affinities;
-    size_t process_count, thread_count, mapping_count, run_count, object_count, affinity_count;
+    cairn_image_preload *preloads;
+    size_t process_count, thread_count, mapping_count, run_count, object_count, affinity_count, preload_count;
     unsigned char *sections[CAIRN_SECTIONS]; /* NULL for the bulk */
     uint64_t offsets[CAIRN_SECTIONS];
     size_t bytes[CAIRN_SECTIONS];
@@ -167,8 +208,8 @@ cairn_image_section cairn_image_section_at(uint32_t version, size_t position);
 /* Sets where each section begins, and returns the size of the image; 0 if that overflows. */
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS]);
 
-/* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The
- * other sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION, and the source's errors. */
+/* Trusts nothing: every count, index and address of the arrays is checked. The other sections have
+ * their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION, and the source's errors. */
 cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error);
 void cairn_image_release(cairn_image *image);
 

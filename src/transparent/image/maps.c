@@ -60,8 +60,16 @@ bool cairn_maps_next(char **at, cairn_maps_entry *entry)
     while (**at >= 'A' && **at <= 'Z') {
         const char *line = cut_line(at);
 
-        if (cairn_take_text(&line, "Anonymous:") || cairn_take_text(&line, "Swap:")) {
+        if (cairn_take_text(&line, "Anonymous:")) {
             entry->has_own_pages |= cairn_leading_u64(line, 1) != 0;
+        } else if (cairn_take_text(&line, "Swap:")) {
+            entry->has_swapped_pages = cairn_leading_u64(line, 1) != 0;
+            entry->has_own_pages |= entry->has_swapped_pages;
+        } else if (cairn_take_text(&line, "Shared_Clean:") || cairn_take_text(&line, "Shared_Dirty:") ||
+                   cairn_take_text(&line, "Shared_Hugetlb:")) {
+            entry->has_shared_pages |= cairn_leading_u64(line, 1) != 0;
+        } else if (cairn_take_text(&line, "Rss:")) {
+            entry->resident_bytes = cairn_leading_u64(line, 0) * 1024;
         } else if (cairn_take_text(&line, "ProtectionKey:")) {
             entry->has_key = cairn_leading_u64(line, 0) != 0;
         } else if (cairn_take_text(&line, "VmFlags:")) {

@@ -28,7 +28,10 @@ typedef struct cairn_maps_entry {
     /* Only smaps has these. */
     const char *flags;
     bool has_own_pages; /* in memory or swapped */
-    bool has_key;       /* of pkey_mprotect */
+    bool has_swapped_pages;
+    bool has_shared_pages; /* resident ones that are mapped more than once */
+    uint64_t resident_bytes;
+    bool has_key; /* of pkey_mprotect */
 } cairn_maps_entry;
 
 /* Reads the entry at *at, and moves on. The strings are cut out of the text in place. Returns false

@@ -1,4 +1,5 @@
-/* Sends the owner a descriptor of a stopped process, where the kernel does not let it take one. */
+/* Gives the owner what the kernel does not let it take from a stopped process: a descriptor, or the
+ * residency of shared memory. */
 #include "foundation/os/host/passing.h"
 #include "transparent/image/agent/parts.h"
 
@@ -23,7 +24,7 @@ static bool connect_to_owner(const cairn_tree_control *control, long socket)
 }
 
 /* After a failure the owner finds no message. */
-void cairn_lend(const cairn_tree_control *control)
+static void send_descriptor(const cairn_tree_control *control)
 {
     const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
@@ -43,4 +44,15 @@ void cairn_lend(const cairn_tree_control *control)
         }
     }
     (void)CAIRN_SYSTEM_CALL(SYS_close, socket);
+}
+
+void cairn_lend(const cairn_tree_control *control)
+{
+    cairn_tree_control_residency *request = &cairn_self.control->residency;
+
+    if (control->lent == CAIRN_LEND_RESIDENCY) {
+        request->is_answered = CAIRN_SYSTEM_CALL(SYS_mincore, request->start, request->bytes, request->pages) == 0;
+    } else {
+        send_descriptor(control);
+    }
 }

@@ -42,28 +42,45 @@ static int receive_from(int connection, pid_t pid)
     return fd;
 }
 
-int cairn_tree_borrow(void *context, size_t process, int number)
+/* Until the agent has answered, it has descriptors of its own that must not get into the image. */
+static bool ask_agent(cairn_tree *tree, size_t process, int32_t request)
 {
-    cairn_tree *tree = context;
     cairn_tree_control *control = tree->control;
     const pid_t pid = tree->processes[process].pid;
     const double deadline = cairn_monotonic() + LEND_SECONDS;
-    int listener = listen_for_agent(control);
-    int fd = -1;
 
-    if (listener < 0) {
-        return -1;
-    }
-    control->lent = number;
+    control->lent = request;
     control->lender = cairn_tree_inner(tree, tree->processes[process].live);
     cairn_tree_wake(tree);
     for (uint32_t seen = control->to_owner;
          control->lender != 0 && cairn_monotonic() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {
         cairn_tree_await(tree, seen);
     }
-    /* Until the agent has answered, it has descriptors of its own that must not get into the
-     * image. */
-    const bool has_answered = atomic_exchange(&control->lender, 0) == 0;
+    return atomic_exchange(&control->lender, 0) == 0;
+}
+
+bool cairn_tree_ask_residency(cairn_tree *tree, size_t process, uint64_t start, uint64_t bytes)
+{
+    cairn_tree_control_residency *request = &tree->control->residency;
+
+    request->start = start;
+    request->bytes = bytes;
+    request->is_answered = false;
+    tree->control->address_bytes = 0; /* an old agent tries to send a descriptor there */
+    return ask_agent(tree, process, CAIRN_LEND_RESIDENCY) && request->is_answered;
+}
+
+int cairn_tree_borrow(void *context, size_t process, int number)
+{
+    cairn_tree *tree = context;
+    const pid_t pid = tree->processes[process].pid;
+    int listener = listen_for_agent(tree->control);
+    int fd = -1;
+
+    if (listener < 0) {
+        return -1;
+    }
+    const bool has_answered = ask_agent(tree, process, number);
     for (int connection; has_answered && fd < 0 && (connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
         fd = receive_from(connection, pid);
         cairn_close(&connection);
@@ -91,6 +108,15 @@ bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct
 bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes)
 {
     return cairn_tree_read_ranges(tree, process, into, &(struct iovec){(void *)address, bytes}, 1);
+}
+
+bool cairn_tree_read_forked(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes)
+{
+    cairn_tree_process *own = &tree->processes[process];
+
+    own->memory = own->memory >= 0 ? own->memory : cairn_peek_open(own->live);
+    return (own->memory >= 0 && cairn_pread_all(own->memory, into, bytes, address) == (ssize_t)bytes) ||
+           cairn_tree_read(tree, process, into, address, bytes);
 }
 
 cairn_status cairn_tree_fail_reading(const cairn_tree *tree, size_t index, const char *what, cairn_error *error)

@@ -89,25 +89,7 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
         status = cairn_pack_ok(&capture->sections[i]) ? status : no_memory(capture->error);
     }
-    return status;
-}
-
-static void list_pages(cairn_image_capture *capture)
-{
-    const cairn_pack *sections = capture->sections;
-    const cairn_image_process *processes = (const void *)sections[CAIRN_SECTION_PROCESSES].data;
-    const cairn_image_mapping *mapping = (const void *)sections[CAIRN_SECTION_MAPPINGS].data;
-    const cairn_image_run *run = (const void *)sections[CAIRN_SECTION_RUNS].data;
-
-    for (uint32_t i = 0; i < capture->tree->process_count; i++) {
-        for (uint32_t k = 0; k < processes[i].mapping_count; k++, mapping++) {
-            for (uint32_t n = 0; n < mapping->run_count; n++, run++) {
-                cairn_capture_piece(capture, CAIRN_SECTION_PAGES,
-                                    mapping->kind == CAIRN_MAPPING_OBJECT ? CAIRN_ORIGIN_OBJECT : CAIRN_ORIGIN_PRIVATE,
-                                    i, run->start, run->is_guard ? 0 : run->end - run->start);
-            }
-        }
-    }
+    return status == CAIRN_OK && !capture->only_looks ? cairn_capture_place_pages(capture) : status;
 }
 
 /* The tree keeps the files open, because the other descriptors are closed before it resumes. */
@@ -148,7 +130,6 @@ static cairn_status make_image(cairn_image_capture *capture, cairn_tree_image **
     if (status != CAIRN_OK) {
         return status;
     }
-    list_pages(capture);
     cairn_descriptors_pack(capture->descriptors, &capture->sections[CAIRN_SECTION_DESCRIPTORS]);
     *out = cairn_capture_image(capture);
     if (*out == NULL) {
@@ -206,6 +187,7 @@ cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals
     }
     if (out != NULL) {
         cairn_tree_revoke_image(tree);
+        tree->earlier_limit = cairn_open_limit_raise(); /* the image needs a descriptor for each process and file */
     }
     cairn_tree_lock(); /* after a look, an earlier image is still read */
     cairn_status status = describe(&capture, externals);
@@ -225,8 +207,5 @@ cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals
         cairn_tree_image_free(image);
     }
     release(&capture);
-    if (tree->unnamed_count > 0 && tree->earlier_limit == 0) {
-        tree->earlier_limit = cairn_open_limit_raise();
-    }
     return status;
 }

@@ -145,7 +145,7 @@ static cairn_status add_object(const process_capture *from, const cairn_maps_ent
 
         *size = share.offset + share.bytes > *size ? share.offset + share.bytes : *size;
         capture->shares[capture->share_count++] = share;
-        cairn_capture_run(capture, mapping, (cairn_image_run){entry->start, entry->start + share.bytes, false});
+        cairn_capture_object_pages(capture, from->index, entry, mapping, entry->start + share.bytes);
     }
     return CAIRN_OK;
 }
@@ -246,8 +246,8 @@ static cairn_status add_file(process_capture *from, const cairn_maps_entry *entr
         const uint64_t end = readable_end(from, entry);
 
         mapping->offset = 0;
-        cairn_capture_run(capture, mapping, (cairn_image_run){entry->start, end, false});
-        cairn_capture_run(capture, mapping, (cairn_image_run){end, entry->end, true});
+        cairn_capture_run(capture, mapping, (cairn_image_run){entry->start, end, CAIRN_RUN_OWN});
+        cairn_capture_run(capture, mapping, (cairn_image_run){end, entry->end, CAIRN_RUN_GUARD});
         return CAIRN_OK;
     }
     mapping->kind = entry->is_shared ? CAIRN_MAPPING_SHARED_FILE : CAIRN_MAPPING_FILE;
@@ -279,7 +279,7 @@ static cairn_status classify(process_capture *from, const cairn_maps_entry *entr
     }
     if (strcmp(path, "[vdso]") == 0) {
         mapping->kind = CAIRN_MAPPING_VDSO;
-        cairn_capture_run(from->capture, mapping, (cairn_image_run){entry->start, entry->end, false});
+        cairn_capture_run(from->capture, mapping, (cairn_image_run){entry->start, entry->end, CAIRN_RUN_OWN});
         return CAIRN_OK;
     }
     if (entry->is_shared &&

@@ -8,10 +8,11 @@
 #include <sys/ioctl.h>
 
 /* The bits of an entry of pagemap. */
-#define ENTRY_PRESENT (UINT64_C(1) << 63)
-#define ENTRY_SWAPPED (UINT64_C(1) << 62)
-#define ENTRY_FILE    (UINT64_C(1) << 61)
-#define ENTRY_GUARD   (UINT64_C(1) << 58)
+#define ENTRY_PRESENT   (UINT64_C(1) << 63)
+#define ENTRY_SWAPPED   (UINT64_C(1) << 62)
+#define ENTRY_FILE      (UINT64_C(1) << 61)
+#define ENTRY_GUARD     (UINT64_C(1) << 58)
+#define ENTRY_EXCLUSIVE (UINT64_C(1) << 56)
 
 /* PAGEMAP_SCAN, which older headers lack. Its time depends on the pages in use, not on the
  * range. */
@@ -30,14 +31,13 @@ enum { SCAN_FILE = 1 << 2, SCAN_PRESENT = 1 << 3, SCAN_SWAPPED = 1 << 4, SCAN_ZE
 void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mapping, cairn_image_run run)
 {
     cairn_pack *runs = &capture->sections[CAIRN_SECTION_RUNS];
-    cairn_image_run *last = mapping->run_count > 0 && cairn_pack_ok(runs)
-                                ? (cairn_image_run *)(void *)(runs->data + runs->bytes) - 1
-                                : NULL;
+    cairn_image_run *last = mapping->run_count > 0 ? cairn_capture_last(runs, sizeof *last) : NULL;
 
     if (run.start == run.end) {
         return;
     }
-    if (last != NULL && last->end == run.start && last->is_guard == run.is_guard) {
+    if (last != NULL && last->end == run.start &&
+        run.contents == last->contents + (cairn_run_is_inherited(last) ? last->end - last->start : 0)) {
         last->end = run.end;
     } else {
         cairn_pack_bytes(runs, &run, sizeof run);
@@ -45,18 +45,73 @@ void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mappin
     }
 }
 
-/* Returns the address up to which it has got. Pages that were only read are the kernel's page of
- * zeros. */
-static uint64_t scan(cairn_image_capture *capture, cairn_page_map *map, cairn_image_mapping *mapping)
-{
-    const uint64_t unwanted = SCAN_FILE | (cairn_mapping_is_private_file(mapping->kind) ? 0 : SCAN_ZERO);
-    scan_region regions[256];
-    uint64_t at = mapping->start;
+/* A mapping whose pages are being found. */
+typedef struct page_search {
+    cairn_image_capture *capture;
+    cairn_page_map *map;
+    cairn_image_mapping *mapping;
+    bool may_share; /* with another process of the tree */
+} page_search;
 
-    while (map->can_scan && at < mapping->end) {
+static uint64_t contents_of(const page_search *search, uint64_t entry)
+{
+    const bool may_be_zeros = (entry & ENTRY_PRESENT) != 0 && !cairn_mapping_is_private_file(search->mapping->kind);
+
+    if ((entry & ENTRY_GUARD) != 0) {
+        return CAIRN_RUN_GUARD;
+    }
+    return (entry & ENTRY_EXCLUSIVE) == 0 && (search->may_share || may_be_zeros) ? CAIRN_RUN_NOT_EXCLUSIVE
+                                                                                 : CAIRN_RUN_OWN;
+}
+
+static bool read_entries(const page_search *search, uint64_t at, uint64_t end)
+{
+    uint64_t entries[4096];
+
+    while (at < end) {
+        const uint64_t left = (end - at) / CAIRN_PAGE_BYTES;
+        const size_t count = left < CAIRN_COUNT_OF(entries) ? left : CAIRN_COUNT_OF(entries);
+        const ssize_t got =
+            cairn_pread_all(search->map->fd, entries, count * sizeof *entries, at / CAIRN_PAGE_BYTES * sizeof *entries);
+
+        if (got != (ssize_t)(count * sizeof *entries)) {
+            errno = got >= 0 ? ESRCH : errno;
+            return false;
+        }
+        for (size_t i = 0; i < count; i++, at += CAIRN_PAGE_BYTES) {
+            if ((entries[i] & (ENTRY_PRESENT | ENTRY_SWAPPED)) != 0 && (entries[i] & ENTRY_FILE) == 0) {
+                cairn_capture_run(search->capture, search->mapping,
+                                  (cairn_image_run){at, at + CAIRN_PAGE_BYTES, contents_of(search, entries[i])});
+            }
+        }
+    }
+    return true;
+}
+
+/* The scan does not tell which pages are exclusive. */
+static bool add_region(const page_search *search, const scan_region *region)
+{
+    const bool is_guard = (region->categories & SCAN_GUARD) != 0;
+
+    if (search->may_share && !is_guard) {
+        return read_entries(search, region->start, region->end);
+    }
+    cairn_capture_run(search->capture, search->mapping,
+                      (cairn_image_run){region->start, region->end, is_guard ? CAIRN_RUN_GUARD : CAIRN_RUN_OWN});
+    return true;
+}
+
+/* Moves *at as far as it gets. Pages that were only read are the kernel's page of zeros. */
+static bool scan(const page_search *search, uint64_t *at)
+{
+    const uint64_t unwanted = SCAN_FILE | (cairn_mapping_is_private_file(search->mapping->kind) ? 0 : SCAN_ZERO);
+    cairn_page_map *map = search->map;
+    scan_region regions[256];
+
+    while (map->can_scan && *at < search->mapping->end) {
         scan_request request = {.size = sizeof request,
-                                .start = at,
-                                .end = mapping->end,
+                                .start = *at,
+                                .end = search->mapping->end,
                                 .regions = (uint64_t)regions,
                                 .region_capacity = CAIRN_COUNT_OF(regions),
                                 .inverted = unwanted,
@@ -71,35 +126,11 @@ static uint64_t scan(cairn_image_capture *capture, cairn_page_map *map, cairn_im
             continue;
         }
         for (int i = 0; i < count; i++) {
-            cairn_capture_run(
-                capture, mapping,
-                (cairn_image_run){regions[i].start, regions[i].end, (regions[i].categories & SCAN_GUARD) != 0});
-        }
-        at = count > 0 && regions[count - 1].end > request.walk_end ? regions[count - 1].end : request.walk_end;
-    }
-    return at;
-}
-
-static bool read_entries(cairn_image_capture *capture, int fd, cairn_image_mapping *mapping, uint64_t at)
-{
-    uint64_t entries[4096];
-
-    while (at < mapping->end) {
-        const uint64_t left = (mapping->end - at) / CAIRN_PAGE_BYTES;
-        const size_t count = left < CAIRN_COUNT_OF(entries) ? left : CAIRN_COUNT_OF(entries);
-        const ssize_t got =
-            cairn_pread_all(fd, entries, count * sizeof *entries, at / CAIRN_PAGE_BYTES * sizeof *entries);
-
-        if (got != (ssize_t)(count * sizeof *entries)) {
-            errno = got >= 0 ? ESRCH : errno;
-            return false;
-        }
-        for (size_t i = 0; i < count; i++, at += CAIRN_PAGE_BYTES) {
-            if ((entries[i] & (ENTRY_PRESENT | ENTRY_SWAPPED)) != 0 && (entries[i] & ENTRY_FILE) == 0) {
-                cairn_capture_run(capture, mapping,
-                                  (cairn_image_run){at, at + CAIRN_PAGE_BYTES, (entries[i] & ENTRY_GUARD) != 0});
+            if (!add_region(search, &regions[i])) {
+                return false;
             }
         }
+        *at = count > 0 && regions[count - 1].end > request.walk_end ? regions[count - 1].end : request.walk_end;
     }
     return true;
 }
@@ -110,10 +141,13 @@ bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, 
     /* smaps counts neither guard pages nor those of hugetlbfs. */
     const bool may_have_guards = !cairn_mapping_is_private_file(mapping->kind) && map->can_scan_guards;
     const bool may_have_pages = entry->has_own_pages || cairn_maps_has_flag(entry, "ht");
+    const page_search search = {capture, map, mapping,
+                                capture->tree->process_count > 1 &&
+                                    (entry->has_shared_pages || entry->has_swapped_pages)};
+    uint64_t at = mapping->start;
 
     if (capture->only_looks || (!may_have_guards && !may_have_pages)) {
         return true;
     }
-    const uint64_t scanned = scan(capture, map, mapping);
-    return !may_have_pages || read_entries(capture, map->fd, mapping, scanned);
+    return scan(&search, &at) && (!may_have_pages || read_entries(&search, at, mapping->end));
 }

@@ -1,6 +1,7 @@
-/* A capture. capture.c has its steps, processes.c describes the processes, mappings.c decides what
- * becomes of each mapping, pages.c finds the pages to save, source.c makes the image and yields its
- * bytes, and access.c reads from the stopped processes. */
+/* A capture. capture.c has its steps, processes.c describes the processes, and mappings.c decides
+ * what becomes of each mapping. pages.c finds the private pages to save, objects.c the shared ones,
+ * and forks.c those that several processes have. source.c makes the image and yields its bytes, and
+ * access.c reads from the stopped processes. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
 
@@ -25,6 +26,7 @@ typedef struct cairn_capture_share {
 /* Where a piece of the bulk is, and the meaning of its `index` and `from`. */
 typedef enum cairn_capture_origin {
     CAIRN_ORIGIN_PRIVATE, /* a process and an address */
+    CAIRN_ORIGIN_FORKED,  /* the same, for cairn_tree_read_forked */
     CAIRN_ORIGIN_OBJECT,  /* the same, in shared memory */
     CAIRN_ORIGIN_UNNAMED, /* an index in the tree's `unnamed`, and an offset */
     CAIRN_ORIGIN_SEGMENT, /* the id of a System V segment, and an offset */
@@ -59,6 +61,12 @@ typedef struct cairn_image_capture {
     size_t share_count, share_capacity;
 } cairn_image_capture;
 
+/* The last element of a section that is an array, or NULL. */
+static inline void *cairn_capture_last(const cairn_pack *section, size_t element_bytes)
+{
+    return section->bytes > 0 && cairn_pack_ok(section) ? section->data + section->bytes - element_bytes : NULL;
+}
+
 /* Appends to a section of the bulk. */
 void cairn_capture_piece(cairn_image_capture *capture, cairn_image_section section, cairn_capture_origin origin,
                          uint32_t index, uint64_t from, uint64_t bytes);
@@ -80,17 +88,32 @@ typedef struct cairn_page_map {
     bool can_scan_guards;
 } cairn_page_map;
 
+/* The contents of a run until cairn_capture_place_pages: another process may have the same pages,
+ * or they may be the kernel's page of zeros. */
+#define CAIRN_RUN_NOT_EXCLUSIVE (CAIRN_RUN_INHERITED + 1)
+
 /* Adds a run to the mapping, which will be the next one in the image. */
 void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mapping, cairn_image_run run);
 /* Adds the runs of a private mapping that differ from its file, or from zeros. False, with errno
  * set. */
 bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, const cairn_maps_entry *entry,
                              cairn_image_mapping *mapping);
+/* Adds the runs of a mapping of shared memory, up to `end`. */
+void cairn_capture_object_pages(cairn_image_capture *capture, size_t index, const cairn_maps_entry *entry,
+                                cairn_image_mapping *mapping, uint64_t end);
+/* When all processes are added: gives the runs their final form, and fills the sections PRELOADS,
+ * INHERITED and PAGES. */
+cairn_status cairn_capture_place_pages(cairn_image_capture *capture);
 
 /* Copies ranges of a stopped process's memory, whatever their protection, one behind the other. It
  * changes the array, which has at most IOV_MAX ranges. False, with errno set. */
 bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count);
 bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes);
+/* The same for pages that others may share. process_vm_readv is faster, but since Linux 5.19 it
+ * gives the process a copy of its own. */
+bool cairn_tree_read_forked(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes);
+/* Returns whether the process's agent has filled the control block's `residency` for this range. */
+bool cairn_tree_ask_residency(cairn_tree *tree, size_t process, uint64_t start, uint64_t bytes);
 /* The error for errno, after something of a process could not be read. */
 cairn_status cairn_tree_fail_reading(const cairn_tree *tree, size_t index, const char *what, cairn_error *error);
 cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what);

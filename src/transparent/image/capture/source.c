@@ -17,9 +17,7 @@ void cairn_capture_piece(cairn_image_capture *capture, cairn_image_section secti
                          uint32_t index, uint64_t from, uint64_t bytes)
 {
     cairn_pack *pieces = &capture->sections[section];
-    cairn_image_piece *last = pieces->bytes > 0 && cairn_pack_ok(pieces)
-                                  ? (cairn_image_piece *)(void *)(pieces->data + pieces->bytes) - 1
-                                  : NULL;
+    cairn_image_piece *last = cairn_capture_last(pieces, sizeof *last);
 
     if (last != NULL && last->origin == origin && last->index == index && last->from + last->bytes == from) {
         last->bytes += bytes;
@@ -183,6 +181,11 @@ static cairn_status read_piece(cairn_tree *tree, request *left, cairn_error *err
         return read_memory(tree, left, error);
     }
     const struct iovec range = take_piece(left);
+    if (piece->origin == CAIRN_ORIGIN_FORKED) {
+        return cairn_tree_read_forked(tree, piece->index, into, (uint64_t)range.iov_base, range.iov_len)
+                   ? CAIRN_OK
+                   : cairn_tree_fail_reading(tree, piece->index, "memory", error);
+    }
     if (piece->origin == CAIRN_ORIGIN_SEGMENT) {
         return read_segment((int)piece->index, (uint64_t)range.iov_base, into, range.iov_len, error);
     }
@@ -216,7 +219,7 @@ static cairn_status read_bulk(cairn_tree *tree, request left, cairn_error *error
     size_t end = 0;
 
     while (status == CAIRN_OK && left.offset < left.end) {
-        const bool is_private = left.piece->origin == CAIRN_ORIGIN_PRIVATE;
+        const bool is_private = left.piece->origin <= CAIRN_ORIGIN_FORKED;
         const size_t index = left.piece->index;
 
         first = !is_private ? 0 : index < first ? index : first;

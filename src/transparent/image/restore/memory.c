@@ -1,29 +1,15 @@
 /* The orders that give a loader the memory of a saved process. */
-#include "foundation/base/fail.h"
-#include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
 #include "transparent/image/vdso.h"
 
-#include <errno.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* The headers of Linux 4.18 lack these. */
-#define ADVICE_POPULATE_WRITE 23
-#define ADVICE_GUARD_INSTALL  102
+#define ADVICE_GUARD_INSTALL 102 /* the headers of Linux 4.18 lack it */
 
-#define READ_WRITE     (PROT_READ | PROT_WRITE)
-#define POPULATE_BYTES (16 * CAIRN_PAGE_BYTES) /* from here on, one call is faster than a fault for each page */
-#define STUB_BYTES     32
-
-/* Adjacent mappings are merged, and the kernel's heuristic might refuse as one what it granted in
- * parts. */
-static void map_anonymous(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t protection, uint64_t flags)
-{
-    CAIRN_BATCH_CALL(batch, "cannot map its memory", SYS_mmap, start, bytes, protection,
-                     MAP_FIXED | MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | flags, UINT64_MAX);
-}
+#define READ_WRITE (PROT_READ | PROT_WRITE)
+#define STUB_BYTES 32
 
 static void protect(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t protection)
 {
@@ -50,7 +36,8 @@ void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso)
 
     move_vdso(restore, vdso - restore->vdso.code_offset, CAIRN_LOADER_VDSO);
     CAIRN_BATCH_CALL(batch, "cannot unmap memory", SYS_munmap, CAIRN_LOADER_END, CAIRN_USER_END - CAIRN_LOADER_END);
-    map_anonymous(batch, CAIRN_LOADER_SCRATCH, CAIRN_LOADER_VDSO - CAIRN_LOADER_SCRATCH, READ_WRITE, 0);
+    cairn_restore_map(restore, &(cairn_image_mapping){
+                                   .start = CAIRN_LOADER_SCRATCH, .end = CAIRN_LOADER_VDSO, .protection = READ_WRITE});
 }
 
 /* A stub has a jump to this kernel's function, and behind it a system call for when there is none.
@@ -94,7 +81,8 @@ static void redirect_vdso(cairn_image_restore *restore, const cairn_image_proces
             protect(batch, process->first_vdso, pages, PROT_READ | PROT_EXEC);
         }
     }
-    map_anonymous(batch, page, CAIRN_PAGE_BYTES, READ_WRITE, 0);
+    cairn_restore_map(restore,
+                      &(cairn_image_mapping){.start = page, .end = process->first_vdso, .protection = READ_WRITE});
     cairn_batch_fill(batch, page, stubs, sizeof stubs);
     protect(batch, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_EXEC);
     (void)cairn_batch_execute(batch);
@@ -102,146 +90,76 @@ static void redirect_vdso(cairn_image_restore *restore, const cairn_image_proces
 
 /* ---------------------------------------------------------------- mappings */
 
-int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping)
-{
-    switch (mapping->kind) {
-    case CAIRN_MAPPING_FILE:
-    case CAIRN_MAPPING_SHARED_FILE:
-        return mapping->source < restore->files.count ? restore->files.fds[mapping->source] : -1;
-    case CAIRN_MAPPING_OBJECT:
-        return restore->objects[mapping->source];
-    case CAIRN_MAPPING_UNNAMED:
-    case CAIRN_MAPPING_PRIVATE_UNNAMED:
-        return cairn_descriptors_unnamed(restore->descriptors, (uint32_t)mapping->source);
-    case CAIRN_MAPPING_EXTERNAL:
-        return cairn_tree_find_external(restore->options->externals, mapping->source);
-    case CAIRN_MAPPING_CONTROL:
-        return restore->tree->control_fd;
-    default:
-        return -1;
-    }
-}
-
-cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_error *error)
-{
-    const cairn_image *image = &restore->image;
-
-    for (size_t i = 0; i < image->object_count; i++) {
-        restore->objects[i] = memfd_create("cairn-shared", MFD_CLOEXEC);
-        if (restore->objects[i] < 0 || ftruncate(restore->objects[i], (off_t)image->objects[i]) != 0) {
-            return cairn_fail_errno(error, errno, "the program's shared memory", "cannot be created");
-        }
-    }
-    cairn_restore_seek(restore, CAIRN_SECTION_UNNAMED);
-    const cairn_status status =
-        cairn_descriptors_open(restore->descriptors, restore->options->externals, &restore->reader, error);
-    for (size_t kind = 0; status == CAIRN_OK && kind < CAIRN_DESCRIPTORS_WARNINGS; kind++) {
-        const char *text = cairn_descriptors_warning(restore->descriptors, kind);
-
-        if (text[0] != '\0') {
-            cairn_restore_warn(restore, "%s", text);
-        }
-    }
-    for (size_t i = 0; status == CAIRN_OK && i < image->mapping_count; i++) {
-        const cairn_image_mapping *mapping = &image->mappings[i];
-
-        if (mapping->kind >= CAIRN_MAPPING_FILE && mapping->kind != CAIRN_MAPPING_SYSTEM_V &&
-            cairn_restore_source(restore, mapping) < 0) {
-            return mapping->kind == CAIRN_MAPPING_EXTERNAL
-                       ? cairn_fail(error, CAIRN_E_MISMATCH,
-                                    "the program had mapped external %llu, which it does not get now",
-                                    (unsigned long long)mapping->source)
-                       : cairn_fail(error, CAIRN_E_CORRUPT,
-                                    "the process image is damaged: the file of a mapping is wrong");
-        }
-    }
-    return status;
-}
-
-static void map(cairn_image_restore *restore, const cairn_image_mapping *mapping)
-{
-    cairn_batch *batch = &restore->batch;
-    const uint64_t bytes = mapping->end - mapping->start;
-
-    if (mapping->kind == CAIRN_MAPPING_SYSTEM_V) {
-        cairn_ipc_attach(restore, mapping);
-        return;
-    }
-    if (mapping->kind < CAIRN_MAPPING_FILE) {
-        map_anonymous(batch, mapping->start, bytes, mapping->protection,
-                      mapping->kind == CAIRN_MAPPING_STACK ? MAP_GROWSDOWN : 0);
-        return;
-    }
-    const uint64_t flags =
-        MAP_FIXED | MAP_NORESERVE | (cairn_mapping_is_private_file(mapping->kind) ? MAP_PRIVATE : MAP_SHARED);
-    const uint64_t fd = cairn_batch_descriptor(batch, cairn_restore_source(restore, mapping));
-    cairn_batch_add(
-        batch, "cannot map one of its files",
-        (cairn_order){CAIRN_ORDER_MAP, 0, {mapping->start, bytes, mapping->protection, flags, fd, mapping->offset}});
-}
-
-static void restore_run(cairn_image_restore *restore, const cairn_image_mapping *mapping, const cairn_image_run *run)
+static void fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
 {
     const bool is_writable = (mapping->protection & PROT_WRITE) != 0;
-    const uint64_t bytes = run->end - run->start;
-    cairn_batch *batch = &restore->batch;
 
-    if (run->is_guard) {
-        if (restore->has_guards) {
-            CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, bytes, ADVICE_GUARD_INSTALL);
-        } else {
-            protect(batch, run->start, bytes, PROT_NONE);
-        }
-        return;
-    }
     if (!is_writable) {
-        protect(batch, run->start, bytes, READ_WRITE);
+        protect(&restore->batch, start, end - start, READ_WRITE);
     }
-    if (bytes >= POPULATE_BYTES) {
-        CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, bytes, ADVICE_POPULATE_WRITE);
-    }
-    for (uint64_t at = run->start, count = 0; at < run->end; at += count) {
-        const unsigned char *data = NULL;
-
-        count = run->end - at;
-        if (cairn_image_reader_is_empty(&restore->reader)) {
-            (void)cairn_batch_execute(batch);
-        }
-        if (batch->status != CAIRN_OK ||
-            (batch->status = cairn_image_reader_next(&restore->reader, &data, &count, batch->error)) != CAIRN_OK) {
-            return;
-        }
-        cairn_batch_fill(batch, at, data, count);
-    }
+    cairn_restore_fill(restore, mapping, start, end);
     if (!is_writable) {
-        protect(batch, run->start, bytes, mapping->protection);
+        protect(&restore->batch, start, end - start, mapping->protection);
     }
 }
 
 static void restore_mapping(cairn_image_restore *restore, const cairn_image_mapping *mapping)
 {
-#define ADVICE(name, advice) advice,
-    static const int advice[CAIRN_ADVICE_COUNT] = {CAIRN_ADVICE_LIST(ADVICE)};
-    const uint64_t bytes = mapping->end - mapping->start;
     const bool is_the_kernels = mapping->kind == CAIRN_MAPPING_VDSO && restore->has_same_vdso;
+    cairn_batch *batch = &restore->batch;
 
     if (is_the_kernels) {
-        for (uint32_t i = 0; i < mapping->run_count; i++, restore->run++) {
-            cairn_image_reader_skip(&restore->reader,
-                                    restore->run->is_guard ? 0 : restore->run->end - restore->run->start);
+        for (uint32_t i = 0; i < mapping->run_count; i++) {
+            const cairn_image_run *run = restore->run++;
+
+            cairn_image_reader_skip(&restore->reader, run->contents == CAIRN_RUN_OWN ? run->end - run->start : 0);
         }
         return;
     }
-    map(restore, mapping);
-    for (size_t i = 0; i < CAIRN_ADVICE_COUNT; i++) {
-        if ((mapping->advice >> i & 1) != 0 && advice[i] >= 0) {
-            CAIRN_BATCH_TRY(&restore->batch, SYS_madvise, mapping->start, bytes, (uint64_t)advice[i]);
-        } else if ((mapping->advice >> i & 1) != 0) {
-            CAIRN_BATCH_TRY(&restore->batch, SYS_mlock2, mapping->start, bytes, MLOCK_ONFAULT);
+    if (cairn_restore_is_inherited(restore, mapping)) {
+        protect(batch, mapping->start, mapping->end - mapping->start, mapping->protection);
+    } else {
+        cairn_restore_map(restore, mapping);
+    }
+    cairn_restore_advise(restore, mapping);
+    for (uint32_t i = 0; i < mapping->run_count; i++) {
+        const cairn_image_run *run = restore->run++;
+
+        if (run->contents == CAIRN_RUN_OWN) {
+            fill(restore, mapping, run->start, run->end);
+        } else if (run->contents == CAIRN_RUN_GUARD && restore->has_guards) {
+            CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, run->end - run->start, ADVICE_GUARD_INSTALL);
+        } else if (run->contents == CAIRN_RUN_GUARD) {
+            protect(batch, run->start, run->end - run->start, PROT_NONE);
         }
     }
-    for (uint32_t i = 0; i < mapping->run_count; i++) {
-        restore_run(restore, mapping, restore->run++);
+}
+
+/* Gives a process copies of the inherited pages that no fork has brought it. */
+static void fill_missing(cairn_image_restore *restore, size_t index, const cairn_image_mapping *mapping,
+                         const cairn_image_run *run)
+{
+    const cairn_image_reader before = restore->reader;
+    bool has_moved = false;
+
+    for (; mapping < restore->mapping; mapping++) {
+        const cairn_held_pages held =
+            cairn_restore_is_inherited(restore, mapping) ? restore->processes[index].held : (cairn_held_pages){0};
+
+        for (uint32_t i = 0; i < mapping->run_count; i++, run++) {
+            for (uint64_t at = run->start, end = 0; cairn_run_is_inherited(run) && at < run->end; at = end) {
+                if (!cairn_restore_holds(&held, run, at, &end)) {
+                    cairn_image_reader_seek(&restore->reader,
+                                            restore->image.offsets[CAIRN_SECTION_INHERITED] + cairn_run_offset(run, at),
+                                            end - at);
+                    fill(restore, mapping, at, end);
+                    has_moved = true;
+                }
+            }
+        }
+    }
+    if (has_moved) {
+        cairn_image_reader_seek(&restore->reader, before.position, before.end - before.position);
     }
 }
 
@@ -265,14 +183,19 @@ static void set_bounds(cairn_batch *batch, const cairn_image_process *process)
     (void)cairn_batch_execute(batch);
 }
 
-uint64_t cairn_restore_memory(cairn_image_restore *restore, const cairn_image_process *process)
+uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
 {
+    const cairn_image_process *process = &restore->image.processes[index];
+    const cairn_image_mapping *mappings = restore->mapping;
+    const cairn_image_run *runs = restore->run;
     uint64_t vdso = CAIRN_LOADER_VDSO + restore->vdso.code_offset;
 
     restore->has_guards = madvise(NULL, 0, ADVICE_GUARD_INSTALL) == 0;
+    cairn_restore_trim(restore, index);
     for (uint32_t i = 0; i < process->mapping_count; i++) {
         restore_mapping(restore, restore->mapping++);
     }
+    fill_missing(restore, index, mappings, runs);
     if (restore->has_same_vdso && process->vdso >= CAIRN_LOADER_END) {
         vdso = process->vdso;
         move_vdso(restore, CAIRN_LOADER_VDSO, vdso - restore->vdso.code_offset);

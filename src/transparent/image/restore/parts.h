@@ -1,6 +1,7 @@
 /* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what
- * /proc has shown of them, memory.c rebuilds the memory of one, attributes.c sets limits and
- * affinities, and batch.c talks to the loaders. */
+ * /proc has shown of them, attributes.c sets limits and affinities, and batch.c talks to the
+ * loaders. memory.c rebuilds the memory of a process: mapping.c maps, fill.c moves pages, and
+ * inherit.c shares them again. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 
@@ -49,12 +50,20 @@ bool cairn_batch_connect(cairn_batch *batch, int ends[2]);
 /* Receives the reply with which it begins, and sets its id in the owner's PID namespace. */
 bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply, pid_t *pid);
 
+/* The pages of the section INHERITED that a loader has, as inherited runs by rising addresses. */
+typedef struct cairn_held_pages {
+    cairn_image_run *runs;
+    size_t count;
+} cairn_held_pages;
+
 typedef struct cairn_restored_process {
     int socket;
     pid_t pid, inner_id;   /* 0: it has not been created */
     int32_t session;       /* the one that it is in now, as in cairn_origin_process */
     int32_t first_session; /* the one that it must be forked in */
     size_t first_thread;
+    cairn_held_pages held;      /* the `preloaded` of some process, or none */
+    cairn_held_pages preloaded; /* what its parent held after its preloads, if it has any */
 } cairn_restored_process;
 
 typedef struct cairn_image_restore {
@@ -67,7 +76,8 @@ typedef struct cairn_image_restore {
     cairn_mapped_files_opened files;
     cairn_kernel_vdso vdso;
     bool has_same_vdso;
-    bool has_guards; /* the kernel has MADV_GUARD_INSTALL */
+    bool has_guards;     /* the kernel has MADV_GUARD_INSTALL */
+    bool has_huge_pages; /* the loaders do not inherit PR_SET_THP_DISABLE */
 
     cairn_tree *tree;
     cairn_batch batch;
@@ -75,6 +85,7 @@ typedef struct cairn_image_restore {
     int32_t spare_id;                    /* the last one that a loader got which is not to stay */
     cairn_restored_process *processes;
     int *objects;
+    bool *is_inherited; /* by mapping; may be NULL */
 
     /* What cairn_restore_memory takes next. */
     const cairn_image_mapping *mapping;
@@ -109,11 +120,28 @@ void cairn_restore_attributes(const cairn_image_restore *restore);
 /* Leaves the selected loader nothing but itself and its vDSO, which is at this address so far. */
 void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso);
 /* Gives the selected loader the memory of the next process. Returns the address of its vDSO. */
-uint64_t cairn_restore_memory(cairn_image_restore *restore, const cairn_image_process *process);
+uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index);
 /* Opens the descriptors, and all that the mappings refer to. */
 cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_error *error);
 /* Returns the descriptor of a mapping that has one, or -1. */
 int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping);
+
+/* These three give orders to the selected loader. */
+void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *mapping);
+void cairn_restore_advise(cairn_image_restore *restore, const cairn_image_mapping *mapping);
+/* The range is writable, and gets the reader's next bytes. */
+void cairn_restore_fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end);
+
+/* Gives the selected loader, the first, the areas in which pages are inherited. */
+void cairn_restore_map_areas(cairn_image_restore *restore);
+/* Whether a mapping is a part of such an area, and is not mapped anew. */
+bool cairn_restore_is_inherited(const cairn_image_restore *restore, const cairn_image_mapping *mapping);
+/* Before `parent` forks a process. */
+void cairn_restore_preload(cairn_image_restore *restore, size_t index, cairn_restored_process *parent);
+/* Leaves the selected loader only those parts and pages of the areas that the next process has. */
+void cairn_restore_trim(cairn_image_restore *restore, size_t index);
+/* Whether the page of an inherited run at `at` is held. The answer is the same up to *end. */
+bool cairn_restore_holds(const cairn_held_pages *held, const cairn_image_run *run, uint64_t at, uint64_t *end);
 
 /* The processors for a thread that had `own` when its tree was allowed `before`, and is allowed
  * `now`. */

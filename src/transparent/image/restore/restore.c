@@ -11,6 +11,7 @@
 
 #include <asm/prctl.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -104,6 +105,7 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
     if (!cairn_pack_ok(&restore->tree->first_cpu)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory to restore the program");
     }
+    restore->has_huge_pages = prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0;
     restore->mapping = image->mappings;
     restore->run = image->runs;
     cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
@@ -123,7 +125,7 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
     cairn_batch_select(batch, process->socket);
     cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, saved->directory, sizeof saved->directory);
     CAIRN_BATCH_CALL(batch, saved->directory, SYS_chdir, CAIRN_LOADER_SCRATCH);
-    const uint64_t vdso = cairn_restore_memory(restore, saved);
+    const uint64_t vdso = cairn_restore_memory(restore, index);
     cairn_restore_executable(restore, index);
     cairn_restore_limit(process->pid, RLIMIT_NOFILE, (const uint64_t[]){RLIM_INFINITY, RLIM_INFINITY});
     cairn_batch_add(batch, "", (cairn_order){.kind = CAIRN_ORDER_DESCRIPTORS});
@@ -215,6 +217,7 @@ static void release(cairn_image_restore *restore)
 {
     for (size_t i = 0; restore->processes != NULL && i < restore->image.process_count; i++) {
         cairn_close(&restore->processes[i].socket);
+        free(restore->processes[i].preloaded.runs);
     }
     for (size_t i = 0; restore->objects != NULL && i < restore->image.object_count; i++) {
         cairn_close(&restore->objects[i]);
@@ -223,6 +226,7 @@ static void release(cairn_image_restore *restore)
     free(restore->origin.processes);
     free(restore->processes);
     free(restore->objects);
+    free(restore->is_inherited);
     cairn_mapped_files_close(&restore->files);
     cairn_descriptors_free(restore->descriptors);
     cairn_image_release(&restore->image);

@@ -87,6 +87,7 @@ static void start_first_loader(cairn_image_restore *restore)
     tree->parent = (pid_t)stat.fields[CAIRN_STAT_PARENT];
     cairn_batch_select(batch, first->socket);
     cairn_restore_clear(restore, (uint64_t)greeting.result);
+    cairn_restore_map_areas(restore);
 }
 
 static void end_loader(cairn_batch *batch, cairn_restored_process *loader, int exit_status)
@@ -147,6 +148,7 @@ static bool fork_loader(cairn_image_restore *restore, const cairn_restored_proce
         }
     }
     child->session = parent->session;
+    child->held = parent->held;
     cairn_batch_select(batch, child->socket);
     return batch->status == CAIRN_OK;
 }
@@ -231,8 +233,7 @@ static void take_terminal(cairn_image_restore *restore, size_t index)
     }
 }
 
-static void create_process(cairn_image_restore *restore, size_t index, const cairn_restored_process *parent,
-                           uint64_t flags);
+static void create_process(cairn_image_restore *restore, size_t index, cairn_restored_process *parent, uint64_t flags);
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the tree
 static void create_children(cairn_image_restore *restore, size_t index)
@@ -249,14 +250,14 @@ static void create_children(cairn_image_restore *restore, size_t index)
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the tree
-static void create_process(cairn_image_restore *restore, size_t index, const cairn_restored_process *parent,
-                           uint64_t flags)
+static void create_process(cairn_image_restore *restore, size_t index, cairn_restored_process *parent, uint64_t flags)
 {
     const cairn_image_process *saved = &restore->image.processes[index];
     cairn_restored_process *process = &restore->processes[index];
     cairn_tree_control *control = restore->tree->control;
     cairn_batch *batch = &restore->batch;
 
+    cairn_restore_preload(restore, index, parent);
     if (!fork_loader(restore, parent, flags, stable_id(restore, index), process)) {
         return;
     }

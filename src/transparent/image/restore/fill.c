@@ -1,0 +1,85 @@
+/* Moves pages from the image into the selected loader, and makes no others resident. */
+#include "transparent/image/restore/parts.h"
+
+#include <sys/prctl.h>
+
+#define ADVICE_POPULATE_WRITE 23                      /* the headers of Linux 4.18 lack it */
+#define POPULATE_BYTES        (16 * CAIRN_PAGE_BYTES) /* from here on, one call is faster than a fault for each page */
+#define HUGE_PAGE_BYTES       (UINT64_C(2) << 20)
+
+static void populate(cairn_batch *batch, uint64_t start, uint64_t bytes)
+{
+    if (bytes >= POPULATE_BYTES) {
+        CAIRN_BATCH_TRY(batch, SYS_madvise, start, bytes, ADVICE_POPULATE_WRITE);
+    }
+}
+
+/* In shared memory, a page exists as soon as it has been read. */
+static void fill_nonzero(cairn_batch *batch, uint64_t address, const unsigned char *data, uint64_t bytes)
+{
+    for (uint64_t first = 0, end = 0; first < bytes; first = end + CAIRN_PAGE_BYTES) {
+        for (end = first; end < bytes && !cairn_page_is_zero(data + end);) {
+            end += CAIRN_PAGE_BYTES;
+        }
+        if (end > first) {
+            populate(batch, address + first, end - first);
+            cairn_batch_fill(batch, address + first, data + first, end - first);
+        }
+    }
+}
+
+static void fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
+{
+    cairn_batch *batch = &restore->batch;
+
+    if (mapping->kind != CAIRN_MAPPING_OBJECT) {
+        populate(batch, start, end - start);
+    }
+    for (uint64_t at = start, bytes = 0; at < end; at += bytes) {
+        const unsigned char *data = NULL;
+
+        bytes = end - at;
+        if (cairn_image_reader_is_empty(&restore->reader)) {
+            (void)cairn_batch_execute(batch);
+        }
+        if (batch->status == CAIRN_OK) {
+            batch->status = cairn_image_reader_next(&restore->reader, &data, &bytes, batch->error);
+        }
+        if (batch->status != CAIRN_OK) {
+            return;
+        }
+        if (mapping->kind == CAIRN_MAPPING_OBJECT) {
+            fill_nonzero(batch, at, data, bytes);
+        } else {
+            cairn_batch_fill(batch, at, data, bytes);
+        }
+    }
+}
+
+/* A huge page would make its neighbours resident too. Unlike madvise, this leaves no mark on the
+ * mapping. */
+static void fill_small(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
+{
+    const bool must_disable = start < end && restore->has_huge_pages;
+
+    if (must_disable) {
+        CAIRN_BATCH_TRY(&restore->batch, SYS_prctl, PR_SET_THP_DISABLE, 1);
+    }
+    fill(restore, mapping, start, end);
+    if (must_disable) {
+        CAIRN_BATCH_TRY(&restore->batch, SYS_prctl, PR_SET_THP_DISABLE, 0);
+    }
+}
+
+void cairn_restore_fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
+{
+    const uint64_t huge_start = (start + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    const uint64_t huge_end = end / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+
+    if (huge_start < huge_end) {
+        fill_small(restore, mapping, start, huge_start);
+        fill(restore, mapping, huge_start, huge_end);
+        start = huge_end;
+    }
+    fill_small(restore, mapping, start, end);
+}
