@@ -237,11 +237,34 @@ static void the_page_cache_is_spared(void)
                         CAIRN_OK);
         CU_ASSERT_TRUE(is_memory || (cached_bytes(path) <= 16 * MIB && cached_bytes(copy) <= 16 * MIB));
         CU_ASSERT_TRUE(model_is_in(copy, &rank, CAIRN_PART_ALL));
+        printf("%zu MiB at most ... ", most_cached / MIB);
         end();
     }
+}
+
+static void reading_back_spares_the_cache(void)
+{
+    cairn_error damage = {0};
+
+    sample_folder(dir);
+    rank = model_new(0, 1);
+    add("image", CAIRN_STATE_CAPTURED, 40 * MIB);
+    watch();
+    CU_ASSERT_EQUAL_FATAL(write_part(INCREMENTAL), CAIRN_OK);
+    memcpy(base, path, sizeof base);
+    watch();
+    cairn_part_contents contents = contents_of(INCREMENTAL);
+
+    contents.scrub.count = 1;
+    contents.scrub.damage = &damage;
+    CU_ASSERT_EQUAL(cairn_part_write_alone(model_path(path, dir, 2), &contents, &outcome, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(damage.status == CAIRN_OK && outcome.written_bytes < MIB);
+    CU_ASSERT_TRUE(cairn_fs_type_at(dir) == CAIRN_FS_TMPFS || cached_bytes(base) <= 16 * MIB);
+    end();
 }
 
 UNIT_MAIN("part source", {"written and released", written_and_released},
           {"unchanged blocks are released", unchanged_blocks_are_released},
           {"errors leave nothing", errors_leave_nothing}, {"what is measured is written", what_is_measured_is_written},
-          {"the page cache is spared", the_page_cache_is_spared})
+          {"the page cache is spared", the_page_cache_is_spared},
+          {"reading back spares the cache", reading_back_spares_the_cache})

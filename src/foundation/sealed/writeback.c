@@ -35,6 +35,16 @@ static void drop(int fd, cairn_write_span span)
     }
 }
 
+void cairn_drop_behind(int fd, uint64_t *kept, uint64_t offset)
+{
+    const uint64_t end = offset / STEP_BYTES * STEP_BYTES;
+
+    if (*kept != 0) {
+        drop(fd, (cairn_write_span){*kept, end});
+    }
+    *kept = end;
+}
+
 /* Looks at one page of a step that drop() has covered. */
 static bool is_cached(int fd, cairn_write_span step, cairn_write_span written)
 {

@@ -1,4 +1,4 @@
-/* Keeps a long file from filling the page cache while it is written.
+/* Keeps a long file from filling the page cache while it is written or read back.
  *
  * The cache counts against a job's cgroup, and takes the place of the program's own pages. So the
  * kernel is told to write each 2 MiB at once, the writer waits if it is 6 MiB ahead of the disk, and
@@ -29,5 +29,8 @@ typedef struct cairn_writeback {
 /* Call it after each write. `fd` must be open for reading too. Returns 0 or an errno, which a later
  * fsync does not report again. */
 int cairn_writeback_note(cairn_writeback *writeback, int fd, uint64_t offset, uint64_t bytes);
+/* For a reader that proceeds through a file and has reached `offset`: drops the pages behind it.
+ * *kept is where they begin, and is 0 at first. */
+void cairn_drop_behind(int fd, uint64_t *kept, uint64_t offset);
 
 #endif

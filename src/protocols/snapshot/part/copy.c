@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #define PIECE_BYTES ((size_t)1 << 20)
-#define DROP_BYTES  ((uint64_t)2 << 20)
 
 static cairn_status get_info(const cairn_index *index, unsigned format, cairn_part_file_info *info, cairn_error *error)
 {
@@ -76,6 +75,7 @@ typedef struct copier {
     char temporary[CAIRN_PATH_BYTES];
     char *piece;
     cairn_writeback writeback;
+    uint64_t kept; /* of the source, in the page cache */
     const atomic_bool *unwanted;
     cairn_error *error;
 } copier;
@@ -83,16 +83,12 @@ typedef struct copier {
 /* Leaves the bytes in copy->piece. Neither file stays in the page cache. */
 static cairn_status copy_piece(copier *copy, uint64_t at, size_t bytes)
 {
-    const uint64_t end = at + bytes;
-
     if (copy->unwanted != NULL && atomic_load_explicit(copy->unwanted, memory_order_relaxed)) {
         return cairn_fail(copy->error, CAIRN_E_STOPPED, "%s: not wanted any more", copy->temporary);
     }
     cairn_status status = cairn_read_at(copy->source->fd, copy->piece, bytes, at, copy->source->path, copy->error);
 
-    if (end / DROP_BYTES > at / DROP_BYTES) {
-        (void)posix_fadvise(copy->source->fd, (off_t)(at / DROP_BYTES * DROP_BYTES), DROP_BYTES, POSIX_FADV_DONTNEED);
-    }
+    cairn_drop_behind(copy->source->fd, &copy->kept, at);
     status = status == CAIRN_OK ? cairn_reserve_take(copy->fd, copy->temporary, bytes, copy->error) : status;
     status =
         status == CAIRN_OK ? cairn_write_at(copy->fd, copy->piece, bytes, at, copy->temporary, copy->error) : status;

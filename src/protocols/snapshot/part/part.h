@@ -15,7 +15,8 @@
  *   Every dataset has an attribute xxh3: 32 hex digits, XXH3-128 of its elements as they lie in the file.
  *
  * A part with captured state has format 2 and mode 0600, and two more groups: /captured/NAME is the
- * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h).
+ * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h). Runs no longer
+ * write it, but tests of its reader do.
  *
  * Format 3, for several parts in a file and for incremental ones, is written by part_file.h and
  * read by the functions here.
@@ -27,8 +28,8 @@
 #ifndef CAIRN_SNAPSHOT_PART_H
 #define CAIRN_SNAPSHOT_PART_H
 
-#include "foundation/base/limits.h"
 #include "foundation/base/byte_source.h"
+#include "foundation/base/limits.h"
 #include "foundation/sealed/seal.h"
 #include "foundation/sealed/unfreed.h"
 

@@ -1,9 +1,9 @@
 /* Reading and checking the bytes of a part of format 3. HDF5 is never called. */
 #include "protocols/snapshot/part/stored.h"
 
-#include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/sealed/writeback.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -82,11 +82,8 @@ static cairn_status read_stored(cairn_block_reader *reader, const cairn_state *s
                                (size_t)(last->offset - first->offset) + last->stored_bytes, first->offset, path, error);
     }
     for (const cairn_block *block = first; status == CAIRN_OK && block <= last; block++) {
-        const bool matches = state->kind == CAIRN_STATE_CAPTURED
-                                 ? XXH3_64bits(to, block->stored_bytes) == block->frame_check
-                                 : cairn_digest_equal(cairn_digest_of(to, block->bytes), block->digest);
-
-        status = matches ? CAIRN_OK : mismatch(reader->part, path, "state", state->name, error);
+        status = cairn_block_is_intact(state, block, to) ? CAIRN_OK
+                                                         : mismatch(reader->part, path, "state", state->name, error);
         to += block->stored_bytes;
     }
     return status;
@@ -190,6 +187,7 @@ cairn_status cairn_stored_check_inherited(const cairn_stored_part *base, const c
                                           const cairn_block *blocks, size_t count, cairn_error *error)
 {
     cairn_block_reader reader = cairn_block_reader_begin(base);
+    uint64_t kept[CAIRN_OLDER_MAX + 1] = {0};
     cairn_status status = CAIRN_OK;
 
     for (size_t i = 0; (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND) && i < count; i++) {
@@ -198,6 +196,8 @@ cairn_status cairn_stored_check_inherited(const cairn_stored_part *base, const c
         if (block.older != 0) {
             block.older = block.older > base->index->head.older_count ? 0 : block.older;
             status = read_blocks(&reader, state, &block, 1, NULL, CAIRN_CHECK_OLDER, error);
+            cairn_drop_behind(block.older != 0 ? reader.older[block.older - 1] : base->index->fd, &kept[block.older],
+                              block.offset);
         }
     }
     cairn_block_reader_end(&reader);
