@@ -34,6 +34,9 @@ endif()
 target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
 # These are in no library.
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/rank/channel/fragment.c)
+set(copy_sources arena.c copy.c discardable.c)
+list(TRANSFORM copy_sources PREPEND ${PROJECT_SOURCE_DIR}/src/rank/snapshot/copy/)
+target_sources(unit_copy PRIVATE ${copy_sources})
 if(TARGET unit_collectives) # it needs MPI's handles, but calls none of its functions
   set(algorithms allgather allreduce alltoall broadcast gather inter pieces placement reduce)
   list(JOIN algorithms | algorithms)
