@@ -2,6 +2,8 @@
  * like theirs. So the job can go back to it again, and it can be copied again. */
 #include "rank/recovery/partner/parts.h"
 
+#include "foundation/base/text.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,15 +120,28 @@ static cairn_status adopt(cairn_process *p, uint64_t number, const cut **out)
     return CAIRN_OK;
 }
 
+static void report_unfitted(const cairn_process *p, uint64_t number)
+{
+    char size[CAIRN_SIZE_TEXT_BYTES];
+
+    if (p->copies->unfitted != 0) {
+        fprintf(stderr, "cairn: rank %u: not enough memory to fetch the copy of its part of snapshot %llu (%s)\n",
+                p->self, (unsigned long long)number, cairn_format_bytes(size, p->copies->unfitted));
+    }
+}
+
 cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **out)
 {
     copies *c = p->copies;
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
-    if (c == NULL) {
+    /* A survivor that has no cut of its own lacked the memory for one. Under --transparent that
+     * memory would look free now, since the programs are gone. */
+    if (c == NULL || c->has_run) {
         return CAIRN_E_NOT_FOUND;
     }
+    c->unfitted = 0;
     c->has_fetched = false;
     c->unavailable = false;
     rebuild_drop(c);
@@ -142,6 +157,7 @@ cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **o
         status = cairn_fail(&p->error, status, "cairn_recover: no copy of this rank's part was located within %.3g s",
                             p->deadline);
     } else if (status == CAIRN_OK) {
+        report_unfitted(p, number);
         status = CAIRN_E_NOT_FOUND;
     }
     c->fetching = false;

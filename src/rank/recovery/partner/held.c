@@ -3,6 +3,7 @@
 #include "rank/recovery/partner/parts.h"
 
 #include "foundation/base/array.h"
+#include "rank/runtime/allowance.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -133,6 +134,7 @@ static bool make_copy(copies *c, uint32_t owner, uint64_t number, uint64_t total
         }
         free(h->digests);
         h->capacity = 0;
+        h->present = 0;
         h->data = NULL;
         h->digests = calloc(pieces_of(total), sizeof *h->digests);
         data = mmap(NULL, total, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -150,21 +152,33 @@ static bool make_copy(copies *c, uint32_t owner, uint64_t number, uint64_t total
     return true;
 }
 
-uint64_t held_growth(const copies *c, uint32_t owner, uint64_t number, uint64_t total)
+static bool is_allowed(const copies *c, uint32_t owner, uint64_t number, uint64_t total)
 {
     const held_copy *h = held_of(c, owner, number);
-    const uint64_t needed = c->group_size != 0 && c->members > 1 ? total / (c->members - 1) : total;
+    const size_t needed = c->group_size != 0 && c->members > 1 ? total / (c->members - 1) : total;
 
     h = h != NULL ? h : held_of(c, owner, 0);
-    const uint64_t capacity = h != NULL ? h->capacity : 0;
-
-    return needed > capacity ? needed - capacity : 0;
+    return number > c->given_up && cairn_allowance(needed, h != NULL ? h->present : 0) >= needed;
 }
 
 /* Pages come as they are written to. All at once would keep the job waiting. */
 bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total)
 {
-    return c->group_size != 0 ? make_parity(c, owner, number, total) : make_copy(c, owner, number, total);
+    return is_allowed(c, owner, number, total) &&
+           (c->group_size != 0 ? make_parity(c, owner, number, total) : make_copy(c, owner, number, total));
+}
+
+bool held_claim(copies *c, const piece *x)
+{
+    held_copy *h = held_of(c, x->peer, x->note.message.number);
+    const size_t end = (x->note.message.index + (size_t)1) * PIECE_BYTES;
+    const size_t step_end = (end + CAIRN_ALLOWANCE_MIN - 1) / CAIRN_ALLOWANCE_MIN * CAIRN_ALLOWANCE_MIN;
+    const size_t wanted = step_end < h->capacity ? step_end : h->capacity;
+
+    if (h->present < wanted) {
+        h->present = cairn_allowance_claim(h->data, h->present, wanted, NULL);
+    }
+    return h->present >= wanted;
 }
 
 static bool is_wanted(const copies *c, const held_copy *h)
@@ -204,6 +218,7 @@ void held_free(copies *c)
     while (c->held != NULL) {
         held_copy *next = c->held->next;
 
+        c->given_up = c->held->number > c->given_up ? c->held->number : c->given_up;
         free_held(c->held);
         c->held = next;
     }

@@ -5,6 +5,7 @@
 #include "foundation/rundir/config.h"
 #include "rank/recovery/partner/parts.h"
 #include "rank/recovery/recover_parts.h"
+#include "rank/runtime/allowance.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,13 @@ void cairn_copies_drive(cairn_process *p)
         return;
     }
     if (!c->placed && rc_running(&p->recovery->core)) {
+        c->has_run = true;
         place_copies(p);
+    }
+    /* Not during a recovery, in which a copy may have been promised. */
+    if (c->held != NULL && rc_running(&p->recovery->core) && cairn_allowance_supply() == CAIRN_MEMORY_SHORT) {
+        held_free(c);
+        copies_report_short(p);
     }
     if (pc_has_next(c->core)) {
         transfer_send(p);
@@ -39,6 +46,10 @@ bool cairn_copies_taken(cairn_process *p, const cut *k)
     const own_part *o;
 
     if (p->copies == NULL) {
+        return false;
+    }
+    if (k == NULL) {
+        copies_report_short(p);
         return false;
     }
     o = own_keep(p->copies, k);

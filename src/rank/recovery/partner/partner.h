@@ -19,7 +19,7 @@ void cairn_copies_drive(cairn_process *p);
 void cairn_copies_frame(cairn_process *p, const cairn_frame *frame, bool dropped);
 
 /* This process's part is whole. Its memory stays as it is until cairn_copies_gone. false: it cannot
- * be copied. */
+ * be copied. `c` is NULL if the part is not in memory as a whole, which is reported. */
 bool cairn_copies_taken(cairn_process *p, const cut *c);
 void cairn_copies_gone(cairn_process *p, const cut *c);
 void cairn_copies_committed(cairn_process *p, uint64_t number);
@@ -29,8 +29,8 @@ void cairn_copies_viewed(cairn_process *p);
 void cairn_copies_lost(cairn_process *p, uint32_t peer);
 
 /* In cairn_recover: this process's part of a snapshot from the memory of another one, as a cut that
- * is kept. CAIRN_E_NOT_FOUND: nobody has a copy that is whole, and a line said what is damaged.
- * Also what cairn_pause returns. */
+ * is kept. CAIRN_E_NOT_FOUND: nobody has a copy that is whole, or this rank has no memory for it; a
+ * line has said what is damaged or too large. Also what cairn_pause returns. */
 cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **out);
 /* This process's state of a snapshot is from `source`: for the READY that follows. When another
  * process dies before all go on, this one goes back again, from its own memory. Then the source is

@@ -45,6 +45,7 @@ typedef struct held_copy {
     uint32_t owner;  /* in a group: 0 */
     uint64_t number; /* of the snapshot; 0: free for another one */
     uint64_t total, capacity;
+    size_t present; /* bytes that are resident */
     char *data;
     cairn_digest *digests;         /* [pieces]; in a group [cells][PC_GROUP_MAX] */
     uint64_t totals[PC_GROUP_MAX]; /* in a group: bytes of each member's part */
@@ -74,12 +75,15 @@ struct copies {
 
     /* held.c */
     held_copy *held;
+    uint64_t given_up; /* no copy of this snapshot or an earlier one is held any more */
 
     /* own.c */
     own_part own[OWN_PARTS];
 
     /* rebuild.c */
     bool fetching;
+    bool has_run;      /* this rank has had its state, so it is no replacement any more */
+    uint64_t unfitted; /* bytes of the wanted part, if there is no memory for it; else 0 */
     copy_offer *offers;
     uint32_t offer_count, offer_capacity;
     char *rebuilt; /* as far as it has come */
@@ -89,6 +93,7 @@ struct copies {
     /* step.c: what the core said of the part that is wanted */
     bool has_fetched, unavailable;
     uint32_t fetched_from;
+    bool has_said_refused, has_said_short; /* each is reported once */
 
     /* transfer.c */
     piece *out;
@@ -118,19 +123,20 @@ static inline size_t piece_bytes(uint64_t total, uint32_t index)
 }
 
 /* --- held.c --- */
-/* Bytes of memory that held_make would add for this part. */
-uint64_t held_growth(const copies *c, uint32_t owner, uint64_t number, uint64_t total);
-/* Memory for the copy of this part. false: there is none. */
+/* Memory for the copy of this part. false: there is none, or the allowance has none. */
 bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total);
 /* Bytes of the owner's part of this snapshot; 0: there is no copy. */
 uint64_t held_total(const copies *c, uint32_t owner, uint64_t number);
 /* The piece that came is as long as the one that belongs there. self: this process. */
 bool held_fits(const copies *c, uint32_t self, const piece *x);
+/* Brings in the pages for a piece that fits. false: others have taken that memory meanwhile. */
+bool held_claim(copies *c, const piece *x);
 void held_store(copies *c, const piece *x);
 /* Piece or cell `at` of what is kept for this owner, with its checksum. */
 bool held_read(const copies *c, uint32_t owner, uint64_t number, uint32_t at, piece *x);
 /* Copies that the core does not want any more leave their memory to others. all: it is freed. */
 void held_collect(copies *c, bool all);
+/* The core is not told: it still offers these copies, but as parts of 0 bytes, which nobody takes. */
 void held_free(copies *c);
 /* sum ^= more. */
 void parity_add(char *sum, const char *more, size_t bytes);
@@ -147,7 +153,9 @@ bool own_read(const copies *c, uint64_t number, uint32_t at, piece *x);
 void rebuild_drop(copies *c);
 bool rebuild_note_offer(copies *c, uint32_t holder, uint64_t total); /* false: no memory */
 uint64_t rebuild_offered(const copies *c, uint32_t holder);
-bool rebuild_fits(copies *c, const piece *x);
+/* Memory for the wanted part. false: it does not fit beside the state that is to be loaded from it. */
+bool rebuild_reserve(copies *c, uint64_t total);
+bool rebuild_fits(const copies *c, const piece *x);
 void rebuild_store(copies *c, const piece *x);
 /* What was added up has the checksums that its pieces had. */
 bool rebuild_is_whole(const copies *c, uint64_t total);
@@ -155,6 +163,8 @@ bool rebuild_is_whole(const copies *c, uint64_t total);
 /* --- step.c --- */
 /* true: the piece that came is to be stored. */
 bool copies_step(cairn_process *p, const pc_event *event);
+/* A copy is not made or not kept, for lack of memory. */
+void copies_report_short(cairn_process *p);
 
 /* --- transfer.c --- */
 void transfer_take_arrived(cairn_process *p);

@@ -3,6 +3,8 @@
 #include "rank/recovery/partner/parts.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/memory/available.h"
+#include "rank/runtime/allowance.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,33 +38,38 @@ uint64_t rebuild_offered(const copies *c, uint32_t holder)
     return 0;
 }
 
-/* Zeros for whole pieces. */
-static bool begin_sum(copies *c, uint64_t total)
+/* Zeros for whole pieces. The program's own memory may be filled only after this. */
+bool rebuild_reserve(copies *c, uint64_t total)
 {
-    uint32_t pieces = pieces_of(total);
+    const size_t bytes = pieces_of(total) * PIECE_BYTES;
 
-    if (c->rebuilt == NULL && pieces > 0) {
-        c->rebuilt = cairn_arena_new(pieces * PIECE_BYTES);
-        c->expected = calloc(pieces, sizeof *c->expected);
-        c->rebuilt_bytes = c->rebuilt == NULL ? 0 : pieces * PIECE_BYTES;
+    if (c->rebuilt != NULL) {
+        return c->rebuilt_bytes == bytes;
     }
-    return c->expected != NULL && c->rebuilt_bytes == pieces * PIECE_BYTES;
+    const uint64_t available = cairn_memory_available("");
+
+    if ((available != 0 && available / 2 < bytes) || cairn_allowance(bytes, 0) < bytes) {
+        return false;
+    }
+    c->rebuilt = cairn_arena_new(bytes);
+    c->rebuilt_bytes = bytes;
+    c->expected = calloc(pieces_of(total), sizeof *c->expected);
+    if (c->rebuilt == NULL || c->expected == NULL) {
+        rebuild_drop(c);
+    }
+    return c->rebuilt != NULL;
 }
 
-bool rebuild_fits(copies *c, const piece *x)
+bool rebuild_fits(const copies *c, const piece *x)
 {
     uint64_t total = rebuild_offered(c, x->peer);
     uint32_t index = x->note.message.index;
 
-    if (c->group_size != 0) {
-        return x->note.bytes <= PIECE_BYTES && c->fetching && begin_sum(c, total);
+    if (c->rebuilt == NULL || c->rebuilt_bytes != pieces_of(total) * PIECE_BYTES) {
+        return false;
     }
-    if (index == 0 && c->rebuilt_bytes < total) {
-        rebuild_drop(c);
-        c->rebuilt = cairn_arena_new(total);
-        c->rebuilt_bytes = c->rebuilt == NULL ? 0 : total;
-    }
-    return c->rebuilt_bytes >= total && index < pieces_of(total) && x->note.bytes == piece_bytes(total, index);
+    return c->group_size != 0 ? x->note.bytes <= PIECE_BYTES
+                              : index < pieces_of(total) && x->note.bytes == piece_bytes(total, index);
 }
 
 void rebuild_store(copies *c, const piece *x)

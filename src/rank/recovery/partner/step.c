@@ -2,6 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "rank/recovery/partner/parts.h"
+#include "rank/runtime/allowance.h"
 
 #include <stdio.h>
 
@@ -17,6 +18,17 @@ static bool grow_core(copies *c, const pc_event *event)
     return true;
 }
 
+void copies_report_short(cairn_process *p)
+{
+    if (!p->copies->has_said_short) {
+        p->copies->has_said_short = true;
+        fprintf(stderr,
+                "cairn: rank %u: not enough memory for --copies: while that lasts, a recovery reads the newest "
+                "snapshot on disk\n",
+                p->self);
+    }
+}
+
 bool copies_step(cairn_process *p, const pc_event *event)
 {
     copies *c = p->copies;
@@ -29,15 +41,18 @@ bool copies_step(cairn_process *p, const pc_event *event)
     pc_step(c->core, event, &out);
     CAIRN_CHECK_CORE(pc_check, c->core);
     if (out.changed) {
-        held_collect(c, event->kind == PC_VIEWED);
+        held_collect(c, event->kind == PC_VIEWED || cairn_allowance_supply() != CAIRN_MEMORY_PLENTIFUL);
     }
     if (out.held) {
         cairn_beat_set_held(p, out.number);
         cairn_levels_held(p, out.number, true);
     }
-    if (out.refused) {
+    if (out.refused && !c->has_said_refused) {
+        c->has_said_refused = true;
         fprintf(stderr, "cairn: rank %u: rank %u cannot keep the copy of its part of snapshot %llu in memory\n",
                 p->self, out.peer, (unsigned long long)out.number);
+    }
+    if (out.refused) {
         cairn_levels_held(p, out.number, false);
     }
     if (out.damaged) {

@@ -173,8 +173,8 @@ static void begin_copy(cairn_process *p, uint32_t owner, uint64_t number, uint64
     bool wanted =
         pc_copy(c->core, owner, false) == number || (c->group_size != 0 && pc_copy(c->core, owner, true) == number);
 
-    if (number != 0 && wanted &&
-        (!cairn_checkpoint_affords(p, held_growth(c, owner, number, total)) || !held_make(c, owner, number, total))) {
+    if (number != 0 && wanted && !held_make(c, owner, number, total)) {
+        copies_report_short(p);
         (void)copies_step(p, &none);
     }
 }
@@ -201,6 +201,11 @@ void cairn_copies_frame(cairn_process *p, const cairn_frame *frame, bool dropped
     event.rank = from_process ? p->ranks[frame->from] : PC_NONE;
     if (note.message.kind == PC_HAVE && from_process && !rebuild_note_offer(c, frame->from, note.total)) {
         cairn_set_fatal(p, CAIRN_E_NOMEM, "copies in memory");
+    }
+    if (note.message.kind == PC_HAVE && note.total != 0 && c->fetching &&
+        note.message.view == rc_current(&p->recovery->core)->number && !rebuild_reserve(c, note.total)) {
+        c->unfitted = note.total;
+        event.message.kind = PC_LACK;
     }
     if (note.message.kind == PC_HAVE || note.message.kind == PC_BEGIN) {
         event.message.whole = pieces_of(note.total);
@@ -230,6 +235,10 @@ static void take_piece(cairn_process *p, const piece *x)
     }
     event.rank = p->ranks[x->peer];
     event.good = x->note.message.number != 0 && is_good(p, x);
+    if (event.good && x->note.message.kind == PC_PIECE && !held_claim(p->copies, x)) {
+        copies_report_short(p);
+        event.good = false;
+    }
     if (!copies_step(p, &event)) {
         return;
     }
