@@ -52,6 +52,18 @@ static cairn_status cannot(cairn_process *p, uint64_t number)
     return status;
 }
 
+/* A relaunch can take the previous snapshot. */
+static cairn_status relaunch_if_unreadable(cairn_process *p, uint64_t number, cairn_status status)
+{
+    const cairn_error cause = p->error;
+
+    if (p->fatal != CAIRN_OK || (status != CAIRN_E_CORRUPT && status != CAIRN_E_NOT_FOUND && status != CAIRN_E_IO)) {
+        return status;
+    }
+    return cairn_fail(&p->error, CAIRN_E_PEER, "cannot roll back to snapshot %" PRIu64 " in place: %s", number,
+                      cause.text);
+}
+
 /* From memory if the snapshot is still there, the own or that of who keeps a copy. Else from its
  * file: it counts, but whoever committed it may have died before its record got its name. If `out`
  * is NULL, only the layouts are read. */
@@ -89,7 +101,7 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
                 "file\n",
                 p->self, (unsigned long long)number);
     }
-    return status;
+    return relaunch_if_unreadable(p, number, status);
 }
 
 static cairn_status wait_for_all(cairn_process *p)

@@ -50,6 +50,24 @@ static void fail_to_launch(companion *c, const cairn_error *cause, failure *own)
     }
 }
 
+/* Whether the image's source has failed, or fails now that `bytes` of it are done with. The
+ * file had been checked, so it has changed since or the disk fails. A relaunch checks it again, and
+ * takes the previous snapshot if the fault lasts. */
+static bool has_misread(const companion *c, uint64_t bytes, failure *own)
+{
+    cairn_error error;
+
+    if (c->image == NULL || c->image->release == NULL ||
+        c->image->release(c->image->context, bytes, &error) == CAIRN_OK) {
+        return false;
+    }
+    own->ending = (cairn_ending){.status = CAIRN_EXIT_AGAIN};
+    (void)snprintf(own->ending.text, sizeof own->ending.text, "rank %u cannot read snapshot %llu: %s", c->rank,
+                   (unsigned long long)c->snapshot, error.text);
+    set_number(c, own, false);
+    return true;
+}
+
 static cairn_status agree(const companion *c, const failure *own, uint64_t *worst)
 {
     *worst = own->number;
@@ -65,11 +83,17 @@ static cairn_status check(companion *c, failure *own, uint64_t *worst)
     if (status != CAIRN_OK) {
         return status;
     }
-    if (error.status != CAIRN_OK && c->incarnation != c->process->launch) {
+    const bool has_windows = error.status == CAIRN_OK;
+    const bool is_refused = !has_windows || program_check(c, &error) != CAIRN_OK;
+
+    if (!is_refused || has_misread(c, 0, own)) {
+        return agree(c, own, worst);
+    }
+    if (!has_windows && c->incarnation != c->process->launch) {
         /* The spare may be on another host, which a relaunch corrects. */
         (void)snprintf(own->ending.text, sizeof own->ending.text, "cannot recover in place: %s", error.text);
         set_number(c, own, false);
-    } else if (error.status != CAIRN_OK || program_check(c, &error) != CAIRN_OK) {
+    } else {
         fail_to_launch(c, &error, own);
     }
     return agree(c, own, worst);
@@ -101,21 +125,6 @@ static cairn_status undo(companion *c, failure *own, uint64_t *worst)
     return agree(c, own, worst);
 }
 
-/* A program that has died of a wrong image is reported as that, too. */
-static cairn_status launch_checked(companion *c, cairn_error *error)
-{
-    const cairn_status status = program_launch(c, error);
-    const uint64_t bytes = c->image_bytes + cairn_windows_slice_bytes(c->windows);
-    cairn_error damage;
-
-    if (c->image != NULL && c->image->release != NULL &&
-        c->image->release(c->image->context, bytes, &damage) != CAIRN_OK) {
-        *error = damage;
-        return damage.status;
-    }
-    return status;
-}
-
 static cairn_status launch(companion *c, failure *own, uint64_t *worst)
 {
     const cairn_status status = cairn_relay_begin(c->relay);
@@ -125,7 +134,9 @@ static cairn_status launch(companion *c, failure *own, uint64_t *worst)
         return status;
     }
     cairn_relay_offer(c->relay, cairn_windows_external(c->windows).fd);
-    if (launch_checked(c, &error) != CAIRN_OK) {
+    const bool has_failed = program_launch(c, &error) != CAIRN_OK;
+
+    if (!has_misread(c, c->image_bytes + cairn_windows_slice_bytes(c->windows), own) && has_failed) {
         fail_to_launch(c, &error, own);
     }
     return agree(c, own, worst);

@@ -112,8 +112,10 @@ static bool read_value(const cairn_process *p, const char *at, snapshot_summary 
     return cairn_take_text(&at, " ") && cairn_take_hex(&at, &own->value);
 }
 
-static cairn_status open_file(cairn_process *p, const char *path, identity committed, needed_part *own)
+static cairn_status open_file(cairn_process *p, const char *path, identity committed, opened *o)
 {
+    needed_part *own = &o->parts[0];
+    cairn_error error;
     cairn_part_file_info info = {0};
     cairn_status status = cairn_part_file_check(path, NULL, &info, &p->error);
 
@@ -123,7 +125,9 @@ static cairn_status open_file(cairn_process *p, const char *path, identity commi
     free(info.processes);
     own->location.seal = info.seal;
     if (committed.is_incarnation || info.seal.digest.low == committed.value) {
-        status = cairn_part_open_of(&own->part, path, p->self, &info.seal, CAIRN_PART_ALL, &p->error);
+        cairn_reading_begin(p, o);
+        status = cairn_part_open_of(&own->part, path, p->self, &info.seal, CAIRN_PART_FILE, &error);
+        status = cairn_reading_end(p, o, status, &error);
         if (status != CAIRN_OK || !committed.is_incarnation ||
             cairn_part_get_head(own->part)->incarnation == committed.value) {
             return status;
@@ -134,13 +138,14 @@ static cairn_status open_file(cairn_process *p, const char *path, identity commi
 
 /* A launch that was killed may have left an uncommitted file in this directory, under another name if
  * its ranks were placed differently. So every host file that has a part of this rank is tried. */
-static cairn_status open_committed(cairn_process *p, const char *snapshot, identity committed, needed_part *own,
+static cairn_status open_committed(cairn_process *p, const char *snapshot, identity committed, opened *o,
                                    char path[CAIRN_PATH_BYTES])
 {
+    needed_part *own = &o->parts[0];
+
     for (;;) {
         const uint32_t host = own->location.host;
-        const cairn_status status =
-            open_file(p, cairn_store_located_path(path, snapshot, p->self, host), committed, own);
+        const cairn_status status = open_file(p, cairn_store_located_path(path, snapshot, p->self, host), committed, o);
 
         if (status != CAIRN_E_CORRUPT || host == CAIRN_NO_HOST) {
             return status;
@@ -155,8 +160,10 @@ static cairn_status open_committed(cairn_process *p, const char *snapshot, ident
     }
 }
 
-cairn_status cairn_local_open(cairn_process *p, const char *value, snapshot_summary *summary, needed_part *own)
+cairn_status cairn_local_open(cairn_process *p, const char *value, opened *o)
 {
+    snapshot_summary *summary = &o->summary;
+    needed_part *own = &o->parts[0];
     char snapshot[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     identity committed = {0};
@@ -176,7 +183,7 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, snapshot_summ
         return cairn_fail(&p->error, CAIRN_E_NOT_FOUND, "%s: no intact file has the part of rank %" PRIu32, snapshot,
                           p->self);
     }
-    const cairn_status status = open_committed(p, snapshot, committed, own, path);
+    const cairn_status status = open_committed(p, snapshot, committed, o, path);
 
     if (status != CAIRN_OK) {
         return status;

@@ -29,12 +29,14 @@ static cairn_status open_part(cairn_process *p, const opened *o, const needed_pa
 {
     const snapshot_summary *s = &o->summary;
     char path[CAIRN_PATH_BYTES];
+    cairn_error error;
 
     cairn_store_located_path(path, cairn_store_snapshot_path(path, p->dir, s->number), needed->process,
                              needed->location.host);
-    const cairn_status status =
-        cairn_part_open_of(part, path, needed->process, &needed->location.seal, depth, &p->error);
+    cairn_reading_begin(p, o);
+    cairn_status status = cairn_part_open_of(part, path, needed->process, &needed->location.seal, depth, &error);
 
+    status = cairn_reading_end(p, o, status, &error);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -139,7 +141,7 @@ cairn_status cairn_snapshot_open_local(cairn_process *p, const char *value, open
 {
     o->is_local = true;
     need(o, p->self, (cairn_location){.host = CAIRN_NO_HOST});
-    return o->has_failed ? check_parts(p, o) : cairn_local_open(p, value, &o->summary, &o->parts[0]);
+    return o->has_failed ? check_parts(p, o) : cairn_local_open(p, value, o);
 }
 
 /* ---------------------------------------------------------------- by all ranks together */

@@ -31,8 +31,9 @@ static cairn_status load_bytes(cairn_process *p, cairn_region *r, cairn_part *pa
 }
 
 /* From a part of as many processes; a replicated value from any. */
-static cairn_status load_whole(cairn_process *p, cairn_region *r, cairn_part *part)
+static cairn_status load_whole(cairn_process *p, cairn_region *r, const opened *o)
 {
+    cairn_part *part = o->parts[0].part;
     const cairn_state *s = cairn_part_find(part, r->state.name);
     cairn_status status = cairn_fit_region(p, r, s, cairn_part_get_head(part)->count);
 
@@ -46,10 +47,12 @@ static cairn_status load_whole(cairn_process *p, cairn_region *r, cairn_part *pa
         return cairn_captured_load_part(p, part);
     }
     cairn_populate *pages = cairn_populate_begin(r->data, (size_t)s->bytes);
+    cairn_error error;
 
-    status = cairn_part_read(part, s, r->data, &p->error);
+    cairn_reading_begin(p, o);
+    status = cairn_part_read(part, s, r->data, &error);
     cairn_populate_end(pages);
-    return status;
+    return cairn_reading_end(p, o, status, &error);
 }
 
 /* ---------------------------------------------------------------- on another number of
@@ -144,7 +147,7 @@ static cairn_status load_divided(cairn_process *p, cairn_region *r, opened *o)
     if (r->state.kind == CAIRN_STATE_SLAB) {
         return load_slab(p, r, o);
     }
-    return r->state.kind == CAIRN_STATE_REPLICATED ? load_whole(p, r, o->parts[0].part) : load_redivided(p, r, o);
+    return r->state.kind == CAIRN_STATE_REPLICATED ? load_whole(p, r, o) : load_redivided(p, r, o);
 }
 
 /* ---------------------------------------------------------------- from files */
@@ -230,7 +233,7 @@ cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *o
 
     status = status == CAIRN_OK && p->checkpoint->files != NULL ? p->checkpoint->files->load(p, part) : status;
     for (cairn_region *r = p->checkpoint->regions; status == CAIRN_OK && r != NULL; r = r->next) {
-        status = same ? load_whole(p, r, part) : load_divided(p, r, o);
+        status = same ? load_whole(p, r, o) : load_divided(p, r, o);
     }
     if (status != CAIRN_OK) {
         return status;
@@ -269,7 +272,7 @@ static cairn_status restore_opened(cairn_process *p, opened *o, cairn_restored *
 
 cairn_status cairn_restore_part(cairn_process *p, uint64_t number, cairn_restored *out)
 {
-    opened o = {0};
+    opened o = {.is_rollback = true};
     cairn_status status = cairn_snapshot_open_own(p, number, &o);
 
     if (status == CAIRN_OK) {
@@ -281,7 +284,7 @@ cairn_status cairn_restore_part(cairn_process *p, uint64_t number, cairn_restore
 
 cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restored *out)
 {
-    opened o = {0};
+    opened o = {.is_rollback = true};
     char *value = cairn_local_value(p);
     cairn_status status = value == NULL ? CAIRN_E_NOT_FOUND : cairn_snapshot_open_local(p, value, &o);
 
@@ -291,7 +294,7 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
     if (status == CAIRN_OK) {
         status = restore_opened(p, &o, out);
     }
-    if (status != CAIRN_OK && value != NULL) {
+    if (status != CAIRN_OK && value != NULL && p->fatal == CAIRN_OK) {
         fprintf(stderr, "cairn: rank %u: its local part of snapshot %llu: %s\n", p->self, (unsigned long long)number,
                 p->error.text);
     }

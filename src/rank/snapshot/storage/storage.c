@@ -74,3 +74,21 @@ const char *cairn_storage_directory(const cairn_process *p, cairn_level level, u
     return level == CAIRN_LEVEL_LOCAL ? cairn_store_local_snapshot(path, p->checkpoint->local, p->run, number)
                                       : cairn_store_snapshot_path(path, p->dir, number);
 }
+
+void cairn_reading_begin(cairn_process *p, const opened *o)
+{
+    if (o->is_rollback) {
+        cairn_exit_call(p);
+    }
+}
+
+cairn_status cairn_reading_end(cairn_process *p, const opened *o, cairn_status status, const cairn_error *error)
+{
+    if (o->is_rollback) {
+        cairn_enter(p);
+        if (p->fatal != CAIRN_OK) {
+            return p->fatal;
+        }
+    }
+    return status == CAIRN_OK ? status : cairn_fail(&p->error, status, "%s", error->text);
+}

@@ -15,6 +15,7 @@ typedef struct image_source {
     size_t count;
     char *kept; /* the piece of which a part was wanted last */
     size_t kept_index;
+    cairn_error failure; /* of a view */
 } image_source;
 
 #define NO_PIECE SIZE_MAX
@@ -84,9 +85,8 @@ static cairn_status read_range(image_source *image, uint64_t offset, uint64_t en
     return status;
 }
 
-static const void *view(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
+static const void *find_range(image_source *image, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
 {
-    image_source *image = context;
     const uint64_t size = image->starts[image->count];
 
     if (offset > size || bytes > size - offset) {
@@ -105,10 +105,24 @@ static const void *view(void *context, uint64_t offset, size_t bytes, void *buff
     return read_range(image, offset, offset + bytes, buffer, error) == CAIRN_OK ? buffer : NULL;
 }
 
+static const void *view(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
+{
+    image_source *image = context;
+    const void *data = find_range(image, offset, bytes, buffer, &image->failure);
+
+    if (data == NULL) {
+        (void)cairn_fail(error, image->failure.status, "%s", image->failure.text);
+    }
+    return data;
+}
+
 static cairn_status release(void *context, uint64_t end, cairn_error *error)
 {
     image_source *image = context;
 
+    if (image->failure.status != CAIRN_OK) {
+        return cairn_fail(error, image->failure.status, "%s", image->failure.text);
+    }
     if (image->chunks == NULL || end < image->starts[image->count]) {
         return CAIRN_OK;
     }
