@@ -7,31 +7,21 @@
 #include <string.h>
 
 #define WINDOW_BYTES (UINT64_C(1) << 20)
-
-static cairn_status view(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *buffer,
-                         const unsigned char **data, cairn_error *error)
-{
-    cairn_error cause = {0};
-
-    *data = source->view(source->context, offset, bytes, buffer, &cause);
-    if (*data != NULL) {
-        return CAIRN_OK;
-    }
-    const cairn_status status = cause.status != CAIRN_OK ? cause.status : CAIRN_E_IO;
-    (void)cairn_fail(error, status, "%s", cause.text);
-    return status;
-}
+#define ALIGNMENT    4096 /* so that a window fits into the pipe to the loaders */
 
 cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *into,
                               cairn_error *error)
 {
-    const unsigned char *data = into;
-    const cairn_status status = bytes > 0 ? view(source, offset, bytes, into, &data, error) : CAIRN_OK;
+    cairn_error cause = {0};
+    const void *data = bytes > 0 ? source->view(source->context, offset, bytes, into, &cause) : into;
 
-    if (status == CAIRN_OK && data != into) {
+    if (data == NULL) {
+        return cairn_fail(error, cause.status != CAIRN_OK ? cause.status : CAIRN_E_IO, "%s", cause.text);
+    }
+    if (data != into) {
         memcpy(into, data, bytes);
     }
-    return status;
+    return CAIRN_OK;
 }
 
 void cairn_image_reader_seek(cairn_image_reader *reader, uint64_t offset, uint64_t bytes)
@@ -46,11 +36,14 @@ static cairn_status move_window(cairn_image_reader *reader, cairn_error *error)
     const size_t bytes = left < WINDOW_BYTES ? left : WINDOW_BYTES;
 
     assert(reader->position < reader->end);
-    if (reader->buffer == NULL && (reader->buffer = malloc(WINDOW_BYTES)) == NULL) {
+    if (reader->buffers == NULL && (reader->buffers = aligned_alloc(ALIGNMENT, 2 * WINDOW_BYTES)) == NULL) {
         (void)cairn_fail(error, CAIRN_E_NOMEM, "no memory to read a process image");
         return CAIRN_E_NOMEM;
     }
-    const cairn_status status = view(reader->source, reader->position, bytes, reader->buffer, &reader->window, error);
+    reader->is_in_second = !reader->is_in_second;
+    unsigned char *window = reader->buffers + (reader->is_in_second ? WINDOW_BYTES : 0);
+    const cairn_status status = cairn_image_copy(reader->source, reader->position, bytes, window, error);
+    reader->window = window;
     reader->window_end += status == CAIRN_OK ? bytes : 0;
     return status;
 }

@@ -11,7 +11,8 @@ typedef struct cairn_image_reader {
     uint64_t position, end; /* of the range that is read */
     const unsigned char *window;
     uint64_t window_end; /* the window is empty if this is `position` */
-    void *buffer;        /* free() it */
+    bool is_in_second;
+    unsigned char *buffers; /* two windows, which take turns; free() it */
 } cairn_image_reader;
 
 /* Copies a range of a source. */
@@ -20,7 +21,8 @@ cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, 
 
 /* Chooses the range to read next. Nothing behind it is requested from the source. */
 void cairn_image_reader_seek(cairn_image_reader *reader, uint64_t offset, uint64_t bytes);
-/* Whether the next cairn_image_reader_next invalidates the earlier results. */
+/* Whether the next cairn_image_reader_next moves the window. A result stays valid during one such
+ * move, and no longer. */
 static inline bool cairn_image_reader_is_empty(const cairn_image_reader *reader)
 {
     return reader->position == reader->window_end;

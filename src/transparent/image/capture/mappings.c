@@ -246,7 +246,7 @@ static cairn_status add_file(process_capture *from, const cairn_maps_entry *entr
         const uint64_t end = readable_end(from, entry);
 
         mapping->offset = 0;
-        cairn_capture_run(capture, mapping, (cairn_image_run){entry->start, end, CAIRN_RUN_OWN});
+        cairn_capture_object_pages(capture, from->index, entry, mapping, end);
         cairn_capture_run(capture, mapping, (cairn_image_run){end, entry->end, CAIRN_RUN_GUARD});
         return CAIRN_OK;
     }

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
 
+#define FEW_HOLES_BYTES (16 * CAIRN_PAGE_BYTES) /* reading these is faster than asking the agent */
+
 /* Elsewhere a page that is not resident may be on a disk. Anonymous shared memory is in the file
  * system of all memfds. */
 static bool is_in_memory(const cairn_image_capture *capture, const cairn_maps_entry *entry)
@@ -64,9 +66,10 @@ void cairn_capture_object_pages(cairn_image_capture *capture, size_t index, cons
 {
     cairn_pack *runs = &capture->sections[CAIRN_SECTION_RUNS];
     const size_t before = runs->bytes;
+    const bool may_have_holes = entry->resident_bytes + FEW_HOLES_BYTES < end - entry->start;
 
-    if (capture->only_looks || (entry->resident_bytes < end - entry->start && !entry->has_swapped_pages &&
-                                is_in_memory(capture, entry) && add_resident(capture, index, mapping, end) &&
+    if (capture->only_looks || (may_have_holes && !entry->has_swapped_pages && is_in_memory(capture, entry) &&
+                                add_resident(capture, index, mapping, end) &&
                                 !may_be_swapped(&capture->tree->processes[index], entry->start))) {
         return;
     }

@@ -98,7 +98,7 @@ void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mappin
  * set. */
 bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, const cairn_maps_entry *entry,
                              cairn_image_mapping *mapping);
-/* Adds the runs of a mapping of shared memory, up to `end`. */
+/* Adds the runs of a mapping of shared memory or of a deleted file, up to `end`. */
 void cairn_capture_object_pages(cairn_image_capture *capture, size_t index, const cairn_maps_entry *entry,
                                 cairn_image_mapping *mapping, uint64_t end);
 /* When all processes are added: gives the runs their final form, and fills the sections PRELOADS,

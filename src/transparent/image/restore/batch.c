@@ -117,16 +117,26 @@ bool cairn_batch_post(cairn_batch *batch)
     return ok;
 }
 
-bool cairn_batch_execute(cairn_batch *batch)
+size_t cairn_batch_begin(cairn_batch *batch)
 {
     const size_t count = batch->order_count;
+
+    return count > 0 && cairn_batch_post(batch) ? count : 0;
+}
+
+bool cairn_batch_await(cairn_batch *batch, size_t count)
+{
     cairn_order_reply reply = {0};
 
-    if (count > 0 && cairn_batch_post(batch) && receive_reply(batch, batch->socket, &reply, &(struct ucred){0}) &&
-        reply.result < 0) {
+    if (count > 0 && receive_reply(batch, batch->socket, &reply, &(struct ucred){0}) && reply.result < 0) {
         return fail(batch, reply.index < count ? batch->steps[reply.index] : CAIRN_LOADER_NAME, (int)-reply.result);
     }
     return batch->status == CAIRN_OK;
+}
+
+bool cairn_batch_execute(cairn_batch *batch)
+{
+    return cairn_batch_await(batch, cairn_batch_begin(batch));
 }
 
 void cairn_batch_select(cairn_batch *batch, int socket)

@@ -7,11 +7,12 @@
 #define POPULATE_BYTES        (16 * CAIRN_PAGE_BYTES) /* from here on, one call is faster than a fault for each page */
 #define HUGE_PAGE_BYTES       (UINT64_C(2) << 20)
 
-static void populate(cairn_batch *batch, uint64_t start, uint64_t bytes)
+static void fill_piece(cairn_batch *batch, uint64_t address, const unsigned char *data, uint64_t bytes)
 {
     if (bytes >= POPULATE_BYTES) {
-        CAIRN_BATCH_TRY(batch, SYS_madvise, start, bytes, ADVICE_POPULATE_WRITE);
+        CAIRN_BATCH_TRY(batch, SYS_madvise, address, bytes, ADVICE_POPULATE_WRITE);
     }
+    cairn_batch_fill(batch, address, data, bytes);
 }
 
 /* In shared memory, a page exists as soon as it has been read. */
@@ -22,36 +23,31 @@ static void fill_nonzero(cairn_batch *batch, uint64_t address, const unsigned ch
             end += CAIRN_PAGE_BYTES;
         }
         if (end > first) {
-            populate(batch, address + first, end - first);
-            cairn_batch_fill(batch, address + first, data + first, end - first);
+            fill_piece(batch, address + first, data + first, end - first);
         }
     }
 }
 
+/* The loader empties one window while the next is read. */
 static void fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
 {
     cairn_batch *batch = &restore->batch;
 
-    if (mapping->kind != CAIRN_MAPPING_OBJECT) {
-        populate(batch, start, end - start);
-    }
     for (uint64_t at = start, bytes = 0; at < end; at += bytes) {
+        const size_t begun = cairn_image_reader_is_empty(&restore->reader) ? cairn_batch_begin(batch) : 0;
         const unsigned char *data = NULL;
 
         bytes = end - at;
-        if (cairn_image_reader_is_empty(&restore->reader)) {
-            (void)cairn_batch_execute(batch);
-        }
         if (batch->status == CAIRN_OK) {
             batch->status = cairn_image_reader_next(&restore->reader, &data, &bytes, batch->error);
         }
-        if (batch->status != CAIRN_OK) {
+        if (!cairn_batch_await(batch, begun)) {
             return;
         }
         if (mapping->kind == CAIRN_MAPPING_OBJECT) {
             fill_nonzero(batch, at, data, bytes);
         } else {
-            cairn_batch_fill(batch, at, data, bytes);
+            fill_piece(batch, at, data, bytes);
         }
     }
 }

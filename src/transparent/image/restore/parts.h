@@ -43,6 +43,9 @@ uint64_t cairn_batch_descriptor(cairn_batch *batch, int fd);
 void cairn_batch_fill(cairn_batch *batch, uint64_t address, const void *data, size_t bytes);
 /* Sends the orders and waits for their execution. Returns whether all so far have succeeded. */
 bool cairn_batch_execute(cairn_batch *batch);
+/* The same in two steps, between which no order may be added. The first returns their number. */
+size_t cairn_batch_begin(cairn_batch *batch);
+bool cairn_batch_await(cairn_batch *batch, size_t count);
 /* Sends orders to which no reply comes. */
 bool cairn_batch_post(cairn_batch *batch);
 /* Creates the sockets for a new loader. The first is the owner's. */

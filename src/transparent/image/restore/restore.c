@@ -222,7 +222,7 @@ static void release(cairn_image_restore *restore)
     for (size_t i = 0; restore->objects != NULL && i < restore->image.object_count; i++) {
         cairn_close(&restore->objects[i]);
     }
-    free(restore->reader.buffer);
+    free(restore->reader.buffers);
     free(restore->origin.processes);
     free(restore->processes);
     free(restore->objects);
