@@ -29,8 +29,10 @@ endfunction()
 file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c)
 add_library(cairn_agent SHARED ${agent_files})
 cairn_without_sanitizers(cairn_agent)
+target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
 # A signal handler can resolve no symbol and allocate no thread-local storage.
 target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchronous-unwind-tables)
+set_source_files_properties(transparent/image/agent/writes/tally.c PROPERTIES COMPILE_OPTIONS -O3) # its hash
 target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs)
 target_link_libraries(cairn_agent PRIVATE -Wl,--no-as-needed Threads::Threads rt ${CMAKE_DL_LIBS})
 cairn_tool(cairn_agent cairn-agent)

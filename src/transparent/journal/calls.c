@@ -274,9 +274,6 @@ static bool decode_contents(jn_request *request, const uint64_t *a)
     case SYS_io_submit:
         submit(request, (int64_t)a[1], a[2]);
         break;
-    case SYS_truncate:
-        truncate_file(request, a[0], a[1]);
-        break;
     case SYS_ftruncate:
         jn_change_descriptor(request, fd, resize_to(a[1]), NULL);
         break;
@@ -312,6 +309,9 @@ static void decode_names(jn_request *request, const uint64_t *a)
         break;
     case JN_SYS_OPENAT2:
         open_file_how(request, fd, a[1], a[2]);
+        break;
+    case SYS_truncate:
+        truncate_file(request, a[0], a[1]);
         break;
     case SYS_mkdir:
     case SYS_mknod:
@@ -377,6 +377,11 @@ static void decode_names(jn_request *request, const uint64_t *a)
     }
 }
 
+static bool is_open(int number)
+{
+    return number == SYS_open || number == SYS_creat || number == SYS_openat || number == JN_SYS_OPENAT2;
+}
+
 void jn_decode(jn_request *request)
 {
     const jn_call *call = request->call;
@@ -387,7 +392,13 @@ void jn_decode(jn_request *request)
         lose_sight(request, "the program uses io_uring, which changes files without system calls");
     } else if (call->number == SYS_rt_sigaction) {
         install_handler(request, (int)call->arguments[0], call->arguments[1]);
+    } else if (jn_brings_descriptor(call->number)) {
+        jn_add_arrival(request->journal, call);
     } else if (!decode_contents(request, call->arguments)) {
+        if (is_open(call->number)) {
+            jn_add_arrival(request->journal, call);
+        }
+        jn_close_tallies(request->journal, NULL); /* a path may lead to any of their files */
         decode_names(request, call->arguments);
     }
 }

@@ -54,6 +54,7 @@ static void retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
 
+    jn_end_tallies(journal);
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
     jn_list_unsynced(journal);

@@ -41,6 +41,18 @@ bool jn_add_running(cairn_journal *journal, jn_running running)
     return added != NULL;
 }
 
+/* A write into a hole needs space too. */
+static bool may_be_short(cairn_journal *journal, const jn_known *file)
+{
+    const jn_files *files = &journal->disk.files;
+    const jn_range range = jn_range_of(&file->last);
+    jn_range data;
+    const int failure = files->find_data(files->context, file->path, range.from, &data);
+
+    jn_disk_forget(&journal->disk);
+    return failure != 0 || data.from > range.from || data.to < range.to;
+}
+
 /* Returns false if the call may still be running. */
 static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 {
@@ -52,10 +64,13 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         journal->waiting = has_returned ? call.thread : journal->waiting;
         journal->counters = has_returned ? now : journal->counters;
         const bool is_whole = now.calls == call.before.calls + 1 && now.bytes - call.before.bytes == call.bytes;
+        /* After a raw system call, further writes may have passed the filter. */
+        const bool is_hidden = now.calls > call.before.calls + 1;
 
-        outcome = is_whole ? JN_SUCCEEDED : JN_FELL_SHORT;
+        outcome = is_whole ? JN_SUCCEEDED : is_hidden ? JN_UNKNOWN : JN_FELL_SHORT;
         has_returned |= now.calls != call.before.calls;
-        if (now.calls != call.before.calls && now.bytes - call.before.bytes < call.bytes) {
+        if ((now.calls != call.before.calls && now.bytes - call.before.bytes < call.bytes) ||
+            (is_hidden && may_be_short(journal, &journal->recorder.known[call.file]))) {
             jn_check_short_write(journal, &journal->recorder.known[call.file]);
         }
     }

@@ -112,7 +112,9 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     int tries = 0;
 
     jn_thread_has_returned(journal, call->thread);
-    if (jn_memory_answer(&journal->channel, call) || jn_forks_answer(&journal->channel, call) ||
+    jn_end_arrival(journal, call->thread);
+    if (jn_answer_tallies(journal, call) || jn_memory_answer(&journal->channel, call) ||
+        jn_forks_answer(&journal->channel, call) ||
         (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
         return true;
     }
@@ -133,7 +135,9 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     const verdict found = meets_obstacle(journal, &request) ? HALT : commit(journal, &request);
 
     if (found == ALLOW) {
-        jn_channel_resume(&journal->channel, call);
+        if (!jn_open_tally(journal, call)) {
+            jn_channel_resume(&journal->channel, call);
+        }
     } else if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
         jn_writer_take_back(journal->writer, end);
     } else if (jn_channel_is_waiting(&journal->channel, call)) {
@@ -199,9 +203,11 @@ void *jn_serve(void *argument)
         (void)pthread_mutex_lock(&journal->lock);
 
         if (ready == 0) {
+            const bool is_writing = jn_close_idle_tallies(journal);
+
             jn_finish_calls(journal, false);
             jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
-            pause = pause < LAST_PAUSE_MS ? 2 * pause : pause;
+            pause = is_writing ? FIRST_PAUSE_MS : pause < LAST_PAUSE_MS ? 2 * pause : pause;
         }
         if (events[2].revents != 0) {
             (void)eventfd_read(journal->wake, &count);

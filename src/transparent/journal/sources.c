@@ -178,7 +178,7 @@ cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each eac
 
     return sources->uses[index] == JN_USE_NOTHING
                ? CAIRN_OK
-               : jn_read_entries(sources->directory, jn_name_of(source), &sources->headers[index],
+               : jn_read_tallied(sources->directory, jn_name_of(source), &sources->headers[index],
                                  source->is_distant && !source->is_ended, each, context, error);
 }
 

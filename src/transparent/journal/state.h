@@ -2,6 +2,7 @@
  *
  *   full.c      halts the journal when a full disk has cost the program a write
  *   running.c   the calls that have been resumed, until they are known to have returned
+ *   tallies.c   lets the agents count writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   changes.c   turns a change of a file or a name into entries
@@ -22,6 +23,7 @@
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
+#include "transparent/journal/store/tallies.h"
 #include "transparent/journal/temporary/temporary.h"
 
 #include <pthread.h>
@@ -65,6 +67,28 @@ typedef struct jn_deleted {
     uint64_t inode;
     bool writes;
 } jn_deleted;
+
+/* A call that may give a descriptor another file or other flags, and that may still be running. */
+typedef struct jn_arrival {
+    pid_t thread;
+    int number;
+} jn_arrival;
+
+typedef struct jn_tally {
+    enum { JN_TALLY_FREE, JN_TALLY_OPEN, JN_TALLY_PENDING } use; /* the last: closed during a write */
+    uint32_t file;
+    uint64_t seen; /* its end at the last look */
+} jn_tally;
+
+/* Of the present segment. */
+typedef struct jn_tallies {
+    cairn_tallies *table; /* NULL until an agent asks for it */
+    jn_tally items[CAIRN_TALLIES];
+    unsigned next;
+    jn_arrival *arrivals;
+    size_t arrival_count, arrival_capacity, arrivals_left; /* the last: by the last review */
+    bool has_unlisted;
+} jn_tallies;
 
 struct cairn_journal {
     cairn_journal_options options;
@@ -112,6 +136,7 @@ struct cairn_journal {
     size_t held_count, held_capacity;
     jn_running *running;
     size_t running_count, running_capacity;
+    jn_tallies tallies;
     char *data; /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
@@ -139,6 +164,21 @@ bool jn_add_running(cairn_journal *journal, jn_running running);
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
 void jn_finish_calls(cairn_journal *journal, bool all);
+
+/* tallies.c: the caller holds `lock`. */
+/* Returns false if the call is no request for the table. */
+bool jn_answer_tallies(cairn_journal *journal, const jn_call *call);
+/* After a call has been recorded: answers it with a tally, if it asks for one and may have it. */
+bool jn_open_tally(cairn_journal *journal, const jn_call *call);
+/* Before any other record of the file; NULL stands for all. */
+void jn_close_tallies(cairn_journal *journal, const jn_known *file);
+/* Closes those that are unused since the last call. Returns whether there are others. */
+bool jn_close_idle_tallies(cairn_journal *journal);
+/* The segment ends. The program is stopped or gone. */
+void jn_end_tallies(cairn_journal *journal);
+void jn_add_arrival(cairn_journal *journal, const jn_call *call);
+/* The thread makes a new call. */
+void jn_end_arrival(cairn_journal *journal, pid_t thread);
 
 /* sync.c: the caller holds `lock`. */
 /* A node is about to get the name `to`. A directory takes along what is in it, unless `from` is NULL. */

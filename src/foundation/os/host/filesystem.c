@@ -64,6 +64,12 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type)
     }
 }
 
+/* The upper layer of an overlay is ext4 or XFS as a rule. */
+bool cairn_fs_overwrites_in_place(uint32_t type)
+{
+    return type == 0xef53 || type == 0x58465342 || type == 0x794c7630 || type == CAIRN_FS_TMPFS;
+}
+
 /* NFS checks its cache of a directory's names when the directory is opened. */
 void cairn_fs_refresh(int base, const char *directory)
 {

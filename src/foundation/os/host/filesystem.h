@@ -23,6 +23,8 @@ typedef enum cairn_fs_kind {
 uint32_t cairn_fs_type(int fd);
 uint32_t cairn_fs_type_at(const char *path);
 cairn_fs_kind cairn_fs_kind_of(uint32_t type);
+/* Whether it is local, and needs no space to overwrite what a file has. */
+bool cairn_fs_overwrites_in_place(uint32_t type);
 /* Makes a client of NFS see the names that other hosts have changed in a directory. `base` is as
  * for openat(2). */
 void cairn_fs_refresh(int base, const char *directory);

@@ -229,6 +229,7 @@ cairn_interrupted cairn_continue_before_handler(ucontext_t *context, bool restar
     cairn_current_call.number = 0;
     cairn_is_watched = false;
     cairn_cut_result = 0;
+    cairn_gate_interrupt(context);
     interrupt(context, restarts);
     errno = error_number;
     return outer;

@@ -140,6 +140,8 @@ static void on_signal(int signal, siginfo_t *info, void *context)
 {
     if (info->si_code == SI_QUEUE) {
         const int error_number = errno;
+
+        cairn_gate_interrupt(context);
         const bool is_restored = stop((uint32_t)info->si_value.sival_int, context);
 
         if (is_restored) {

@@ -33,6 +33,8 @@
  *     proc.c       the contents of /proc            dlopen.c    $ORIGIN
  *     owners.c     other users and groups           broker.c    asks the keeper outside
  *
+ * writes/ lets writes pass the journal's filter, and has a map of its own.
+ *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
 #ifndef CAIRN_IMAGE_AGENT_PARTS_H
@@ -215,6 +217,11 @@ void cairn_state_restore_thread(const cairn_thread_state *thread);
 /* timers.c: returns what cannot be saved, or NULL. They are restored when all threads exist. */
 const char *cairn_timers_save(void);
 void cairn_timers_restore(void);
+
+/* gate.c: first in the handler of a cut, and before each handler of the program. */
+void cairn_gate_interrupt(ucontext_t *context);
+/* tally.c: while all threads are stopped. No image has the journal's table. */
+void cairn_tallies_drop(void);
 
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_tree_control *control);

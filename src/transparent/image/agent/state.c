@@ -151,6 +151,7 @@ static uint64_t save_process(void)
     refuse(cairn_settings_save(NULL));
     cairn_frames_save();
     cairn_paths_save();
+    cairn_tallies_drop();
     cairn_clocks_save();
     refuse(cairn_system_v_save());
     pending_count = 0;

@@ -254,21 +254,6 @@ CAIRN_WRAPPER ssize_t recvfrom(int fd, void *data, size_t bytes, int flags, __SO
     return CAIRN_NAMED(SYS_recvfrom, fd, data, CAIRN_NEXT(recvfrom)(fd, data, bytes, flags, address, length));
 }
 
-CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
-{
-    return CAIRN_NAMED(SYS_recvmsg, fd, message, CAIRN_NEXT(recvmsg)(fd, message, flags));
-}
-
-CAIRN_WRAPPER ssize_t write(int fd, const void *data, size_t bytes)
-{
-    return CAIRN_NAMED(SYS_write, fd, data, CAIRN_NEXT(write)(fd, data, bytes));
-}
-
-CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
-{
-    return CAIRN_NAMED(SYS_writev, fd, parts, CAIRN_NEXT(writev)(fd, parts, count));
-}
-
 CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
 {
     return CAIRN_NAMED(SYS_sendto, fd, data, CAIRN_NEXT(send)(fd, data, bytes, flags));

@@ -29,9 +29,40 @@ bool jn_size_follows(const jn_entry *change, uint64_t size)
         return size == change->offset || (!done && size == change->size);
     }
     const uint64_t end = jn_max(change->size, change->offset + change->length);
-    const bool is_partial = size > change->size && size < end && ((flags & JN_DIGEST) == 0 || size % JN_SECTOR == 0);
+    const bool is_plain = (flags & JN_DIGEST) != 0 || (jn_is_pending(change) && change->mtime != JN_RUN_FELL_SHORT);
+    const bool is_partial = size > change->size && size < end && (!is_plain || size % JN_SECTOR == 0);
 
     return size == end || (!done && (size == change->size || is_partial));
+}
+
+jn_entry jn_run_counted(const jn_entry *first, const jn_run *run)
+{
+    jn_entry counted = *first;
+
+    counted.flags = run->length > 0 ? first->flags | JN_DIGEST | JN_DONE : first->flags & ~(uint32_t)JN_DIGEST;
+    counted.length = run->length;
+    counted.digest = run->digest;
+    counted.mtime = run->time;
+    return counted;
+}
+
+jn_entry jn_run_pending(const jn_entry *counted, const jn_run *run)
+{
+    const uint64_t end = counted->offset + counted->length;
+
+    return (jn_entry){.kind = JN_CHANGE,
+                      .flags = counted->flags & ~(uint32_t)(JN_DIGEST | JN_DONE | JN_MIXED),
+                      .stamp = counted->stamp,
+                      .node = counted->node,
+                      .offset = end,
+                      .length = run->pending,
+                      .size = jn_max(counted->size, end),
+                      .mtime = run->time};
+}
+
+bool jn_is_pending(const jn_entry *change)
+{
+    return (change->flags & (JN_WRITE | JN_DONE | JN_SETTLED)) == JN_WRITE && change->mtime != 0;
 }
 
 void jn_sample(uint64_t size, uint64_t limit, jn_range parts[static 2])

@@ -319,6 +319,34 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
     }
 }
 
+/* No byte behind the write may be one that is yet to be saved. A run does not see the file's size,
+ * so it cannot follow the appends of others; nor its path, which is the id of some files. */
+bool jn_may_run(const jn_known *known)
+{
+    const jn_entry *last = &known->last;
+    const uint32_t shared_end = JN_APPEND | JN_RESIZED_BY_OTHER;
+    jn_range gap;
+
+    return known->unfinished == 1 && !known->last_stays && !known->is_by_path && known->last_place != 0 &&
+           (last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED)) == JN_WRITE &&
+           (last->flags & shared_end) != shared_end && last->offset <= jn_min(last->size, JN_RUN_OFFSET_MAX) &&
+           !jn_ranges_gap(&known->changed, (jn_range){last->offset, known->floor}, &gap);
+}
+
+void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run)
+{
+    jn_known *known = &recorder->known[file];
+
+    known->last = jn_run_counted(&known->last, run);
+    rewrite_last(recorder, known);
+    if (run->pending > 0) {
+        known->unfinished_bytes = run->pending;
+        put_change(recorder, known, jn_run_pending(&known->last, run), true);
+    } else {
+        jn_finish(recorder, file, JN_UNKNOWN);
+    }
+}
+
 static void settle(jn_recorder *recorder, jn_known *known)
 {
     const jn_files *files = recorder->files;

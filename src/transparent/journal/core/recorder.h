@@ -80,6 +80,11 @@ bool jn_knows_id(const jn_recorder *recorder, const jn_state *state);
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file);
 /* The call has returned. */
 void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome);
+/* Whether the file's newest change, a write that is yet to be made, may become a run (entry.h). */
+bool jn_may_run(const jn_known *known);
+/* In place of jn_finish, and before any other change of the file. If a write is pending, jn_finish
+ * is still due for that. */
+void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run);
 /* Records the size and time of files on which no call is running. `remote`: on network file systems
  * too, where it flushes them. */
 void jn_settle(jn_recorder *recorder, bool remote);

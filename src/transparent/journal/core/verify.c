@@ -166,7 +166,8 @@ static bool review_writers(review *r, bool is_chain)
 
         era = era == 0 && entry->kind == JN_CHANGE ? item->era : era;
         if (entry->kind == JN_CHANGE && item->era == era && jn_table_get(&seen, source->rank, 0) == 0) {
-            ok = jn_table_set(&seen, source->rank, 0, 1) || jn_no_memory(r->plan);
+            /* A pending write has not seen the size, so the run before it counts too. */
+            ok = jn_is_pending(entry) || jn_table_set(&seen, source->rank, 0, 1) || jn_no_memory(r->plan);
             all_settled = all_settled && is_settled(entry);
             appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
         }
@@ -216,9 +217,10 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
 
         if (entry->kind == JN_CHANGE) {
             const bool is_exact = is_settled(entry) && !has(entry, JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER);
+            const uint64_t began = jn_max(entry->stamp, is_settled(entry) ? 0 : (uint64_t)entry->mtime); /* a run */
 
             seen = is_exact ? jn_later(seen, entry->mtime) : seen;
-            called = jn_later(called, (int64_t)jn_min(entry->stamp, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
+            called = jn_later(called, (int64_t)jn_min(began, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
         }
     }
     if ((r->flags & (JN_UNTIMED | JN_MAPPED)) != 0 || r->is_too_long || state->mtime < entry_at(r, 0)->mtime ||

@@ -1,6 +1,7 @@
 #include "transparent/journal/intercept/filter.h"
 
 #include "foundation/base/array.h"
+#include "transparent/image/tallies.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,15 +28,20 @@
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
 #define IF(is_on, call) ((is_on) ? (call) : JN_X32_BIT) /* no call with that bit gets so far */
+#define LOAD_MARK       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args) + sizeof(uint32_t))
+#define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
 static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks)
 {
+    const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
     /* clang-format off */
     struct sock_filter rules[] = {
         LOAD(arch), IS(AUDIT_ARCH_X86_64, 1, 0), STOP,
         LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(JN_X32_BIT, 0, 1), STOP,
-        ALWAYS(SYS_write), ALWAYS(SYS_writev), ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
+        IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
+            LOAD_MARK, IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
+        ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
         IS(SYS_openat, 0, 4), LOAD(args[2]), HAS(WRITES, 0, 1), STOP, ALLOW,
         IS(SYS_open, 0, 4), LOAD(args[1]), HAS(WRITES, 0, 1), STOP, ALLOW,
         IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
@@ -47,6 +53,10 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
          * kernel. */
         IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
+        IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK, IS(CAIRN_MARK_RECEIVE, 1, 0), STOP, ALLOW,
+        IS(IF(stops_arrivals, SYS_fcntl), 0, 6),
+            LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
+        ARRIVAL(SYS_recvmmsg) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
     };
     /* clang-format on */
@@ -58,13 +68,19 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
     return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
 }
 
-int jn_filter_with_listener(bool stops_queries, bool stops_vforks)
+bool jn_brings_descriptor(int number)
 {
-    const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE,
-                                 stops_queries, stops_vforks);
+#define OR_IS(call) || number == (call)
+    return number == SYS_fcntl || number == SYS_recvmsg || number == SYS_recvmmsg JN_DESCRIPTOR_CALLS(OR_IS);
+}
+
+int jn_filter_with_listener(bool is_own, bool stops_vforks)
+{
+    const int listener =
+        install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, is_own, stops_vforks);
 
     return listener < 0 && errno == EINVAL
-               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, stops_queries, stops_vforks)
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks)
                : listener;
 }
 

@@ -12,6 +12,7 @@ enum {
     JN_SYS_IO_URING_ENTER = 426,
     JN_SYS_CLONE3 = 435,
     JN_SYS_OPENAT2 = 437,
+    JN_SYS_PIDFD_GETFD = 438,
     JN_SYS_FCHMODAT2 = 452,
     JN_SYS_SETXATTRAT = 463
 };
@@ -29,7 +30,15 @@ enum {
     X(SYS_chmod) X(SYS_fchmod) X(SYS_fchmodat) X(JN_SYS_FCHMODAT2)                                                     \
     X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(JN_SYS_SETXATTRAT) X(SYS_bind)                                 \
     X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
+
+/* The calls that can give a number a file for writing, but for the opens, recvmsg, recvmmsg and
+ * fcntl, which also changes O_APPEND. They are stopped where agents may remember descriptors (image/tallies.h). */
+#define JN_DESCRIPTOR_CALLS(X)                                                                                         \
+    X(SYS_dup) X(SYS_dup2) X(SYS_dup3) X(JN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)
 /* clang-format on */
+
+/* Of a call that the filter has stopped. */
+bool jn_brings_descriptor(int number);
 
 /* A call that waits for the journal, laid out as the kernel's seccomp_notif. The messages between
  * the journal and cairn-tracer have this form too. */
@@ -60,9 +69,10 @@ enum {
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
  * set. */
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
- * `stops_queries`: also calls that only read the action of a signal (actions.h).
+ * `is_own`: for the journal's own process, which has no agent. It also stops calls that only read the
+ * action of a signal (actions.h), and none that only bring a descriptor.
  * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h). */
-int jn_filter_with_listener(bool stops_queries, bool stops_vforks);
+int jn_filter_with_listener(bool is_own, bool stops_vforks);
 /* The calls stop for the thread's tracer. */
 int jn_filter_with_tracer(void);
 

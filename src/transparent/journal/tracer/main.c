@@ -88,6 +88,23 @@ static bool is_ready(pid_t thread, int fd)
     return ready;
 }
 
+static bool is_nonblocking(pid_t thread, int fd)
+{
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "fdinfo/%d", fd);
+    char *text = cairn_proc_read(thread, name, NULL);
+    const char *at = text != NULL ? strstr(text, "flags:\t") : NULL;
+    uint64_t flags = 0;
+
+    /* Read as hexadecimal, each octal digit takes four bits. */
+    const bool is_read = at != NULL && cairn_take_text(&at, "flags:\t") && cairn_take_hex(&at, &flags);
+
+    _Static_assert(O_NONBLOCK == 04000, "the digits below");
+    free(text);
+    return is_read && (flags & 0x4000U) != 0;
+}
+
 /* Whether the call could not have been interrupted without the filter. */
 static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
 {
@@ -102,6 +119,12 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
         return ((r->orig_rax == SYS_open ? r->rsi : r->rdx) & (O_CREAT | O_TRUNC | O_RDWR)) != 0;
     case SYS_ioctl:
         return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
+    case SYS_fcntl:
+        return (int)r->rsi == F_DUPFD || (int)r->rsi == F_DUPFD_CLOEXEC || (int)r->rsi == F_SETFL;
+    case SYS_recvmsg:
+    case SYS_recvmmsg:
+        return ((r->orig_rax == SYS_recvmsg ? r->rdx : r->r10) & MSG_DONTWAIT) != 0 ||
+               is_nonblocking(thread, (int)r->rdi);
     case SYS_mmap:
     case SYS_vfork:
     case SYS_clone:
@@ -109,6 +132,7 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
     case SYS_rt_sigaction:
 #define CASE(call) case call:
         JN_FILE_CALLS(CASE)
+        JN_DESCRIPTOR_CALLS(CASE)
         return true;
     default:
         return false;

@@ -1,0 +1,64 @@
+/* stdio calls glibc's own `write`, which no wrapper can hide. But it does so through a table of
+ * functions, in which this file replaces one entry. No code is changed, and where the table is not
+ * as expected, the journal's listener gets these writes. */
+#include "transparent/image/agent/writes/writes.h"
+
+#include <linux/futex.h>
+#include <stdio.h>
+#include <sys/mman.h>
+
+#define PAGE_BYTES      4096U
+#define WRITE_ENTRY     15
+#define NO_CANCELLATION 2 /* in _flags2: the mode "c" of fopen */
+
+/* NOLINTBEGIN(readability-identifier-naming): glibc's */
+ssize_t _IO_file_write(FILE *stream, const void *data, ssize_t bytes);
+extern void *_IO_file_jumps[], *_IO_wfile_jumps[];
+/* NOLINTEND(readability-identifier-naming) */
+
+/* Returns how much was written. glibc's own function makes the rest of a short write. */
+static ssize_t write_stream(FILE *stream, const void *data, ssize_t bytes)
+{
+    const struct iovec part = {(void *)data, (size_t)bytes};
+    long done = 0;
+
+    if (bytes <= 0 || (stream->_flags2 & NO_CANCELLATION) != 0 ||
+        !cairn_write_try(&(cairn_write){SYS_write, stream->_fileno, &part, 1, 0, part.iov_len}, &done)) {
+        return CAIRN_NEXT(_IO_file_write)(stream, data, bytes);
+    }
+    if (cairn_agent_result(done) < 0) {
+        stream->_flags |= _IO_ERR_SEEN;
+        return 0;
+    }
+    stream->_offset += stream->_offset >= 0 ? done : 0;
+    return done == bytes ? done : done + CAIRN_NEXT(_IO_file_write)(stream, (const char *)data + done, bytes - done);
+}
+
+/* The kernel adds 0 to the word. */
+static bool is_writable(void *word)
+{
+    return CAIRN_SYSTEM_CALL(SYS_futex, word, FUTEX_WAKE_OP_PRIVATE, 0, 0, word,
+                             FUTEX_OP(FUTEX_OP_ADD, 0, FUTEX_OP_CMP_EQ, 0)) >= 0;
+}
+
+static void redirect(void **functions)
+{
+    if (functions == NULL || functions[WRITE_ENTRY] != (void *)CAIRN_NEXT(_IO_file_write)) {
+        return;
+    }
+    void **entry = &functions[WRITE_ENTRY];
+    const uintptr_t page = (uintptr_t)entry / PAGE_BYTES * PAGE_BYTES;
+
+    if (is_writable((void *)entry)) {
+        *entry = (void *)write_stream;
+    } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
+        *entry = (void *)write_stream;
+        (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, PAGE_BYTES, PROT_READ);
+    }
+}
+
+void cairn_stdio_redirect(void)
+{
+    redirect(*CAIRN_NEXT(_IO_file_jumps));
+    redirect(*CAIRN_NEXT(_IO_wfile_jumps));
+}

@@ -1,0 +1,220 @@
+/* Decides the way of each write. One to a pipe, a socket or a device passes the filter. One to a
+ * file passes if a tally counts it, and otherwise asks the journal for one.
+ *
+ * A thread remembers what its descriptors are for one epoch. Closing one needs no notice: its
+ * number can lead to a file again only by a call that the filter stops, or by recvmsg here. */
+#include "transparent/image/agent/writes/writes.h"
+#include "transparent/image/agent/continue.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define REMEMBERED     64U
+#define DESCRIPTOR_MAX (1 << 22)
+/* A longer write would fill a tally so soon that hashing it twice costs more than the listener. */
+#define COUNTED_MAX (CAIRN_TALLY_BYTES / 4)
+
+/* What a descriptor is, if not a file with the tally of this index. */
+enum { UNCOUNTED_FILE = CAIRN_TALLIES, NO_FILE, UNKNOWN, APPENDS = 128 /* is added */ };
+
+static bool is_enabled;
+
+/* One word each, since a signal handler may write too: the epoch, the descriptor, what it is. */
+static _Thread_local volatile uint64_t remembered[REMEMBERED];
+/* The journal learns the result of a write from the thread's counters, at its next call. No write
+ * may pass before that. */
+static _Thread_local volatile bool owes_result;
+
+ssize_t __write(int fd, const void *data, size_t bytes); // NOLINT(readability-identifier-naming): glibc's
+
+/* A library between the agent and the C library, such as a profiler of files, must see all writes. */
+__attribute__((constructor)) static void start(void)
+{
+    const int error_number = errno;
+
+    is_enabled = cairn_agent_attach() != NULL && CAIRN_NEXT(write) == CAIRN_NEXT(__write);
+    if (is_enabled) {
+        cairn_stdio_redirect();
+    }
+    errno = error_number;
+}
+
+/* Asking for times would make the kernel keep finer ones, which doubles the cost of a write. */
+static unsigned examine(int fd, bool *is_lasting)
+{
+    struct statx about = {0};
+
+    if (CAIRN_SYSTEM_CALL(SYS_statx, fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO | STATX_NLINK,
+                          &about) != 0) {
+        return UNKNOWN;
+    }
+    if (!S_ISREG(about.stx_mode) || about.stx_nlink == 0) {
+        *is_lasting = !S_ISREG(about.stx_mode); /* any process may give a file a name */
+        return NO_FILE;
+    }
+    const unsigned index = cairn_tally_find(makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino);
+
+    *is_lasting = true;
+    return index + ((CAIRN_SYSTEM_CALL(SYS_fcntl, fd, F_GETFL) & O_APPEND) != 0 ? APPENDS : 0);
+}
+
+/* A child of vfork has descriptors of its own, but its parent's memory. */
+static unsigned classify(int fd, cairn_write_moment *moment)
+{
+    volatile uint64_t *word = &remembered[(unsigned)fd % REMEMBERED];
+    bool is_lasting = false;
+
+    moment->interruptions = cairn_interruptions;
+    moment->epoch = cairn_tallies_epoch();
+    const uint64_t key = moment->epoch << 16U | (unsigned)fd / REMEMBERED;
+    const uint64_t found = *word;
+    const bool is_stable = (moment->epoch & 1U) != 0;
+
+    if (is_stable && found >> 8U == key) {
+        return found & UINT8_MAX;
+    }
+    const unsigned kind = examine(fd, &is_lasting);
+
+    if (!is_stable) {
+        cairn_tallies_miss(kind % APPENDS <= UNCOUNTED_FILE);
+    } else if (is_lasting && CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid &&
+               cairn_interruptions == moment->interruptions) {
+        *word = key << 8U | kind;
+    }
+    return kind;
+}
+
+static long pass(const cairn_write *call, uint64_t interruptions)
+{
+    int type;
+
+    (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &type); /* it may wait for ever */
+    const long result = cairn_gate_write(call, CAIRN_MARK_PASS, interruptions);
+
+    (void)pthread_setcanceltype(type, NULL);
+    return result;
+}
+
+static bool is_countable(const cairn_write *call)
+{
+    return call->bytes > 0 && call->bytes <= COUNTED_MAX;
+}
+
+static long write_unseen(const cairn_write *call, unsigned *kind)
+{
+    cairn_write_moment moment;
+    const unsigned found = classify(call->fd, &moment);
+
+    *kind = found % APPENDS;
+    moment.appends = found >= APPENDS;
+    if (owes_result) {
+        return CAIRN_NOT_MADE;
+    }
+    if (*kind == NO_FILE) {
+        return pass(call, moment.interruptions);
+    }
+    if (*kind >= UNCOUNTED_FILE || !is_countable(call)) {
+        return CAIRN_NOT_MADE;
+    }
+    pthread_testcancel();
+    const long result = cairn_tally_write(*kind, call, moment);
+
+    owes_result = result != CAIRN_NOT_MADE && result != (long)call->bytes;
+    return result;
+}
+
+static long ask(const cairn_write *call, unsigned *kind)
+{
+    pthread_testcancel();
+    const long result = cairn_gate_write(call, CAIRN_MARK_ASK, cairn_interruptions);
+
+    if (result != CAIRN_TALLY_OPENED) {
+        owes_result = true;
+        return result;
+    }
+    owes_result = false;
+    return write_unseen(call, kind);
+}
+
+bool cairn_write_try(const cairn_write *call, long *result)
+{
+    unsigned kind = UNKNOWN;
+
+    if (!is_enabled || call->fd < 0 || call->fd >= DESCRIPTOR_MAX) {
+        return false;
+    }
+    *result = write_unseen(call, &kind);
+    if (*result == CAIRN_NOT_MADE && kind <= UNCOUNTED_FILE && is_countable(call) && cairn_tallies_are_mapped()) {
+        *result = ask(call, &kind);
+    }
+    if (*result == CAIRN_NOT_MADE) {
+        owes_result = kind != NO_FILE;
+    }
+    return *result != CAIRN_NOT_MADE;
+}
+
+/* ---------------------------------------------------------------- the wrappers */
+
+static bool try_bytes(long number, int fd, const struct iovec *part, off_t offset, long *result)
+{
+    return cairn_write_try(&(cairn_write){number, fd, part, 1, offset, part->iov_len}, result);
+}
+
+CAIRN_WRAPPER ssize_t write(int fd, const void *data, size_t bytes)
+{
+    long result;
+
+    return try_bytes(SYS_write, fd, &(struct iovec){(void *)data, bytes}, 0, &result)
+               ? cairn_agent_result(result)
+               : CAIRN_NAMED(SYS_write, fd, data, CAIRN_NEXT(write)(fd, data, bytes));
+}
+
+CAIRN_WRAPPER ssize_t pwrite64(int fd, const void *data, size_t bytes, off64_t offset)
+{
+    long result;
+
+    return try_bytes(SYS_pwrite64, fd, &(struct iovec){(void *)data, bytes}, offset, &result)
+               ? cairn_agent_result(result)
+               : CAIRN_NEXT(pwrite64)(fd, data, bytes, offset);
+}
+
+CAIRN_WRAPPER ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset) __attribute__((alias("pwrite64")));
+
+CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    cairn_write call = {.number = SYS_writev, .fd = fd, .parts = parts, .count = count};
+    const bool is_valid = count > 0 && count <= IOV_MAX && cairn_is_readable(parts, (size_t)count * sizeof *parts);
+    long result;
+
+    for (int i = 0; is_valid && i < count; i++) {
+        call.bytes += parts[i].iov_len < INT32_MAX ? parts[i].iov_len : INT32_MAX;
+    }
+    return is_valid && cairn_write_try(&call, &result)
+               ? cairn_agent_result(result)
+               : CAIRN_NAMED(SYS_writev, fd, parts, CAIRN_NEXT(writev)(fd, parts, count));
+}
+
+/* The filter stops the other ways to receive a descriptor. */
+CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+{
+    const long rest[] = {(long)message, flags, 0};
+    long result = CAIRN_NOT_MADE;
+    int type;
+
+    if (is_enabled) {
+        (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &type);
+        result = cairn_gate_call(SYS_recvmsg, CAIRN_MARK_RECEIVE, fd, rest, cairn_interruptions);
+        (void)pthread_setcanceltype(type, NULL);
+    }
+    if (result == CAIRN_NOT_MADE) {
+        return CAIRN_NAMED(SYS_recvmsg, fd, message, CAIRN_NEXT(recvmsg)(fd, message, flags));
+    }
+    if (result >= 0 && message->msg_controllen > 0) {
+        cairn_tallies_advance();
+    }
+    return cairn_agent_result(result);
+}

@@ -1,0 +1,61 @@
+/* Lets the C library's writes pass the journal's filter (image/tallies.h).
+ *
+ *     gate.c      the one instruction that makes marked calls
+ *     tally.c     the journal's table, and the writes that it counts
+ *     writes.c    the wrappers; what each descriptor is
+ *     stdio.c     leads stdio here
+ *
+ * All of it is async-signal-safe. */
+#ifndef CAIRN_IMAGE_AGENT_WRITES_H
+#define CAIRN_IMAGE_AGENT_WRITES_H
+
+#include "transparent/image/agent/parts.h"
+#include "transparent/image/tallies.h"
+
+#include <sys/uio.h>
+
+#define CAIRN_NOT_MADE (-4001) /* in place of a call's result */
+
+typedef struct cairn_write {
+    long number;
+    int fd;
+    const struct iovec *parts; /* readable; one, unless the call is writev */
+    int count;
+    off_t offset; /* of pwrite64 */
+    uint64_t bytes;
+} cairn_write;
+
+/* What a thread had seen before it examined a descriptor. Its findings hold while both are the
+ * same. */
+typedef struct cairn_write_moment {
+    uint64_t interruptions, epoch;
+    bool appends; /* a finding: it is a file with O_APPEND */
+} cairn_write_moment;
+
+/* gate.c: counts the cuts, and the program's signal handlers. */
+extern _Thread_local volatile uint64_t cairn_interruptions;
+
+/* These make a call with a mark, unless the thread has been interrupted since it read that
+ * count. They return what the kernel does, or CAIRN_NOT_MADE. */
+long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3], uint64_t interruptions);
+long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions);
+
+/* tally.c: the table's epoch, continued over all tables. It is even while there is none. */
+uint64_t cairn_tallies_epoch(void);
+bool cairn_tallies_are_mapped(void);
+/* A call that the filter has not stopped has brought descriptors. */
+void cairn_tallies_advance(void);
+/* A write has found the epoch even. After many, the process asks the journal for the table. */
+void cairn_tallies_miss(bool is_file);
+/* Returns the index of a file's tally, or CAIRN_TALLIES. */
+unsigned cairn_tally_find(uint64_t device, uint64_t inode);
+/* Makes the write and counts it, or returns CAIRN_NOT_MADE. */
+long cairn_tally_write(unsigned index, const cairn_write *call, cairn_write_moment moment);
+
+/* writes.c: false if the C library is to make the call. Otherwise *result is the kernel's. */
+bool cairn_write_try(const cairn_write *call, long *result);
+
+/* stdio.c */
+void cairn_stdio_redirect(void);
+
+#endif
