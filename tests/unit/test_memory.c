@@ -107,7 +107,7 @@ static void margins(void)
 {
     put("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 4194304 kB\nDirty: 1048576 kB\n");
     CU_ASSERT(spare_for(4).resident == (3072 - 1024 - 64) * MIB && !spare_for(4).is_short);
-    CU_ASSERT(spare_for(4).mappable == UINT64_MAX);
+    CU_ASSERT(spare_for(4).mappable == UINT64_MAX && spare_for(4).is_tight);
     CU_ASSERT(spare_for(64).step * 64 == 512 * MIB);
     put("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 1048576 kB\n");
     CU_ASSERT(spare_for(4).resident == 0 && !spare_for(4).is_short);

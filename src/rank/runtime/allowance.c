@@ -146,7 +146,7 @@ cairn_memory_supply cairn_allowance_supply(void)
     }
     if (now >= atomic_load(&own.supply_until)) {
         const cairn_memory_spare spare = read_spare();
-        const bool is_plentiful = spare.resident > own.plenty && spare.mappable == UINT64_MAX;
+        const bool is_plentiful = spare.resident > own.plenty && !spare.is_tight && spare.mappable == UINT64_MAX;
 
         atomic_store(&own.supply, spare.is_short ? CAIRN_MEMORY_SHORT
                                   : is_plentiful ? CAIRN_MEMORY_PLENTIFUL

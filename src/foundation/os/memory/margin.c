@@ -21,6 +21,7 @@ cairn_memory_spare cairn_memory_spare_of(const cairn_memory_bounds *bounds, uint
             (bound->limit / GROWTH_SHARE) + smaller(users * WRITER_BYTES, bound->limit / WRITERS_SHARE);
         const uint64_t rest = bound->left > margin ? bound->left - margin : 0;
 
+        spare.is_tight = spare.is_tight || bound->left < bound->limit / 3;
         spare.is_short = spare.is_short || bound->left < margin / 2;
         if (bound->kind == CAIRN_BOUND_RESIDENT) {
             /* If all ranks take the last step at the same moment, they use a quarter of the margin. */

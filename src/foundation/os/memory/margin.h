@@ -8,6 +8,7 @@ typedef struct cairn_memory_spare {
     uint64_t mappable; /* what one rank may map in addition */
     uint64_t resident; /* what all ranks together may make resident in addition */
     uint64_t step;     /* so much of that may every rank take at once, without looking again */
+    bool is_tight;     /* two thirds of a limit are in use */
     bool is_short;     /* half of a margin is used up */
 } cairn_memory_spare;
 
