@@ -3,9 +3,11 @@
  *   hungry GATE LATER_MIB MIB...
  *
  * Rank R fills the R-th MIB (or the last) with numbers that do not compress, and changes them all
- * the time. When GATE.grow exists, every rank takes LATER_MIB more as scratch space. When GATE
- * exists, the job checks every number, prints "whole", and ends. */
+ * the time. When GATE.grow exists, every rank takes LATER_MIB more as scratch space. SIGURG
+ * does the same, and is forgotten by a rollback. When GATE exists, the job checks every number,
+ * prints "whole", and ends. */
 #include <mpi.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -21,6 +23,12 @@ enum { GROW = 1, END = 2 };
 
 static uint64_t step, words, *field;
 static char *volatile scratch;
+static volatile sig_atomic_t is_urged;
+
+static void urge(int signal)
+{
+    is_urged = signal;
+}
 
 static void *allocate(size_t bytes)
 {
@@ -83,7 +91,7 @@ static void compute(const char *gate, int rank, size_t later)
             (void)fputs("computing\n", stderr);
             has_begun = true;
         }
-        if ((orders & GROW) != 0 && later > 0 && scratch == NULL) {
+        if (((orders & GROW) != 0 || is_urged) && later > 0 && scratch == NULL) {
             scratch = memset(allocate(later), 1, later);
             (void)fprintf(stderr, "rank %d has grown\n", rank);
         }
@@ -99,6 +107,7 @@ int main(int argc, char **argv)
     int rank = 0;
     int all = 0;
 
+    (void)signal(SIGURG, urge);
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     words = strtoull(argv[3 + rank < argc ? 3 + rank : argc - 1], NULL, 10) << 17;

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# memory.sh in a guest: under control groups of version 2, with memory.max and with memory.high, and
+# on a host that has no limit but its own memory.
+# long
+# alone
+# timeout: 2400
+# shellcheck source=tests/sites/common.sh
+. "$(dirname "$0")/common.sh"
+# shellcheck source=tests/sites/vm/cluster.sh
+. "$(dirname "$0")/vm/cluster.sh"
+limit=300
+
+# sections 'VARIABLE=VALUE...' SECTION...
+sections() {
+    echo "${*:2} $1"
+    vm_root a "export CAIRN_BUILD=$build TMPDIR=/disk/local $1; bash $shared/tests/sites/memory.sh ${*:2}" ||
+        fail "$*"
+}
+
+vm_files=(tests/preload_gate.so)
+vm_boot a
+(cd "$top" && cp --parents -t "$shared" tests/{heartbeats,mpi/common.sh} tests/sites/{common,memory,memory_common}.sh)
+chmod -R a+rX "$shared/tests"
+vm_root a 'echo +memory >/sys/fs/cgroup/cgroup.subtree_control' || give_up "the guest has no memory controller"
+sections MEMORY_FILE=memory.max small grows killed
+sections MEMORY_FILE=memory.high small
+sections '' whole_host
+vm_cost
+report
