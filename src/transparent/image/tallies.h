@@ -9,10 +9,10 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* The kernel ignores the upper half of a descriptor's argument, and the filter reads a mark there. */
+/* The kernel ignores the upper half of an argument of type int, and the filter reads a mark there: in the descriptor, or the signal. */
 #define CAIRN_MARK_PASS    0xca1a55edU /* write, writev and pwrite64 are not stopped */
-#define CAIRN_MARK_ASK     0xca1a55eeU /* they are, and the journal may open a tally instead of resuming */
-#define CAIRN_MARK_RECEIVE 0xca1a55efU /* recvmsg is not stopped */
+#define CAIRN_MARK_AGENT   0xca1a55efU /* nor are openat, mmap, recvmsg and rt_sigaction */
+#define CAIRN_MARK_ASK     0xca1a55eeU /* a write is, and the journal may open a tally for it */
 #define CAIRN_TALLY_OPENED (-4000)     /* the result of a call that was not made for that reason */
 
 /* fchmod(CAIRN_TALLIES_REQUEST, CAIRN_TALLIES_VERSION) fails, or returns the three numbers in the
@@ -59,6 +59,11 @@ typedef struct cairn_tallies {
 } cairn_tallies;
 
 _Static_assert(sizeof(cairn_tallies) == 8192, "the stored layout");
+
+static inline uint64_t cairn_marked(uint32_t mark, int argument)
+{
+    return (uint64_t)mark << 32U | (uint32_t)argument;
+}
 
 static inline unsigned cairn_tally_side(uint64_t state)
 {

@@ -56,7 +56,15 @@ else
     expect_text "$err" "has bypassed Cairn's MPI library" "a replaced LD_PRELOAD"
 fi
 
-# Nor must a lookup in libmpi itself, before or after a restore.
+# Commands that cannot call MPI start without it, and pass it on to those that can.
+fresh
+run_transparent -n 2 --interval off -- \
+    sh -c "/bin/cat /proc/self/maps >maps && /bin/sh -c '/usr/bin/env >env && /usr/bin/env $messages clean'"
+expect_cases "behind plain commands" clean
+expect_no_text "$work/maps" 'libmpi' "a plain command"
+expect_text "$work/env" '^LD_PRELOAD=/[^:]*/libcairn-remote.so:/[^:]*/libcairn-agent.so$' "a plain command"
+
+# A lookup in libmpi itself must not make lone ranks, before or after a restore.
 fresh
 lookup=$(reachable "$build/tests/plain_lookup")
 begin_transparent -n 2 --spares 1 --interval off -- "$lookup" MPI_Init go

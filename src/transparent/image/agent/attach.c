@@ -112,16 +112,18 @@ bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
     return address > 0;
 }
 
+/* It is no file, so the journal need not see these calls. */
 static cairn_tree_control *map_control(int32_t keeper)
 {
     char path[32];
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD),
+                                      cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
 
     if (fd < 0) {
         return NULL;
     }
-    const long address =
-        CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_tree_control), PROT_READ | PROT_WRITE, MAP_SHARED, fd);
+    const long address = CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_tree_control), PROT_READ | PROT_WRITE, MAP_SHARED,
+                                           cairn_marked(CAIRN_MARK_AGENT, (int)fd));
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
     cairn_tree_control *control = address < 0 ? NULL : (cairn_tree_control *)address;
     if (control != NULL && control->version != CAIRN_CONTROL_VERSION) {

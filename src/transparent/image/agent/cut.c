@@ -172,7 +172,7 @@ void cairn_cut_claim(void)
     if (cairn_shown_process.entry != 0 && CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, NULL, &old, 8) == 0 &&
         old.handler != action.handler) {
         library_action = old;
-        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, &action, NULL, 8);
+        (void)cairn_agent_set_action(CAIRN_CUT_SIGNAL, &action, NULL);
     }
 }
 

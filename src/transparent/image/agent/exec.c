@@ -16,8 +16,7 @@ static cairn_kernel_action ignore_signal(void)
     if (cairn_agent_pid() != cairn_self.pid) { /* a child of vfork, whose program may have no agent */
         cairn_introduce(false);
     }
-    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, &(cairn_kernel_action){.handler = (uint64_t)SIG_IGN},
-                            &old, 8);
+    (void)cairn_agent_set_action(CAIRN_CUT_SIGNAL, &(cairn_kernel_action){.handler = (uint64_t)SIG_IGN}, &old);
     return old;
 }
 
@@ -50,14 +49,15 @@ static bool has_bad_pointer(char *const environment[])
     return false;
 }
 
-#define WITH_LIBRARIES(environment) (has_bad_pointer(environment) ? (environment) : CAIRN_WITH_LIBRARIES(environment))
+#define WITH_LIBRARIES(path, environment)                                                                              \
+    (has_bad_pointer(environment) ? (environment) : CAIRN_WITH_LIBRARIES(path, environment))
 
 static int execute(const char *path, char *const argv[], char *const environment[], bool searches)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = cairn_paths_translate(path, buffer);
-    environment = WITH_LIBRARIES(environment);
+    environment = WITH_LIBRARIES(path, environment);
     if (!searches) {
         return cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
     }
@@ -95,7 +95,7 @@ CAIRN_WRAPPER int execveat(int directory, const char *path, char *const argv[], 
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = cairn_paths_translate(path, buffer);
-    environment = WITH_LIBRARIES(environment);
+    environment = WITH_LIBRARIES(path, environment);
     return cairn_exec(SYS_execveat, (const long[6]){directory, (long)path, (long)argv, (long)environment, flags});
 }
 

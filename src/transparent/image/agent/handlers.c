@@ -204,7 +204,7 @@ static void install(int signal)
     action.restorer = now.restorer;
     action = wrap(signal, action);
     if (action.handler != now.handler || action.flags != now.flags) {
-        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &action, NULL, 8);
+        (void)cairn_agent_set_action(signal, &action, NULL);
     }
 }
 

@@ -15,6 +15,7 @@
  *
  *     forks.c      _Fork and clone                  exec.c      keeps the signal from a new program
  *     shell.c      system and popen                 preload.c   keeps LD_PRELOAD complete
+ *     plain.c      programs that need no MPI
  *
  * System V objects:
  *
@@ -44,6 +45,7 @@
 #include "transparent/image/agent/hooks.h"
 #include "transparent/image/agent/ids.h"
 #include "transparent/image/system_call.h"
+#include "transparent/image/tallies.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -118,6 +120,12 @@ static inline uint64_t cairn_agent_set_mask(uint64_t mask)
 
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, &old, 8);
     return old;
+}
+
+/* rt_sigaction for an action that fails no call with EINTR, which the journal need not see. */
+static inline long cairn_agent_set_action(int signal, const cairn_kernel_action *action, cairn_kernel_action *old)
+{
+    return CAIRN_SYSTEM_CALL(SYS_rt_sigaction, cairn_marked(CAIRN_MARK_AGENT, signal), action, old, 8);
 }
 
 /* Where a handler returns to that is installed without the C library. */
@@ -262,10 +270,13 @@ void cairn_robust_restore(void);
 
 /* preload.c: the environment for a new program, with Cairn's libraries at the end of
  * LD_PRELOAD. It is on the caller's stack, because a child of vfork can allocate nothing else. */
-#define CAIRN_WITH_LIBRARIES(environment)                                                                              \
-    cairn_preload_add(environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
+#define CAIRN_WITH_LIBRARIES(path, environment)                                                                        \
+    cairn_preload_add(path, environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
 size_t cairn_preload_bytes(char *const *environment);
-char *const *cairn_preload_add(char *const *environment, void *space);
+char *const *cairn_preload_add(const char *path, char *const *environment, void *space);
+
+/* plain.c: whether the program cannot call MPI. False if that is not known, or the path is NULL. */
+bool cairn_is_plain_program(const char *path);
 
 /* exec.c: makes execve or execveat, and returns -1 with errno set. */
 int cairn_exec(long number, const long arguments[6]);

@@ -5,12 +5,13 @@
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define SHELL "/bin/sh"
 
 typedef struct command_stream {
     struct command_stream *next;
@@ -34,12 +35,6 @@ __attribute__((constructor)) static void start(void)
     (void)pthread_atfork(NULL, NULL, after_fork);
 }
 
-static int start_shell(pid_t *pid, const char *command, const posix_spawn_file_actions_t *actions,
-                       const posix_spawnattr_t *attributes)
-{
-    return posix_spawn(pid, "/bin/sh", actions, attributes, (char *[]){"sh", "-c", (char *)command, NULL}, environ);
-}
-
 static int wait_for_shell(pid_t pid)
 {
     int status = -1;
@@ -47,10 +42,75 @@ static int wait_for_shell(pid_t pid)
     return TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) == pid ? status : -1;
 }
 
+typedef struct shell_start {
+    const char *command;
+    uint64_t defaults;    /* ignored signals that get their default actions back */
+    const uint64_t *mask; /* NULL: the thread's */
+    int pipe, target;     /* of popen, or -1: the shell's end, and the number that it gets */
+} shell_start;
+
+/* No handler may run in the parent's memory. The shell inherits no pipe of an earlier popen. */
+static void prepare_child(const shell_start *start)
+{
+    for (int signal = 1; signal < NSIG; signal++) {
+        cairn_kernel_action action = {0};
+
+        (void)cairn_agent_set_action(signal, NULL, &action);
+        if (signal != CAIRN_CUT_SIGNAL &&
+            (action.handler > (uint64_t)SIG_IGN || (start->defaults & CAIRN_SIGNAL_BIT(signal)) != 0)) {
+            (void)cairn_agent_set_action(signal, &(cairn_kernel_action){0}, NULL);
+        }
+    }
+    if (start->pipe < 0) {
+        return;
+    }
+    (void)(start->pipe == start->target ? CAIRN_SYSTEM_CALL(SYS_fcntl, start->target, F_SETFD, 0)
+                                        : CAIRN_SYSTEM_CALL(SYS_dup2, start->pipe, start->target));
+    for (const command_stream *other = streams; other != NULL; other = other->next) {
+        if (other->fd != start->target) {
+            (void)CAIRN_SYSTEM_CALL(SYS_close, other->fd);
+        }
+    }
+}
+
+static _Noreturn void run_child(const shell_start *start, char *const *environment, uint64_t mask,
+                                volatile int *failure)
+{
+    const char *const argv[] = {"sh", "-c", start->command, NULL};
+
+    prepare_child(start);
+    (void)cairn_agent_set_mask(start->mask != NULL ? *start->mask : mask);
+    (void)cairn_exec(SYS_execve, (const long[6]){(long)SHELL, (long)argv, (long)environment});
+    *failure = errno;
+    _exit(127);
+}
+
+/* posix_spawn would set the actions of all signals, and the journal's filter stops each such call.
+ * Returns an errno, or 0. */
+static int start_shell(pid_t *pid, const shell_start *start)
+{
+    char *const *environment = CAIRN_WITH_LIBRARIES(SHELL, environ);
+    const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
+    volatile int failure = 0;
+    const pid_t child = vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork): as posix_spawn does
+
+    if (child == 0) {
+        run_child(start, environment, mask, &failure); // NOLINT(clang-analyzer-unix.Vfork): as above
+    }
+    failure = child < 0 ? errno : failure;
+    (void)cairn_agent_set_mask(mask);
+    if (failure == 0) {
+        *pid = child;
+    } else if (child > 0) {
+        (void)wait_for_shell(child);
+    }
+    return failure;
+}
+
 /* ---------------------------------------------------------------- system */
 
-/* Sets the signals whose action the shell must get back. */
-static void ignore_interrupts(sigset_t *defaults)
+/* Returns the signals whose action the shell must get back. */
+static uint64_t ignore_interrupts(void)
 {
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
 
@@ -59,14 +119,11 @@ static void ignore_interrupts(sigset_t *defaults)
         (void)sigaction(SIGINT, &ignore, &interrupt_action);
         (void)sigaction(SIGQUIT, &ignore, &quit_action);
     }
-    (void)sigemptyset(defaults);
-    if (interrupt_action.sa_handler != SIG_IGN) {
-        (void)sigaddset(defaults, SIGINT);
-    }
-    if (quit_action.sa_handler != SIG_IGN) {
-        (void)sigaddset(defaults, SIGQUIT);
-    }
+    const uint64_t defaults = (interrupt_action.sa_handler != SIG_IGN ? CAIRN_SIGNAL_BIT(SIGINT) : 0) |
+                              (quit_action.sa_handler != SIG_IGN ? CAIRN_SIGNAL_BIT(SIGQUIT) : 0);
+
     (void)pthread_mutex_unlock(&lock);
+    return defaults;
 }
 
 /* *shell is not 0 if the thread was cancelled while it waited. */
@@ -85,21 +142,15 @@ static void end_system(void *shell)
     (void)pthread_mutex_unlock(&lock);
 }
 
-static int run_shell(const char *command, pid_t *pid, const sigset_t *defaults)
+static int run_shell(const char *command, pid_t *pid, uint64_t defaults)
 {
-    posix_spawnattr_t attributes;
     sigset_t child_signal;
     sigset_t mask;
 
     (void)sigemptyset(&child_signal);
     (void)sigaddset(&child_signal, SIGCHLD);
     (void)sigprocmask(SIG_BLOCK, &child_signal, &mask);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &mask);
-    (void)posix_spawnattr_setsigdefault(&attributes, defaults);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    const int failure = start_shell(pid, command, NULL, &attributes);
-    (void)posix_spawnattr_destroy(&attributes);
+    const int failure = start_shell(pid, &(shell_start){command, defaults, &mask.__val[0], -1, -1});
     const int status = failure == 0 ? wait_for_shell(*pid) : W_EXITCODE(127, 0);
     *pid = 0;
     (void)sigprocmask(SIG_SETMASK, &mask, NULL);
@@ -109,38 +160,17 @@ static int run_shell(const char *command, pid_t *pid, const sigset_t *defaults)
 
 CAIRN_WRAPPER int system(const char *command)
 {
-    sigset_t defaults;
+    const uint64_t defaults = ignore_interrupts();
     pid_t pid = 0;
     int status;
 
-    ignore_interrupts(&defaults);
     pthread_cleanup_push(end_system, &pid);
-    status = run_shell(command != NULL ? command : "exit 0", &pid, &defaults);
+    status = run_shell(command != NULL ? command : "exit 0", &pid, defaults);
     pthread_cleanup_pop(1);
     return command != NULL ? status : status == 0;
 }
 
 /* ---------------------------------------------------------------- popen */
-
-/* The shell inherits no pipe of an earlier popen. Returns an errno, or 0. */
-static int start_with_pipe(command_stream *entry, const char *command, int child_end, int target)
-{
-    posix_spawn_file_actions_t actions;
-    int failure = posix_spawn_file_actions_init(&actions);
-
-    if (failure != 0) {
-        return failure;
-    }
-    /* Before glibc 2.29, dup2 to the same number leaves close-on-exec set. */
-    failure = child_end == target ? (fcntl(target, F_SETFD, 0) == 0 ? 0 : errno)
-                                  : posix_spawn_file_actions_adddup2(&actions, child_end, target);
-    for (const command_stream *other = streams; other != NULL && failure == 0; other = other->next) {
-        failure = other->fd != target ? posix_spawn_file_actions_addclose(&actions, other->fd) : 0;
-    }
-    failure = failure != 0 ? failure : start_shell(&entry->pid, command, &actions, NULL);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return failure;
-}
 
 CAIRN_WRAPPER FILE *popen(const char *command, const char *mode)
 {
@@ -159,7 +189,8 @@ CAIRN_WRAPPER FILE *popen(const char *command, const char *mode)
     entry->fd = ends[writes];
     FILE *stream = entry->stream = fdopen(entry->fd, writes ? "w" : "r");
     (void)pthread_mutex_lock(&lock);
-    const int failure = stream == NULL ? ENOMEM : start_with_pipe(entry, command, ends[!writes], !writes);
+    const int failure =
+        stream == NULL ? ENOMEM : start_shell(&entry->pid, &(shell_start){command, 0, NULL, ends[!writes], !writes});
     if (failure == 0) {
         (void)fcntl(entry->fd, F_SETFD, strchr(mode, 'e') != NULL ? FD_CLOEXEC : 0);
         entry->next = streams;

@@ -28,7 +28,7 @@
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
 #define IF(is_on, call) ((is_on) ? (call) : JN_X32_BIT) /* no call with that bit gets so far */
-#define LOAD_MARK       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args) + sizeof(uint32_t))
+#define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
@@ -40,20 +40,22 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         LOAD(arch), IS(AUDIT_ARCH_X86_64, 1, 0), STOP,
         LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(JN_X32_BIT, 0, 1), STOP,
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
-            LOAD_MARK, IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
+            LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
-        IS(SYS_openat, 0, 4), LOAD(args[2]), HAS(WRITES, 0, 1), STOP, ALLOW,
+        IS(SYS_openat, 0, 6), LOAD(args[2]), HAS(WRITES, 0, 3), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_open, 0, 4), LOAD(args[1]), HAS(WRITES, 0, 1), STOP, ALLOW,
-        IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
+        IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
+            LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
-        IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
+        IS(SYS_rt_sigaction, 0, 6),
+            LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 3, 0), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
         ALWAYS(IF(stops_vforks, SYS_vfork)), ALWAYS(IF(stops_vforks, JN_SYS_CLONE3)),
         IS(IF(stops_vforks, SYS_clone), 0, 4), LOAD(args[0]), HAS(CLONE_VFORK, 0, 1), STOP, ALLOW,
         /* A ring changes files without system calls. Libraries do without, as on an older
          * kernel. */
         IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
-        IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK, IS(CAIRN_MARK_RECEIVE, 1, 0), STOP, ALLOW,
+        IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(IF(stops_arrivals, SYS_fcntl), 0, 6),
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         ARRIVAL(SYS_recvmmsg) JN_DESCRIPTOR_CALLS(ARRIVAL)

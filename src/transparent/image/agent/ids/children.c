@@ -86,7 +86,7 @@ static int spawn(__typeof__(&posix_spawn) next, pid_t *pid, const char *path, co
     char buffer[CAIRN_PROC_PATH_BYTES];
     pid_t real = 0;
 
-    environment = CAIRN_WITH_LIBRARIES(environment);
+    environment = CAIRN_WITH_LIBRARIES(path, environment);
     cairn_before_child();
     const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
     const pid_t stable = after_child(failure == 0 ? real : 0);

@@ -2,14 +2,12 @@
  * pass the filter only if neither has come since the descriptor was examined. As in a restartable
  * sequence, a thread that is interrupted between that test and the call is set back to the test. */
 #include "foundation/os/rank/restart.h"
-#include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/writes/writes.h"
 
 _Static_assert(CAIRN_NOT_MADE == -4001, "the assembly has this number");
 
 _Thread_local volatile uint64_t cairn_interruptions;
 
-long cairn_gate(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
 extern const char cairn_gate_test[], cairn_gate_system_call[];
 
 /* RCX is cleared, since the kernel leaves the return address there in a call that it restarts. RDI
@@ -36,22 +34,6 @@ __asm__(".pushsection .text\n"
         "    .cfi_endproc\n"
         ".size cairn_gate, . - cairn_gate\n"
         ".popsection\n");
-
-long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3], uint64_t interruptions)
-{
-    const uint64_t descriptor = (uint64_t)mark << 32U | (uint32_t)fd;
-
-    return CAIRN_NAMED(number, fd, rest[0], cairn_gate(descriptor, rest[0], rest[1], rest[2], interruptions, number));
-}
-
-long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions)
-{
-    const bool is_vector = call->number == SYS_writev;
-    const long rest[] = {is_vector ? (long)call->parts : (long)call->parts->iov_base,
-                         is_vector ? call->count : (long)call->bytes, call->offset};
-
-    return cairn_gate_call(call->number, mark, call->fd, rest, interruptions);
-}
 
 void cairn_gate_interrupt(ucontext_t *context)
 {

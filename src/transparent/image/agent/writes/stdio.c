@@ -1,6 +1,6 @@
 /* stdio calls glibc's own `write`, which no wrapper can hide. But it does so through a table of
  * functions, in which this file replaces one entry. No code is changed, and where the table is not
- * as expected, the journal's listener gets these writes. */
+ * as expected, the journal's listener gets these writes, as it does those of wide streams. */
 #include "transparent/image/agent/writes/writes.h"
 
 #include <linux/futex.h>
@@ -13,7 +13,7 @@
 
 /* NOLINTBEGIN(readability-identifier-naming): glibc's */
 ssize_t _IO_file_write(FILE *stream, const void *data, ssize_t bytes);
-extern void *_IO_file_jumps[], *_IO_wfile_jumps[];
+extern void *_IO_file_jumps[];
 /* NOLINTEND(readability-identifier-naming) */
 
 /* Returns how much was written. glibc's own function makes the rest of a short write. */
@@ -41,8 +41,10 @@ static bool is_writable(void *word)
                              FUTEX_OP(FUTEX_OP_ADD, 0, FUTEX_OP_CMP_EQ, 0)) >= 0;
 }
 
-static void redirect(void **functions)
+void cairn_stdio_redirect(void)
 {
+    void **functions = *CAIRN_NEXT(_IO_file_jumps);
+
     if (functions == NULL || functions[WRITE_ENTRY] != (void *)CAIRN_NEXT(_IO_file_write)) {
         return;
     }
@@ -55,10 +57,4 @@ static void redirect(void **functions)
         *entry = (void *)write_stream;
         (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, PAGE_BYTES, PROT_READ);
     }
-}
-
-void cairn_stdio_redirect(void)
-{
-    redirect(*CAIRN_NEXT(_IO_file_jumps));
-    redirect(*CAIRN_NEXT(_IO_wfile_jumps));
 }

@@ -4,7 +4,6 @@
  * A thread remembers what its descriptors are for one epoch. Closing one needs no notice: its
  * number can lead to a file again only by a call that the filter stops, or by recvmsg here. */
 #include "transparent/image/agent/writes/writes.h"
-#include "transparent/image/agent/continue.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -164,7 +163,8 @@ static bool try_bytes(long number, int fd, const struct iovec *part, off_t offse
     return cairn_write_try(&(cairn_write){number, fd, part, 1, offset, part->iov_len}, result);
 }
 
-CAIRN_WRAPPER ssize_t write(int fd, const void *data, size_t bytes)
+/* After a system call the processor mispredicts each return, so there is only one more. */
+__attribute__((flatten)) CAIRN_WRAPPER ssize_t write(int fd, const void *data, size_t bytes)
 {
     long result;
 
@@ -207,7 +207,7 @@ CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
 
     if (is_enabled) {
         (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &type);
-        result = cairn_gate_call(SYS_recvmsg, CAIRN_MARK_RECEIVE, fd, rest, cairn_interruptions);
+        result = cairn_gate_call(SYS_recvmsg, CAIRN_MARK_AGENT, fd, rest, cairn_interruptions);
         (void)pthread_setcanceltype(type, NULL);
     }
     if (result == CAIRN_NOT_MADE) {

@@ -9,6 +9,7 @@
 #ifndef CAIRN_IMAGE_AGENT_WRITES_H
 #define CAIRN_IMAGE_AGENT_WRITES_H
 
+#include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/tallies.h"
 
@@ -37,8 +38,24 @@ extern _Thread_local volatile uint64_t cairn_interruptions;
 
 /* These make a call with a mark, unless the thread has been interrupted since it read that
  * count. They return what the kernel does, or CAIRN_NOT_MADE. */
-long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3], uint64_t interruptions);
-long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions);
+long cairn_gate(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
+
+static inline long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3],
+                                   uint64_t interruptions)
+{
+    const uint64_t descriptor = cairn_marked(mark, fd);
+
+    return CAIRN_NAMED(number, fd, rest[0], cairn_gate(descriptor, rest[0], rest[1], rest[2], interruptions, number));
+}
+
+static inline long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions)
+{
+    const bool is_vector = call->number == SYS_writev;
+    const long rest[] = {is_vector ? (long)call->parts : (long)call->parts->iov_base,
+                         is_vector ? call->count : (long)call->bytes, call->offset};
+
+    return cairn_gate_call(call->number, mark, call->fd, rest, interruptions);
+}
 
 /* tally.c: the table's epoch, continued over all tables. It is even while there is none. */
 uint64_t cairn_tallies_epoch(void);
