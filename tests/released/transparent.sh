@@ -3,7 +3,8 @@
 # was killed once and then stopped. Its program has read a line of input, printed it and
 # "incomplete", and keeps overwriting a file. The copies of the program and its libraries are left
 # out, so a resumed run reads everything else, and is then refused. A second sample has an image of
-# version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one.
+# version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one. A third
+# has version 3, with a forked child, a System V segment and a memfd.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"
@@ -18,7 +19,7 @@ resume() {
     run "$cairn" run --transparent -n "${1:-1}" --dir transparent -- ./tiny
 }
 
-for sample in '' -2; do
+for sample in '' -2 -3; do
     echo "- the parts, the journal and the lists of mapped files of transparent$sample"
     unpack "$sample"
     run "$cairn" list transparent
@@ -32,11 +33,13 @@ for sample in '' -2; do
     expect_code 0 "cairn verify without the lists"
 done
 
-echo "- an image of version 2"
-unpack -2
-resume
-expect_code 66 "resuming version 2"
-expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming version 2"
+for version in 2 3; do
+    echo "- an image of version $version"
+    unpack "-$version"
+    resume
+    expect_code 66 "resuming version $version"
+    expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming version $version"
+done
 
 echo "- run.json, the companion's states, the image, the input and the output"
 unpack

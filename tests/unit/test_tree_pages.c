@@ -14,7 +14,7 @@
 #define MIB       ((size_t)1 << 20)
 #define PAGE_SCAN _IOWR('f', 16, uint64_t[12]) /* of Linux 6.7 */
 
-/* The proportional size of all trees and loaders. */
+/* The proportional size of all programs and loaders. Keepers may have a sanitizer. */
 static size_t memory_in_use(void)
 {
     size_t count = 0;
@@ -22,11 +22,14 @@ static size_t memory_in_use(void)
     size_t bytes = 0;
 
     for (size_t i = 0; i < count; i++) {
-        char *text = cairn_proc_read(pids[i], "smaps_rollup", NULL);
+        char *name = cairn_proc_read(pids[i], "comm", NULL);
+        const bool counts = name != NULL && !cairn_starts_with(name, CAIRN_KEEPER_NAME);
+        char *text = counts ? cairn_proc_read(pids[i], "smaps_rollup", NULL) : NULL;
         const char *line = text != NULL ? strstr(text, "\nPss:") : NULL;
 
         bytes += line != NULL ? 1024 * cairn_leading_u64(line + strlen("\nPss:"), 0) : 0;
         free(text);
+        free(name);
     }
     free(pids);
     return bytes;

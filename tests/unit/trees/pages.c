@@ -117,6 +117,7 @@ static void pool(void)
     const size_t quarter = 2048;
 
     begin(4 * quarter);
+    (void)madvise(table, page_count * PAGE, MADV_NOHUGEPAGE); /* khugepaged would change the sizes */
     set(0, quarter, 1, 1);
     for (unsigned char worker = 0; worker < 4; worker++) {
         if (worker % 2 == 0) {
