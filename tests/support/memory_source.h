@@ -1,5 +1,5 @@
-/* A source over bytes in memory. It copies them, so that its users cannot rely on a longer life of a
- * view than is promised. */
+/* A source over bytes in memory. It copies them, so that its users cannot rely on a longer life of
+ * a view than is promised. */
 #ifndef CAIRN_TESTS_SUPPORT_MEMORY_SOURCE_H
 #define CAIRN_TESTS_SUPPORT_MEMORY_SOURCE_H
 

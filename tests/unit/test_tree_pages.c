@@ -282,7 +282,7 @@ static void *read_until_failure(void *context)
 
 static void freed_while_read(void)
 {
-    pthread_t thread;
+    pthread_t thread = 0;
     tree_bed bed;
 
     bed_start(&bed, SUBJECT("bulk"));

@@ -178,8 +178,8 @@ static inline uint64_t cairn_run_offset(const cairn_image_run *run, uint64_t add
     return run->contents - CAIRN_RUN_INHERITED + (address - run->start);
 }
 
-/* Pages that a restore gives the parent of a process just before it forks that process. Those of one
- * child are adjacent, by rising addresses. */
+/* Pages that a restore gives the parent of a process just before it forks that process. Those of
+ * one child are adjacent, by rising addresses. */
 typedef struct cairn_image_preload {
     uint64_t start, end;
     uint32_t mapping; /* one that contains them, of any process */

@@ -9,13 +9,11 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
-#include "transparent/image/host/limit.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/tree_parts.h"
 
 #include <errno.h>
 #include <linux/futex.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -239,33 +237,6 @@ void cairn_tree_await(cairn_tree *tree, uint32_t seen)
 {
     (void)syscall(SYS_futex, &tree->control->to_owner, FUTEX_WAIT, seen, &(struct timespec){.tv_nsec = 2000000}, NULL,
                   0);
-}
-
-static pthread_mutex_t images_mutex = PTHREAD_MUTEX_INITIALIZER;
-
-void cairn_tree_lock(void)
-{
-    (void)pthread_mutex_lock(&images_mutex);
-}
-
-void cairn_tree_unlock(void)
-{
-    (void)pthread_mutex_unlock(&images_mutex);
-}
-
-void cairn_tree_revoke_image(cairn_tree *tree)
-{
-    cairn_tree_lock();
-    if (tree->image_link != NULL) {
-        *tree->image_link = NULL;
-        tree->image_link = NULL;
-    }
-    cairn_tree_unlock();
-    while (tree->unnamed_count > 0) {
-        cairn_close(&tree->unnamed[--tree->unnamed_count]);
-    }
-    cairn_open_limit_lower(tree->earlier_limit);
-    tree->earlier_limit = 0;
 }
 
 void cairn_tree_forget(cairn_tree *tree)

@@ -97,8 +97,8 @@ cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals
 uint64_t cairn_tree_image_bytes(const cairn_tree_image *image);
 /* Its view always fills the buffer, and there is no release. A view of the bulk has the errors of
  * cairn_tree_capture. It is CAIRN_E_PEER once the tree has been resumed, freed or captured again;
- * those calls wait for a view that has begun. The kernel may change a few bytes of a stopped thread,
- * so two views of a range can differ, and either is valid. */
+ * those calls wait for a view that has begun. The kernel may change a few bytes of a stopped
+ * thread, so two views of a range can differ, and either is valid. */
 cairn_byte_source cairn_tree_image_source(cairn_tree_image *image);
 /* Accepts NULL. */
 void cairn_tree_image_free(cairn_tree_image *image);

@@ -38,7 +38,8 @@ typedef struct search {
 
 static cairn_status no_memory(const search *s)
 {
-    return cairn_fail(s->capture->error, CAIRN_E_NOMEM, "no memory to list the program's pages");
+    (void)cairn_fail(s->capture->error, CAIRN_E_NOMEM, "no memory to list the program's pages");
+    return CAIRN_E_NOMEM;
 }
 
 /* Lets a function add new runs in place of each of the old ones. */
@@ -280,7 +281,8 @@ static cairn_status place_run(search *s, const cairn_image_run *run)
 cairn_status cairn_capture_place_pages(cairn_image_capture *capture)
 {
     search s = {.capture = capture, .buffer = malloc(READ_PAGES * CAIRN_PAGE_BYTES)};
-    cairn_status status = s.buffer != NULL && order_members(&s) ? rewrite_runs(&s, compare_run) : no_memory(&s);
+    cairn_status status =
+        s.buffer != NULL && order_members(&s) && reserve_page(&s) ? rewrite_runs(&s, compare_run) : no_memory(&s);
 
     free(s.slots);
     status = status == CAIRN_OK ? plan(&s) : status;

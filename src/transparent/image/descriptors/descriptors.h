@@ -32,8 +32,9 @@ cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_des
                                         cairn_error *error);
 /* Appends the section DESCRIPTORS. */
 void cairn_descriptors_pack(const cairn_descriptors *descriptors, cairn_pack *section);
-/* Returns the next deleted file or memfd that has contents; *next begins as 0. Its extents are pairs
- * of a u64 offset and length. The section UNNAMED has them all, each padded to whole pages. */
+/* Returns the next deleted file or memfd that has contents; *next begins as 0. Its extents are
+ * pairs of a u64 offset and length. The section UNNAMED has them all, each padded to whole
+ * pages. */
 bool cairn_descriptors_next_unnamed(const cairn_descriptors *descriptors, uint32_t *next, int *fd,
                                     cairn_unpack *extents);
 /* Whether a process holds a lock on a named file. */

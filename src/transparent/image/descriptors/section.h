@@ -6,7 +6,7 @@
  *     slots         u32 count; each: u32 process, number, description, close-on-exec
  *     watches       u32 count; each: u32 process, set, target, events, u64 data
  *     locks         u32 count; each: u32 slot, kind, exclusive, u64 start, length
- *     before version 3, the bytes of the extents of all unnamed files, in the order of the objects */
+ *     before version 3, the bytes of all extents of unnamed files, in the order of the objects */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SECTION_H
 #define CAIRN_IMAGE_DESCRIPTORS_SECTION_H
 

@@ -38,9 +38,10 @@ static void fill(cairn_image_restore *restore, const cairn_image_mapping *mappin
         const unsigned char *data = NULL;
 
         bytes = end - at;
-        if (batch->status == CAIRN_OK) {
-            batch->status = cairn_image_reader_next(&restore->reader, &data, &bytes, batch->error);
+        if (batch->status != CAIRN_OK) {
+            return;
         }
+        batch->status = cairn_image_reader_next(&restore->reader, &data, &bytes, batch->error);
         if (!cairn_batch_await(batch, begun)) {
             return;
         }

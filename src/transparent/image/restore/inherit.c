@@ -53,7 +53,7 @@ static size_t list_heirs(const cairn_image *image, const cairn_image_mapping **l
             list[count++] = mapping;
         }
     }
-    qsort((void *)list, count, sizeof *list, by_start);
+    qsort((void *)list, count, sizeof(const cairn_image_mapping *), by_start);
     return count;
 }
 
@@ -64,7 +64,8 @@ void cairn_restore_map_areas(cairn_image_restore *restore)
     if (image->preload_count == 0) {
         return;
     }
-    const cairn_image_mapping **list = (const cairn_image_mapping **)calloc(image->mapping_count, sizeof *list);
+    const cairn_image_mapping **list =
+        (const cairn_image_mapping **)calloc(image->mapping_count, sizeof(const cairn_image_mapping *));
     restore->is_inherited = calloc(image->mapping_count, sizeof *restore->is_inherited);
     if (list == NULL || restore->is_inherited == NULL) {
         free((void *)list);

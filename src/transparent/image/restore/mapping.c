@@ -72,8 +72,8 @@ void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *
         cairn_ipc_attach(restore, mapping);
         return;
     }
-    /* Adjacent mappings are merged, and the kernel's heuristic might refuse as one what it granted in
-     * parts. */
+    /* Adjacent mappings are merged, and the kernel's heuristic might refuse as one what it granted
+     * in parts. */
     if (mapping->kind < CAIRN_MAPPING_FILE) {
         const uint64_t growth = mapping->kind == CAIRN_MAPPING_STACK ? MAP_GROWSDOWN : 0;
 
