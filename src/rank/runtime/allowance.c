@@ -13,6 +13,8 @@
 #define HUGE_BYTES      ((size_t)2 << 20)
 #define PAGE_BYTES      4096
 #define SUPPLY_EVERY_US 50000
+/* A program can fill less than this before a rank has seen it and offered its copy to the kernel. */
+#define PLENTY_A_RANK ((uint64_t)512 << 20)
 
 /* What is not atomic is set before the first snapshot. */
 static struct {
@@ -134,6 +136,9 @@ size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const a
         pages[end - 1] = 0;
         present = end;
     }
+    if (bytes > CAIRN_ALLOWANCE_MIN) {
+        atomic_store(&own.supply_until, 0);
+    }
     return smaller(present, bytes);
 }
 
@@ -146,7 +151,8 @@ cairn_memory_supply cairn_allowance_supply(void)
     }
     if (now >= atomic_load(&own.supply_until)) {
         const cairn_memory_spare spare = read_spare();
-        const bool is_plentiful = spare.resident > own.plenty && !spare.is_tight && spare.mappable == UINT64_MAX;
+        const bool is_plentiful = spare.resident > own.plenty && spare.resident > own.ranks * PLENTY_A_RANK &&
+                                  !spare.is_tight && spare.mappable == UINT64_MAX;
 
         atomic_store(&own.supply, spare.is_short ? CAIRN_MEMORY_SHORT
                                   : is_plentiful ? CAIRN_MEMORY_PLENTIFUL
