@@ -205,6 +205,19 @@ static void change_descriptors(const int victims[static 2 * CHANGES])
     require(close(device) == 0 && close(sockets[0]) == 0 && close(sockets[1]) == 0, "close");
 }
 
+/* What goes to the socket must not be counted for the file that had its number. */
+static void reuse_for_socket(void)
+{
+    const int fd = create("closed", O_APPEND);
+    int sockets[2] = {-1, -1};
+
+    write_lines(fd, MANY);
+    require(raw(SYS_close, fd, 0, 0) == 0 && socketpair(AF_UNIX, SOCK_STREAM, 0, sockets) == 0 && sockets[0] == fd,
+            "socketpair");
+    write_lines(fd, 3);
+    require(close(sockets[0]) == 0 && close(sockets[1]) == 0, "close");
+}
+
 static void increment_first_byte(int fd)
 {
     char byte = 0;
@@ -296,6 +309,7 @@ static void run_changes(void)
     await_gate(1);
     write_in_all_ways();
     change_descriptors(victims);
+    reuse_for_socket();
     change_open_file(victims[count - 3]);
     change_open_file(victims[count - 2]);
     interrupt_writes(victims[count - 1]);

@@ -58,7 +58,7 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(IF(stops_arrivals, SYS_fcntl), 0, 6),
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
-        ARRIVAL(SYS_recvmmsg) JN_DESCRIPTOR_CALLS(ARRIVAL)
+        ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
     };
     /* clang-format on */
@@ -73,7 +73,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
 bool jn_brings_descriptor(int number)
 {
 #define OR_IS(call) || number == (call)
-    return number == SYS_fcntl || number == SYS_recvmsg || number == SYS_recvmmsg JN_DESCRIPTOR_CALLS(OR_IS);
+    return number == SYS_fcntl || number == SYS_accept || number == SYS_accept4 || number == SYS_recvmsg ||
+           number == SYS_recvmmsg JN_DESCRIPTOR_CALLS(OR_IS);
 }
 
 int jn_filter_with_listener(bool is_own, bool stops_vforks)

@@ -31,10 +31,12 @@ enum {
     X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(JN_SYS_SETXATTRAT) X(SYS_bind)                                 \
     X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
 
-/* The calls that can give a number a file for writing, but for the opens, recvmsg, recvmmsg and
- * fcntl, which also changes O_APPEND. They are stopped where agents may remember descriptors (image/tallies.h). */
+/* The calls that make a descriptor which can be written to, and that never wait. They are stopped
+ * where agents may remember descriptors (image/tallies.h). So are accept, recvmsg, and the commands
+ * of fcntl that duplicate or change O_APPEND. */
 #define JN_DESCRIPTOR_CALLS(X)                                                                                         \
-    X(SYS_dup) X(SYS_dup2) X(SYS_dup3) X(JN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)
+    X(SYS_dup) X(SYS_dup2) X(SYS_dup3) X(JN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)              \
+    X(SYS_pipe) X(SYS_pipe2) X(SYS_socket) X(SYS_socketpair) X(SYS_eventfd) X(SYS_eventfd2)
 /* clang-format on */
 
 /* Of a call that the filter has stopped. */

@@ -121,6 +121,9 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
         return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
     case SYS_fcntl:
         return (int)r->rsi == F_DUPFD || (int)r->rsi == F_DUPFD_CLOEXEC || (int)r->rsi == F_SETFL;
+    case SYS_accept:
+    case SYS_accept4:
+        return is_nonblocking(thread, (int)r->rdi);
     case SYS_recvmsg:
     case SYS_recvmmsg:
         return ((r->orig_rax == SYS_recvmsg ? r->rdx : r->r10) & MSG_DONTWAIT) != 0 ||

@@ -20,6 +20,7 @@
 typedef struct own_part {
     XXH3_state_t hash;
     uint64_t stamp, to; /* how far `hash` has come */
+    pid_t process;
 } own_part;
 
 static cairn_tallies *_Atomic table; /* zeros after a stop; it is never unmapped */
@@ -152,11 +153,17 @@ static int64_t coarse_time(void)
 }
 
 /* The expiry stops a program whose journal no longer looks for its fence. */
-static bool admits(const cairn_tally *tally, uint64_t to, const own_part *own, const cairn_write *call, int64_t now)
+static bool admits(const cairn_tally *tally, uint64_t to, const cairn_write *call, int64_t now)
 {
     return (uint64_t)(tally->expiry - now) <= CAIRN_TALLY_LEASE_NS &&
-           to + call->bytes <= tally->from + CAIRN_TALLY_BYTES &&
-           (to == tally->from || (own->stamp == tally->stamp && own->to == to));
+           to + call->bytes <= tally->from + CAIRN_TALLY_BYTES;
+}
+
+/* Only the process that has asked for a tally uses it: an undo knows that it must end that one. */
+static bool is_own(const cairn_tally *tally, uint64_t to, const own_part *own, bool has_asked)
+{
+    return to == tally->from ? has_asked
+                             : own->stamp == tally->stamp && own->to == to && own->process == cairn_self.pid;
 }
 
 static uint64_t digest_with(own_part *own, const cairn_write *call, bool is_first)
@@ -183,8 +190,8 @@ static long write_counted(cairn_tally *tally, own_part *own, const cairn_write *
     const unsigned side = cairn_tally_side(state);
     const uint64_t to = tally->runs[side].to;
 
-    if ((state & ~(uint64_t)CAIRN_TALLY_SECOND) != CAIRN_TALLY_OPEN || !admits(tally, to, own, call, now) ||
-        !continues(call, tally, to, moment.appends) ||
+    if ((state & ~(uint64_t)CAIRN_TALLY_SECOND) != CAIRN_TALLY_OPEN || !admits(tally, to, call, now) ||
+        !is_own(tally, to, own, moment.has_asked) || !continues(call, tally, to, moment.appends) ||
         !atomic_compare_exchange_strong(&tally->state, &state, state | busy)) {
         return CAIRN_NOT_MADE;
     }
@@ -197,6 +204,7 @@ static long write_counted(cairn_tally *tally, own_part *own, const cairn_write *
 
     if (result == (long)call->bytes) {
         own->stamp = stamp;
+        own->process = cairn_self.pid;
         own->to = to + call->bytes;
         tally->runs[!side].digest = digest_with(own, call, is_first);
         atomic_store_explicit(&tally->runs[!side].to, own->to, memory_order_relaxed);

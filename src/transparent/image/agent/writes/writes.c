@@ -2,7 +2,7 @@
  * file passes if a tally counts it, and otherwise asks the journal for one.
  *
  * A thread remembers what its descriptors are for one epoch. Closing one needs no notice: its
- * number can lead to a file again only by a call that the filter stops, or by recvmsg here. */
+ * number can be written to again only after a call that the filter stops, or after recvmsg here. */
 #include "transparent/image/agent/writes/writes.h"
 
 #include <fcntl.h>
@@ -12,13 +12,14 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#define MEMORY_DEVICES 1 /* the major number of /dev/null */
 #define REMEMBERED     64U
 #define DESCRIPTOR_MAX (1 << 22)
 /* A longer write would fill a tally so soon that hashing it twice costs more than the listener. */
 #define COUNTED_MAX (CAIRN_TALLY_BYTES / 4)
 
 /* What a descriptor is, if not a file with the tally of this index. */
-enum { UNCOUNTED_FILE = CAIRN_TALLIES, NO_FILE, UNKNOWN, APPENDS = 128 /* is added */ };
+enum { UNCOUNTED_FILE = CAIRN_TALLIES, UNKNOWN, NO_FILE, NEVER_WAITS, APPENDS = 128 /* is added */ };
 
 static bool is_enabled;
 
@@ -53,7 +54,7 @@ static unsigned examine(int fd, bool *is_lasting)
     }
     if (!S_ISREG(about.stx_mode) || about.stx_nlink == 0) {
         *is_lasting = !S_ISREG(about.stx_mode); /* any process may give a file a name */
-        return NO_FILE;
+        return S_ISCHR(about.stx_mode) && about.stx_rdev_major == MEMORY_DEVICES ? NEVER_WAITS : NO_FILE;
     }
     const unsigned index = cairn_tally_find(makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino);
 
@@ -103,9 +104,9 @@ static bool is_countable(const cairn_write *call)
     return call->bytes > 0 && call->bytes <= COUNTED_MAX;
 }
 
-static long write_unseen(const cairn_write *call, unsigned *kind)
+static long write_unseen(const cairn_write *call, bool has_asked, unsigned *kind)
 {
-    cairn_write_moment moment;
+    cairn_write_moment moment = {.has_asked = has_asked};
     const unsigned found = classify(call->fd, &moment);
 
     *kind = found % APPENDS;
@@ -116,10 +117,13 @@ static long write_unseen(const cairn_write *call, unsigned *kind)
     if (*kind == NO_FILE) {
         return pass(call, moment.interruptions);
     }
+    pthread_testcancel();
+    if (*kind == NEVER_WAITS) {
+        return cairn_gate_write(call, CAIRN_MARK_PASS, moment.interruptions);
+    }
     if (*kind >= UNCOUNTED_FILE || !is_countable(call)) {
         return CAIRN_NOT_MADE;
     }
-    pthread_testcancel();
     const long result = cairn_tally_write(*kind, call, moment);
 
     owes_result = result != CAIRN_NOT_MADE && result != (long)call->bytes;
@@ -136,7 +140,7 @@ static long ask(const cairn_write *call, unsigned *kind)
         return result;
     }
     owes_result = false;
-    return write_unseen(call, kind);
+    return write_unseen(call, true, kind);
 }
 
 bool cairn_write_try(const cairn_write *call, long *result)
@@ -146,12 +150,12 @@ bool cairn_write_try(const cairn_write *call, long *result)
     if (!is_enabled || call->fd < 0 || call->fd >= DESCRIPTOR_MAX) {
         return false;
     }
-    *result = write_unseen(call, &kind);
+    *result = write_unseen(call, false, &kind);
     if (*result == CAIRN_NOT_MADE && kind <= UNCOUNTED_FILE && is_countable(call) && cairn_tallies_are_mapped()) {
         *result = ask(call, &kind);
     }
     if (*result == CAIRN_NOT_MADE) {
-        owes_result = kind != NO_FILE;
+        owes_result = kind < NO_FILE;
     }
     return *result != CAIRN_NOT_MADE;
 }

@@ -30,7 +30,8 @@ typedef struct cairn_write {
  * same. */
 typedef struct cairn_write_moment {
     uint64_t interruptions, epoch;
-    bool appends; /* a finding: it is a file with O_APPEND */
+    bool has_asked; /* the journal has just opened a tally for this write */
+    bool appends;   /* a finding: it is a file with O_APPEND */
 } cairn_write_moment;
 
 /* gate.c: counts the cuts, and the program's signal handlers. */
