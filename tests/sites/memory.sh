@@ -261,6 +261,26 @@ tmpfs() {
     dir=$room/dir
 }
 
+# The ranks hold copies of each other, and then need that memory themselves.
+grows_into_partner_copies() {
+    local kind
+    for kind in partner xor=2; do
+        what="growing into --copies $kind" sizes=(60 60) later=110
+        use named
+        new_group 560
+        start --interval off --restarts 0 --spares 1 --copies "$kind"
+        take_snapshot
+        until_true "$limit" ranks_show "$dir" 2 ' held 1 ' || give_up "$what: no copies are held"
+        : >"$gate.grow"
+        await 'has grown'
+        must_kill "$(rank_pid "$dir" 1)"
+        await 'recovered in place'
+        await 'not enough memory for --copies'
+        conclude
+        expect_kills 0
+    done
+}
+
 # Under `ulimit -d` nobody is killed: malloc fails.
 data_limit() {
     what="ulimit -d" sizes=(200) later=100 wrapper=(prlimit --data=$((480 << 20)))
@@ -277,7 +297,7 @@ data_limit() {
 
 sections=(full spare many_ranks grows killed tmpfs data_limit)
 case ${1-} in
-all) sections+=(one_rank options killed_otherwise grows_freely grows_freely grows_freely) ;;
+all) sections+=(one_rank options grows_into_partner_copies killed_otherwise grows_freely grows_freely grows_freely) ;;
 ?*) sections=("$@") ;;
 esac
 for section in "${sections[@]}"; do

@@ -86,7 +86,7 @@ static cut *open_part(cairn_process *p, uint64_t number, cairn_status *status)
         (void)copies_step(p, &gone);
         return NULL;
     }
-    if (cairn_parcel_open(&o, c->rebuilt, total, &p->error) != CAIRN_OK) {
+    if (cairn_parcel_open(&o, c->rebuilt.data, total, &p->error) != CAIRN_OK) {
         fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
         return NULL;
     }
@@ -110,9 +110,8 @@ static cairn_status adopt(cairn_process *p, uint64_t number, const cut **out)
     if (k == NULL) {
         return status;
     }
-    k->arena = (cairn_arena){.data = c->rebuilt, .bytes = c->rebuilt_bytes};
-    c->rebuilt = NULL;
-    c->rebuilt_bytes = 0;
+    k->arena = c->rebuilt;
+    c->rebuilt = (cairn_arena){0};
     cairn_cut_keep(p, k);
     (void)own_keep(c, k);
     cairn_copies_from(p, number, c->group_size != 0 ? CAIRN_FROM_GROUP : CAIRN_FROM_MEMORY + c->fetched_from);

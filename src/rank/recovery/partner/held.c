@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#define OFFER_BYTES ((size_t)256 << 20) /* at a time, since the gate is held */
+
 /* The place of a process in the group. */
 static uint32_t member_of(const copies *c, uint32_t process)
 {
@@ -59,6 +61,7 @@ static void free_held(held_copy *h)
     if (h->data != NULL) {
         (void)munmap(h->data, h->capacity);
     }
+    cairn_discardable_free(&h->offered);
     free(h->digests);
     free(h->in);
     free(h);
@@ -164,6 +167,11 @@ static bool is_allowed(const copies *c, uint32_t owner, uint64_t number, uint64_
 /* Pages come as they are written to. All at once would keep the job waiting. */
 bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total)
 {
+    const held_copy *h = held_of(c, owner, number);
+
+    if (h != NULL && h->offered.data != NULL) { /* it is complete, and must not move */
+        return true;
+    }
     return is_allowed(c, owner, number, total) &&
            (c->group_size != 0 ? make_parity(c, owner, number, total) : make_copy(c, owner, number, total));
 }
@@ -204,13 +212,47 @@ void held_collect(copies *c, bool all)
         if (h->number != 0 && !is_wanted(c, h)) {
             h->number = 0;
         }
-        if (all && h->number == 0) {
+        if ((all || h->offered.data != NULL) && h->number == 0) {
             *at = h->next;
             free_held(h);
         } else {
             at = &h->next;
         }
     }
+}
+
+/* A parity takes pieces until all other members have sent theirs. */
+static bool is_final(const copies *c, const held_copy *h)
+{
+    uint32_t committed = 0;
+
+    for (uint32_t i = 0; i < c->members; i++) {
+        committed += pc_copy(c->core, c->group[i], true) == h->number;
+    }
+    return h->number != 0 &&
+           (c->group_size != 0 ? committed + 1 == c->members : pc_copy(c->core, h->owner, true) == h->number);
+}
+
+void held_offer(copies *c)
+{
+    for (held_copy *h = c->held; h != NULL; h = h->next) {
+        if (h->offered.data == NULL && h->present > CAIRN_ALLOWANCE_MIN && is_final(c, h)) {
+            h->offered.data = h->data;
+            h->offered.bytes = h->present;
+        }
+        cairn_discardable_extend(&h->offered, h->offered.offered + OFFER_BYTES);
+    }
+}
+
+bool held_pin(copies *c)
+{
+    bool is_intact = true;
+
+    for (held_copy *h = c->held; h != NULL; h = h->next) {
+        is_intact = is_intact && cairn_discardable_pin(&h->offered);
+        cairn_discardable_free(&h->offered);
+    }
+    return is_intact;
 }
 
 void held_free(copies *c)

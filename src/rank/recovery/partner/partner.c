@@ -12,6 +12,24 @@
 
 _Static_assert(CAIRN_COPIES_GROUP_MAX == PC_GROUP_MAX, "what may be asked for is what there is room for");
 
+static void give_up_held(cairn_process *p)
+{
+    held_free(p->copies);
+    copies_report_short(p);
+}
+
+static void heed_supply(cairn_process *p)
+{
+    const cairn_memory_supply supply = cairn_allowance_supply();
+
+    if (supply == CAIRN_MEMORY_SHORT) {
+        give_up_held(p);
+    } else if (supply == CAIRN_MEMORY_SUFFICIENT) {
+        held_collect(p->copies, true);
+        held_offer(p->copies);
+    }
+}
+
 void cairn_copies_drive(cairn_process *p)
 {
     copies *c = p->copies;
@@ -29,10 +47,8 @@ void cairn_copies_drive(cairn_process *p)
         c->has_run = true;
         place_copies(p);
     }
-    /* Not during a recovery, in which a copy may have been promised. */
-    if (c->held != NULL && rc_running(&p->recovery->core) && cairn_allowance_supply() == CAIRN_MEMORY_SHORT) {
-        held_free(c);
-        copies_report_short(p);
+    if (c->held != NULL && rc_running(&p->recovery->core)) { /* in a recovery a copy may be promised */
+        heed_supply(p);
     }
     if (pc_has_next(c->core)) {
         transfer_send(p);
@@ -106,6 +122,9 @@ void cairn_copies_viewed(cairn_process *p)
     event.number = view->snapshot;
     event.peer = p->self < p->count ? p->self : PC_NONE;
     (void)copies_step(p, &event);
+    if (!held_pin(c)) {
+        give_up_held(p);
+    }
     place_in_group(p);
 }
 

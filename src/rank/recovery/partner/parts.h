@@ -17,6 +17,7 @@
 #include "protocols/recovery/partner/copies.h"
 #include "protocols/snapshot/part/parcel.h"
 #include "rank/recovery/partner/partner.h"
+#include "rank/snapshot/copy/discardable.h"
 
 #define PIECE_BYTES ((size_t)256 << 10)
 #define OWN_PARTS   3
@@ -45,7 +46,8 @@ typedef struct held_copy {
     uint32_t owner;  /* in a group: 0 */
     uint64_t number; /* of the snapshot; 0: free for another one */
     uint64_t total, capacity;
-    size_t present; /* bytes that are resident */
+    size_t present;            /* bytes that are resident */
+    cairn_discardable offered; /* zeros, unless memory has been scarce since it was committed */
     char *data;
     cairn_digest *digests;         /* [pieces]; in a group [cells][PC_GROUP_MAX] */
     uint64_t totals[PC_GROUP_MAX]; /* in a group: bytes of each member's part */
@@ -86,9 +88,9 @@ struct copies {
     uint64_t unfitted; /* bytes of the wanted part, if there is no memory for it; else 0 */
     copy_offer *offers;
     uint32_t offer_count, offer_capacity;
-    char *rebuilt; /* as far as it has come */
-    uint64_t rebuilt_bytes;
-    cairn_digest *expected; /* in a group: of its pieces */
+    cairn_arena rebuilt; /* as far as it has come */
+    uint32_t rebuilt_pieces;
+    cairn_digest *expected; /* in a group: of its pieces. NULL: nothing is reserved */
 
     /* step.c: what the core said of the part that is wanted */
     bool has_fetched, unavailable;
@@ -136,6 +138,10 @@ void held_store(copies *c, const piece *x);
 bool held_read(const copies *c, uint32_t owner, uint64_t number, uint32_t at, piece *x);
 /* Copies that the core does not want any more leave their memory to others. all: it is freed. */
 void held_collect(copies *c, bool all);
+/* Lets the kernel take the pages of committed copies, rather than kill a program that grows. */
+void held_offer(copies *c);
+/* Withdraws that offer. false: a page is lost. */
+bool held_pin(copies *c);
 /* The core is not told: it still offers these copies, but as parts of 0 bytes, which nobody takes. */
 void held_free(copies *c);
 /* sum ^= more. */

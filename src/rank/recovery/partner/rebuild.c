@@ -4,17 +4,14 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/memory/available.h"
-#include "rank/runtime/allowance.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 void rebuild_drop(copies *c)
 {
-    cairn_arena_free(c->rebuilt, c->rebuilt_bytes);
+    cairn_arena_shrink(&c->rebuilt, 0);
     free(c->expected);
-    c->rebuilt = NULL;
-    c->rebuilt_bytes = 0;
     c->expected = NULL;
 }
 
@@ -38,26 +35,28 @@ uint64_t rebuild_offered(const copies *c, uint32_t holder)
     return 0;
 }
 
+static bool is_reserved(const copies *c, uint64_t total)
+{
+    return c->expected != NULL && pieces_of(total) == c->rebuilt_pieces;
+}
+
 /* Zeros for whole pieces. The program's own memory may be filled only after this. */
 bool rebuild_reserve(copies *c, uint64_t total)
 {
     const size_t bytes = pieces_of(total) * PIECE_BYTES;
 
-    if (c->rebuilt != NULL) {
-        return c->rebuilt_bytes == bytes;
-    }
-    const uint64_t available = cairn_memory_available("");
+    if (c->expected == NULL) {
+        const uint64_t available = cairn_memory_available("");
 
-    if ((available != 0 && available / 2 < bytes) || cairn_allowance(bytes, 0) < bytes) {
-        return false;
+        if ((available == 0 || available / 2 >= bytes) && cairn_arena_fit(&c->rebuilt, bytes, NULL) == bytes) {
+            c->rebuilt_pieces = pieces_of(total);
+            c->expected = calloc(c->rebuilt_pieces, sizeof *c->expected);
+        }
     }
-    c->rebuilt = cairn_arena_new(bytes);
-    c->rebuilt_bytes = bytes;
-    c->expected = calloc(pieces_of(total), sizeof *c->expected);
-    if (c->rebuilt == NULL || c->expected == NULL) {
+    if (c->expected == NULL) {
         rebuild_drop(c);
     }
-    return c->rebuilt != NULL;
+    return is_reserved(c, total);
 }
 
 bool rebuild_fits(const copies *c, const piece *x)
@@ -65,7 +64,7 @@ bool rebuild_fits(const copies *c, const piece *x)
     uint64_t total = rebuild_offered(c, x->peer);
     uint32_t index = x->note.message.index;
 
-    if (c->rebuilt == NULL || c->rebuilt_bytes != pieces_of(total) * PIECE_BYTES) {
+    if (!is_reserved(c, total)) {
         return false;
     }
     return c->group_size != 0 ? x->note.bytes <= PIECE_BYTES
@@ -78,13 +77,13 @@ void rebuild_store(copies *c, const piece *x)
     bool is_cell;
 
     if (c->group_size == 0) {
-        memcpy(c->rebuilt + (uint64_t)at * PIECE_BYTES, x->data, x->note.bytes);
+        memcpy(c->rebuilt.data + (uint64_t)at * PIECE_BYTES, x->data, x->note.bytes);
         return;
     }
     if (!pc_returned(c->core, x->peer, x->note.message.index, &at, &is_cell)) {
         return; /* the part is shorter than those of others */
     }
-    parity_add(c->rebuilt + (uint64_t)at * PIECE_BYTES, x->data, x->note.bytes);
+    parity_add(c->rebuilt.data + (uint64_t)at * PIECE_BYTES, x->data, x->note.bytes);
     if (is_cell) {
         c->expected[at] = x->note.of_piece;
     }
@@ -93,7 +92,7 @@ void rebuild_store(copies *c, const piece *x)
 bool rebuild_is_whole(const copies *c, uint64_t total)
 {
     for (uint32_t i = 0; c->group_size != 0 && i < pieces_of(total); i++) {
-        const char *data = c->rebuilt + (uint64_t)i * PIECE_BYTES;
+        const char *data = c->rebuilt.data + (uint64_t)i * PIECE_BYTES;
 
         if (!cairn_digest_equal(cairn_digest_of(data, piece_bytes(total, i)), c->expected[i])) {
             return false;

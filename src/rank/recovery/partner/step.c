@@ -2,7 +2,6 @@
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "rank/recovery/partner/parts.h"
-#include "rank/runtime/allowance.h"
 
 #include <stdio.h>
 
@@ -41,7 +40,7 @@ bool copies_step(cairn_process *p, const pc_event *event)
     pc_step(c->core, event, &out);
     CAIRN_CHECK_CORE(pc_check, c->core);
     if (out.changed) {
-        held_collect(c, event->kind == PC_VIEWED || cairn_allowance_supply() != CAIRN_MEMORY_PLENTIFUL);
+        held_collect(c, event->kind == PC_VIEWED);
     }
     if (out.held) {
         cairn_beat_set_held(p, out.number);

@@ -116,23 +116,3 @@ size_t cairn_arena_fit(cairn_arena *arena, size_t wanted, const atomic_bool *is_
     }
     return arena->bytes < wanted ? arena->bytes : wanted;
 }
-
-char *cairn_arena_new(size_t bytes)
-{
-    cairn_arena arena = {0};
-
-    if (!extend(&arena, bytes)) {
-        return NULL;
-    }
-    for (size_t at = 0; at < mapped_bytes(bytes); at += PAGE_BYTES) {
-        ((volatile char *)arena.data)[at] = 0;
-    }
-    return arena.data;
-}
-
-void cairn_arena_free(char *data, size_t bytes)
-{
-    if (data != NULL) {
-        (void)munmap(data, mapped_bytes(bytes));
-    }
-}

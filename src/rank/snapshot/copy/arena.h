@@ -25,8 +25,4 @@ void cairn_arena_shrink(cairn_arena *arena, size_t bytes);
 /* Lets the kernel take the pages of an arena whose contents do not matter. */
 void cairn_arena_offer(cairn_arena *arena);
 
-/* The same memory for a caller that has asked the allowance itself. NULL: there is none. */
-char *cairn_arena_new(size_t bytes);
-void cairn_arena_free(char *data, size_t bytes);
-
 #endif
