@@ -139,6 +139,9 @@ cairn_status cairn_part_open_of(cairn_part **out, const char *path, uint32_t pro
 /* Opens the file that says how a process stood in a deadlock. *bytes: of the file. */
 cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error);
 void cairn_part_close(cairn_part *part); /* NULL-safe */
+/* Removes the part's bytes from the page cache. The kernel ranks pages that were checked and then
+ * loaded above the copies that it may discard, so it would take those first. */
+void cairn_part_drop_cache(const cairn_part *part);
 
 /* Owned by the part. */
 const cairn_part_head *cairn_part_get_head(const cairn_part *part);

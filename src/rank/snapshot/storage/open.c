@@ -6,6 +6,7 @@
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/base/array.h"
+#include "rank/runtime/allowance.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,7 +17,12 @@
 
 void cairn_snapshot_close(opened *o)
 {
+    const bool drops = o->is_read && cairn_allowance_supply() != CAIRN_MEMORY_PLENTIFUL;
+
     for (size_t i = 0; i < o->part_count; i++) {
+        if (drops && o->parts[i].part != NULL) {
+            cairn_part_drop_cache(o->parts[i].part);
+        }
         cairn_part_close(o->parts[i].part);
     }
     cairn_part_close(o->reopened);

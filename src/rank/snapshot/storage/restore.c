@@ -239,6 +239,7 @@ cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *o
         return status;
     }
     note_restored_step(p, same ? h->step : summary->step); /* another rank's own step may be later */
+    o->is_read = p->checkpoint->captured == NULL;
     out->restored = true;
     out->number = summary->number;
     out->old_count = summary->count;

@@ -55,6 +55,7 @@ typedef struct opened {
     cairn_part *reopened;
     bool is_local;
     bool is_rollback;    /* in place */
+    bool is_read;        /* all states are loaded, and none is captured */
     bool is_redivided;   /* some protected state has CAIRN_REDIVIDE */
     bool is_provisional; /* every part was verified by some rank, but the slabs may still change */
     bool has_failed;     /* for lack of memory, `parts` is incomplete */

@@ -177,6 +177,7 @@ void cairn_captured_source_close(cairn_byte_source *source)
     if (image != NULL) {
         cairn_chunk_reader_close(image->chunks);
         cairn_block_reader_end(&image->blocks);
+        cairn_part_drop_cache(image->part);
         cairn_part_close(image->part);
         free(image->starts);
         free(image->kept);

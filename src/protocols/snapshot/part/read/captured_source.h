@@ -11,7 +11,7 @@
 
 /* The part must have captured state. It stays open until both it and the source are closed. */
 cairn_status cairn_captured_source_open(cairn_byte_source *out, cairn_part *part, cairn_error *error);
-/* Zeroes the source. Accepts one that is zeroed. */
+/* Drops the part from the page cache, and zeroes the source. Accepts one that is zeroed. */
 void cairn_captured_source_close(cairn_byte_source *source);
 
 /* Reads and checks all of it. */

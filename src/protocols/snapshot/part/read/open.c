@@ -1,8 +1,10 @@
 /* Opening a part of any format, and what an open part tells. */
 #include "protocols/snapshot/part/read/opened.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Format 3. */
 static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_part_depth depth, cairn_error *error)
@@ -130,6 +132,38 @@ void cairn_part_close(cairn_part *part)
     free(part->channels.items);
     free(part->path);
     free(part);
+}
+
+static void drop_older(const cairn_part *part, uint32_t number)
+{
+    const cairn_index_older *older = &part->index.older[number - 1];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t first = UINT64_MAX;
+    uint64_t end = 0;
+    int fd = -1;
+
+    for (size_t i = 0; i < part->state_count; i++) {
+        const cairn_blocks *blocks = &part->stored.blocks[i];
+
+        for (const cairn_block *b = blocks->items; b < blocks->items + blocks->count; b++) {
+            first = b->older == number && b->offset < first ? b->offset : first;
+            end = b->older == number && b->offset + b->stored_bytes > end ? b->offset + b->stored_bytes : end;
+        }
+    }
+    if (first < end && cairn_older_open(&fd, cairn_older_path(path, part->path, older), older, NULL) == CAIRN_OK) {
+        (void)posix_fadvise(fd, (off_t)first, (off_t)(end - first), POSIX_FADV_DONTNEED);
+        (void)close(fd);
+    }
+}
+
+void cairn_part_drop_cache(const cairn_part *part)
+{
+    const uint64_t offset = cairn_part_is_indexed(part) ? part->stored.row->offset : 0;
+
+    (void)posix_fadvise(part->reader.fd, (off_t)offset, (off_t)cairn_part_bytes(part, NULL), POSIX_FADV_DONTNEED);
+    for (uint32_t number = 1; number <= part->index.head.older_count; number++) {
+        drop_older(part, number);
+    }
 }
 
 uint64_t cairn_part_bytes(const cairn_part *part, uint64_t *older_bytes)
