@@ -176,7 +176,7 @@ static void drop_copy(cairn_process *p, const cairn_frame *frame)
 
 static bool send_to_partners(cairn_process *p, const cut *c)
 {
-    return !c->is_partial && cairn_copies_taken(p, c);
+    return cairn_copies_taken(p, c->is_partial ? NULL : c);
 }
 
 const cairn_hooks cairn_hook_table = {.drive = drive,

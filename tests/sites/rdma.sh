@@ -221,14 +221,14 @@ memory() {
     outgrows "the memory limit of cairn run's host" a --hostfile /nfs/only_a
 }
 
-# The program fits, but not its image too. The host itself has enough memory.
+# The program fits, but not a copy of it too. The host itself has enough memory.
 image_limit() {
     limit_memory
     launch "an image beyond the memory limit" -n 1 --transparent -- \
         "perl -e '\$| = 1; \$x = q(x); \$x x= 110e6; print qq(full\\n); sleep 1 until -e q($gate)'"
     await full "$out"
-    vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 && fail "$what: it was saved"
-    await 'not enough memory for a copy' "$err"
+    vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 || fail "$what: $(cat "$room/snapshot")"
+    await 'had no memory for a whole copy' "$err"
     vm_on a ": >$gate"
     finish
     expect_code 0 "$what"

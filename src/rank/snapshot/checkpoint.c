@@ -1,5 +1,4 @@
 /* What rank/snapshot does as a whole: beginning, going back, ending. */
-#include "rank/runtime/allowance.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -60,11 +59,6 @@ double cairn_checkpoint_patience(const cairn_process *p)
     const double blocked = p->checkpoint->copying.seconds; /* a wait for the writer is not silent */
 
     return p->is_active ? (4.0 * blocked) + ((double)cairn_copied_bytes(p) / COPIED_PER_SECOND) : 0.0;
-}
-
-bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes)
-{
-    return (void)p, cairn_allowance(bytes, 0) == bytes;
 }
 
 /* ---------------------------------------------------------------- lost processes */

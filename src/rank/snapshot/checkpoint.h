@@ -31,8 +31,6 @@ void cairn_checkpoint_settle(cairn_process *p);
 double cairn_checkpoint_patience(const cairn_process *p);
 size_t cairn_array_bytes(const cairn_process *p);  /* of the protected arrays */
 size_t cairn_copied_bytes(const cairn_process *p); /* the same, with about those of captured state */
-/* Whether copies of state may take this much more memory. */
-bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes);
 /* Hooks of the runtime. */
 void cairn_checkpoint_arrives(cairn_process *p, uint32_t from, bool *hold, bool *in_cut);
 void cairn_checkpoint_waits_for_held(cairn_process *p);

@@ -30,6 +30,7 @@ static void cut_release_states(cut *c)
         }
     }
     c->state_count = 0;
+    c->saved_bytes = 0;
 }
 
 static void cut_free(cut *c)

@@ -23,7 +23,8 @@ typedef struct cut {
     bool refused;         /* the job did not save a state, and a line has said so */
     atomic_bool unwanted; /* the writer may give it up */
     double recorded_at, blocked;
-    size_t estimate; /* of its captured state, by the owner */
+    size_t saved_bytes; /* by callbacks */
+    size_t estimate;    /* of its captured state, by the owner */
 } cut;
 
 /* Of the newest committed snapshot, to go back to without a file; NULL: none. Its states' `data`

@@ -94,6 +94,7 @@ static bool list_states(cairn_process *p, cut *c)
                 c->refused = true;
                 return false;
             }
+            c->saved_bytes += (size_t)s->bytes;
         } else {
             s->data = r->data;
         }

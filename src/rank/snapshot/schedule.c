@@ -66,12 +66,13 @@ static refusal refusal_of(const cairn_process *p, uint64_t attempt)
     return p->checkpoint->refused.attempt == attempt ? p->checkpoint->refused : (refusal){0};
 }
 
-/* Each attempt stops the other ranks' programs, so the pause is at least as long as it took. */
+/* Each attempt stops the other ranks' programs, so the pause is at least as long as it took. A lost
+ * copy cannot recur, and the job has gone without a snapshot for long enough. */
 static void schedule_retry(cairn_process *p, uint64_t attempt, double now)
 {
     checkpoint *own = p->checkpoint;
     const double pause = RETRY_PAUSE_SECONDS * (double)(1U << own->retries++);
-    const double took = now - own->attempt_began;
+    const double took = refusal_of(p, attempt).kind == REFUSAL_LOST_COPY ? 0.0 : now - own->attempt_began;
 
     own->not_before = now + (took > pause ? took : pause);
     own->level.wanted = cairn_level_of(p, attempt);

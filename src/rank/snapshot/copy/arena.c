@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #define PAGE_BYTES 4096
-/* Where memory is scarce, no more than this is ever out of the kernel's reach. */
+/* Where memory is scarce, each step is offered to the kernel before the next one. */
 #define SCARCE_STEP_BYTES    (2 * CAIRN_HUGE_PAGE_BYTES)
 #define PLENTIFUL_STEP_BYTES ((size_t)64 << 20)
 #define SLACK_SHARE          16 /* a state that shrinks by less keeps its arena */

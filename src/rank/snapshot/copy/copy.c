@@ -11,8 +11,10 @@
 
 #define ALIGNMENT  64
 #define PAGE_BYTES 4096
-/* Copied at a time. memcpy bypasses the cache only for long ranges, which is faster. */
-#define SCARCE_STEP_BYTES    (4 * CAIRN_HUGE_PAGE_BYTES)
+/* Copied at a time. memcpy bypasses the cache only for tens of MiB, which is much faster. */
+#define STEP_BYTES_MIN       ((size_t)8 << 20)
+#define SCARCE_STEP_BYTES    ((size_t)64 << 20)
+#define SCARCE_STEP_SHARE    4
 #define PLENTIFUL_STEP_BYTES ((size_t)256 << 20)
 
 /* One state. Its bytes from `lent` on are in the arena from `at` on. */
@@ -245,9 +247,12 @@ static void offer_until(cairn_copy *copy, size_t end)
 /* Other ranks compute meanwhile, and may grow. So each step is offered as soon as it is copied. */
 static cairn_status fill(cairn_copy *copy, const piece *from, uint64_t begin, uint64_t end, cairn_error *error)
 {
+    const size_t scarce_step =
+        smaller(round_up((copy->memory.bytes / SCARCE_STEP_SHARE) + 1, STEP_BYTES_MIN), SCARCE_STEP_BYTES);
+
     while (begin < end) {
         const bool offers = is_scarce(copy);
-        const size_t bytes = smaller(end - begin, offers ? SCARCE_STEP_BYTES : PLENTIFUL_STEP_BYTES);
+        const size_t bytes = smaller(end - begin, offers ? scarce_step : PLENTIFUL_STEP_BYTES);
         const size_t at = from->at + (begin - from->lent);
         const cairn_status status = read_origin(from, begin, bytes, copy->memory.data + at, error);
 

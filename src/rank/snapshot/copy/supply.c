@@ -182,7 +182,7 @@ void cairn_prepare_cuts(cairn_process *p)
 
 static bool is_large(const cut *c)
 {
-    return c != NULL && c->arena.bytes > CAIRN_ALLOWANCE_MIN;
+    return c != NULL && c->arena.bytes + c->saved_bytes > CAIRN_ALLOWANCE_MIN;
 }
 
 static void offer(const cut *c)
