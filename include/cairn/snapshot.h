@@ -4,9 +4,9 @@
  * runs its loop with cairn_safepoint, or cairn_serve.
  *
  * Protected memory is read only at safe points, where the calling thread copies it; a background
- * thread writes the copy (with CAIRN_NO_COPY the safe point waits while the memory itself is
- * written). cairn_restore overwrites it. It must stay valid until cairn_finalize, or until it is
- * moved, resized or dropped. */
+ * thread writes the copy. What does not fit into free memory (with CAIRN_NO_COPY, all) is written
+ * while the safe point waits. cairn_restore overwrites it. It must stay valid until cairn_finalize,
+ * or until it is moved, resized or dropped. */
 #ifndef CAIRN_SNAPSHOT_H
 #define CAIRN_SNAPSHOT_H
 

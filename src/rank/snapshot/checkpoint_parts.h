@@ -119,7 +119,7 @@ typedef struct copying {
     bool is_off; /* CAIRN_NO_COPY */
     idle_arena idle;
     bool has_task; /* the writer prepares it */
-    double prepare_at, prepare_until;
+    double prepare_at, prepare_until, refreshed_at;
     double announced; /* coordinator: the time of the snapshot that all were told to prepare for */
     double ended_at;  /* of the newest attempt */
     double seconds;   /* that the newest recording took */

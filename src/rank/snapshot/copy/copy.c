@@ -30,7 +30,8 @@ struct cairn_copy {
     cairn_copy_order order;
     cairn_byte_source captured;
     cairn_discardable memory;
-    size_t filled; /* bytes of it that are final */
+    size_t filled;    /* bytes of it that are final */
+    size_t refreshed; /* where cairn_copy_refresh continues */
     uint64_t copied_bytes, lent_bytes;
     atomic_uint_least64_t reads;
     atomic_bool is_lost;
@@ -369,6 +370,16 @@ void cairn_copy_offer(cairn_copy *copy, size_t bytes)
 {
     if (is_scarce(copy)) {
         offer_until(copy, smaller(copy->memory.offered + bytes, copy->filled));
+    }
+}
+
+void cairn_copy_refresh(cairn_copy *copy, size_t bytes)
+{
+    const size_t begin = copy->refreshed < copy->memory.offered ? copy->refreshed : 0;
+
+    if (copy->lent_bytes == 0) {
+        copy->refreshed = smaller(begin + bytes, copy->memory.offered);
+        (void)cairn_discardable_is_intact(&copy->memory, begin, copy->refreshed);
     }
 }
 

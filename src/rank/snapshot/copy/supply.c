@@ -15,8 +15,9 @@
 #include <string.h>
 
 #define PREPARE_EVERY_SECONDS 0.5
+#define REFRESH_SECONDS       0.05
 #define IDLE_SECONDS          1.0                 /* an arena waits this long for an unannounced cut */
-#define TICK_BYTES            ((size_t)256 << 20) /* offered or freed at a time, since the gate is held */
+#define TICK_BYTES            ((size_t)256 << 20) /* handled at a time, since the gate is held */
 #define REFUSALS_FOR_SPACE    2                   /* in a row; a single one makes space for the next */
 
 cairn_status cairn_supply_start(cairn_process *p, cairn_error *error)
@@ -212,6 +213,10 @@ static void heed_supply(cairn_process *p, double now)
         cairn_idle_arena_offer(&own->idle);
     }
     offer(all->cut);
+    if (!is_short && all->cut != NULL && all->cut->copy != NULL && now > own->refreshed_at + REFRESH_SECONDS) {
+        own->refreshed_at = now;
+        cairn_copy_refresh(all->cut->copy, TICK_BYTES);
+    }
     offer(all->abandoned);
     offer(tentative_cut);
     if (may_touch_kept(p) && is_large(all->kept) && is_short) {
