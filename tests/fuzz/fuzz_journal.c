@@ -143,6 +143,10 @@ static void add(jn_plan *plan, const uint8_t *in, uint64_t place)
                       .mode = in[8]};
     const char *payload = entry.kind == JN_ROOT ? "/root" : entry.kind <= JN_NAME ? names[in[8] % 5] : bytes;
 
+    if (entry.kind == 0) {
+        entry.kind = JN_RESERVED;
+        entry.node = (jn_id){0};
+    }
     entry.payload_bytes = (uint32_t)(payload != bytes                        ? strlen(payload)
                                      : entry.kind == JN_BYTES && in[4] < 192 ? entry.length % 32
                                                                              : 0);
@@ -171,7 +175,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const jn_log log = {.stamp = stamp, .put = put, .commit = commit};
     char kept[] = "/kept";
     jn_source sources[] = {{.generation = 1, .kept = kept},
-                           {.generation = 1, .rank = 1, .is_distant = true, .kept = kept},
+                           {.generation = 1, .rank = 1, .is_distant = true, .skips_syncs = true, .kept = kept},
                            {.generation = 2, .is_undo = true, .kept = kept},
                            {.generation = 2, .is_ended = true, .kept = kept}};
     jn_plan plan = {.files = &files,

@@ -165,7 +165,7 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
     if (bytes <= sizeof name.address && fetch(request, address, &name, bytes) && name.address.sun_family == AF_UNIX &&
         path[0] != '\0' &&
         jn_succeeds(request,
-                    jn_resolve(&request->journal->disk.files, request->call->thread, AT_FDCWD, path, false, &place))) {
+                    jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &place))) {
         jn_create_place(request, &place, false);
     }
 }

@@ -11,7 +11,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define WRITE_MAX 0x7ffff000 /* the kernel writes no more at once */
+#define WRITE_MAX   0x7ffff000 /* the kernel writes no more at once */
+#define SPOT(place) (&(jn_spot){(place)->path, (place)->state, (place)->directory})
 
 static bool is_active(const jn_request *request)
 {
@@ -94,11 +95,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
         (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
         return false;
     }
-    char *parent = parent_of(path);
-    const bool is_virtual = parent != NULL && jn_is_virtual(parent);
-
-    free(parent);
-    return !is_virtual;
+    return jn_kind_above(&journal->disk, path, &(uint64_t){0}) != CAIRN_FS_VIRTUAL;
 }
 
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place)
@@ -243,8 +240,8 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
         return false;
     }
     (void)snprintf(request->subject, sizeof request->subject, "%.200s", text);
-    const int failure = jn_resolve(&request->journal->disk.files, thread, directory, text,
-                                   (at_flags & AT_SYMLINK_NOFOLLOW) == 0, place);
+    const int failure =
+        jn_resolve(&request->journal->disk, thread, directory, text, (at_flags & AT_SYMLINK_NOFOLLOW) == 0, place);
 
     if (failure == ENAMETOOLONG && S_ISREG(place->state.mode) && text[0] == '\0') {
         return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
@@ -289,7 +286,7 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
 
     if (is_writable(parent) && may_note(request, place->path)) {
         running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
-        request->failure = jn_note_create(&request->journal->recorder, place->path, &running.creation);
+        request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
     free(is_added ? NULL : running.path);
@@ -313,7 +310,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
         may_note(request, place->path)) {
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
-        request->failure = jn_note_remove(&request->journal->recorder, place->path);
+        request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
         if (request->failure == 0) {
             jn_follow_removal(request->journal, &place->state);
         }
@@ -350,7 +347,7 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
             jn_count_names(request->journal, &to->state, false);
         }
         request->failure =
-            jn_note_rename(&request->journal->recorder, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
+            jn_note_rename(&request->journal->recorder, SPOT(from), SPOT(to), (flags & RENAME_EXCHANGE) != 0);
         if (request->failure == 0) {
             follow_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
         }

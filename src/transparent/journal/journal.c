@@ -55,10 +55,13 @@ static void retire_segment(cairn_journal *journal)
     jn_recorder *recorder = &journal->recorder;
 
     jn_end_tallies(journal);
+    jn_writer_gather(journal->writer, true);
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
+    jn_writer_gather(journal->writer, false);
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
+    jn_forget_directories(&journal->disk);
     free(journal->writable.cells);
     free(journal->threads.cells);
     journal->writable = journal->threads = (jn_table){0};

@@ -125,6 +125,9 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         request = (jn_request){.journal = journal, .call = call};
         jn_decode(&request);
         jn_disk_forget(&journal->disk);
+        if (request.failure != 0) { /* a symbolic link may have taken the place of one */
+            jn_forget_directories(&journal->disk);
+        }
     } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 8);
     if (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call)) {
         return true;
@@ -198,9 +201,11 @@ void *jn_serve(void *argument)
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
         eventfd_t count;
 
+        jn_writer_gather(journal->writer, false);
         (void)pthread_mutex_unlock(&journal->lock);
         const int ready = poll(events, CAIRN_COUNT_OF(events), is_settled ? -1 : pause);
         (void)pthread_mutex_lock(&journal->lock);
+        jn_writer_gather(journal->writer, true);
 
         if (ready == 0) {
             const bool is_writing = jn_close_idle_tallies(journal);
@@ -226,6 +231,7 @@ void *jn_serve(void *argument)
             greet(journal);
         }
     }
+    jn_writer_gather(journal->writer, false);
     (void)pthread_mutex_unlock(&journal->lock);
     return NULL;
 }

@@ -3,14 +3,22 @@
  *
  * The journal holds no descriptors of the program's files: NFS would keep their names after a
  * removal. So it follows the names that the rank gives them. A file that another rank has moved is
- * synced with its whole file system, which is slower, and reports errors only since Linux 5.8. */
+ * synced with its whole file system, which is slower, and reports errors only since Linux 5.8.
+ *
+ * Many files are synced as a group: on a local disk by one sync of the file system, and elsewhere
+ * by several threads, since the clients of FUSE and of some others ignore such a sync. */
 #include "foundation/base/fail.h"
+#include "foundation/os/thread.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define VOLUME_NODES 128 /* fewer are not worth writing out what other programs have left dirty */
+#define THREAD_NODES 16
+#define THREADS_MAX  8
 
 /* ---------------------------------------------------------------- following names */
 
@@ -176,56 +184,138 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
     return cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
 }
 
-/* Returns 0 or an errno; ENOENT if the node is not at the path, or has left it meanwhile. */
-static int sync_at(const jn_files *files, const char *path, uint64_t inode)
-{
-    jn_state state;
-    const int failure = is_at(files, path, inode, &state) ? jn_sync_path(path) : ENOENT;
+/* What the threads of one sync share. They hold the journal's `lock`, but not while the disk works. */
+typedef struct group {
+    cairn_journal *journal;
+    size_t next, count; /* in `unsynced` */
+    jn_table volumes;   /* by device and a `volume_fact` */
+    cairn_status status;
+    cairn_error *error;
+} group;
 
-    return failure == ESTALE || (failure == 0 && !is_at(files, path, inode, &state)) ? ENOENT : failure;
+typedef enum volume_fact {
+    NODES,      /* how many are listed */
+    IS_FLUSHED, /* it was synced as a whole at the start */
+    IS_HEALTHY, /* and then a file by itself, as a failed commit may show only in that way */
+    IS_SYNCED   /* as a whole, for a node that was not found */
+} volume_fact;
+
+/* Returns 0 or an errno; ENOENT if the node is not at the path, or has left it meanwhile. */
+static int sync_at(const jn_files *files, const char *path, uint64_t inode, bool is_flushed, jn_state *state)
+{
+    int failure = ENOENT;
+
+    if (is_at(files, path, inode, state)) {
+        failure = is_flushed ? jn_check_writeback(path) : jn_sync_path(path);
+    }
+    return failure == ESTALE || (failure == 0 && !is_at(files, path, inode, state)) ? ENOENT : failure;
 }
 
-/* `volumes` has the devices that were synced as a whole. */
-static int sync_node(cairn_journal *journal, const jn_named *node, jn_table *volumes)
+static int sync_unlocked(group *g, const char *path, const jn_named *node)
 {
-    const jn_files *files = &journal->disk.files;
-    int failure = sync_at(files, node->path, node->inode);
+    const bool is_healthy = jn_table_get(&g->volumes, node->device, IS_HEALTHY) != 0;
+    jn_state state;
+
+    (void)pthread_mutex_unlock(&g->journal->lock);
+    const int failure = sync_at(&g->journal->disk.files, path, node->inode, is_healthy, &state);
+    (void)pthread_mutex_lock(&g->journal->lock);
+    if (failure == 0 && S_ISREG(state.mode) && jn_table_get(&g->volumes, node->device, IS_FLUSHED) != 0) {
+        (void)jn_table_set(&g->volumes, node->device, IS_HEALTHY, 1);
+    }
+    return failure;
+}
+
+static int sync_node(group *g, const jn_named *node)
+{
+    int failure = sync_unlocked(g, node->path, node);
 
     if (failure != ENOENT || node->may_be_gone) {
         return failure == ENOENT ? 0 : failure;
     }
-    (void)pthread_mutex_lock(&journal->lock);
-    const jn_named *moved = find_moved(journal, node->device, node->inode);
+    const jn_named *moved = find_moved(g->journal, node->device, node->inode);
     const bool is_freed = moved != NULL && moved->path[0] == '\0' && moved->may_be_gone;
     char *path = moved != NULL && moved->path[0] != '\0' ? jn_copy(moved->path) : NULL;
-    (void)pthread_mutex_unlock(&journal->lock);
 
-    failure = is_freed ? 0 : path != NULL ? sync_at(files, path, node->inode) : ENOENT;
+    failure = is_freed ? 0 : path != NULL ? sync_unlocked(g, path, node) : ENOENT;
     free(path);
-    if (failure != ENOENT || jn_table_get(volumes, node->device, 0) != 0) {
+    if (failure != ENOENT || jn_table_get(&g->volumes, node->device, IS_SYNCED) != 0) {
         return failure == ENOENT ? 0 : failure;
     }
-    (void)jn_table_set(volumes, node->device, 0, 1);
-    return jn_sync_volume(node->path, node->device);
+    (void)jn_table_set(&g->volumes, node->device, IS_SYNCED, 1);
+    (void)pthread_mutex_unlock(&g->journal->lock);
+    failure = jn_sync_volume(node->path, node->device);
+    (void)pthread_mutex_lock(&g->journal->lock);
+    return failure;
 }
 
-/* The caller holds both locks, and `lock` is released while the disk works. The nodes stay listed
- * meanwhile, so that a renamed directory takes them along. */
+/* Returns how many nodes are left to be synced one by one. A failure may be that of another
+ * program's file, so the nodes' own syncs decide then. */
+static size_t flush_volumes(group *g)
+{
+    size_t left = 0;
+
+    for (size_t i = 0; i < g->count; i++) {
+        const jn_named node = g->journal->unsynced.items[i];
+        const uint32_t nodes = jn_table_get(&g->volumes, node.device, NODES) + 1;
+
+        if (node.may_be_gone || jn_table_get(&g->volumes, node.device, IS_FLUSHED) != 0) {
+            continue;
+        }
+        left++;
+        if (jn_table_set(&g->volumes, node.device, NODES, nodes) && nodes == VOLUME_NODES) {
+            (void)pthread_mutex_unlock(&g->journal->lock);
+            const bool is_flushed = jn_flush_local_volume(node.path, node.device);
+            (void)pthread_mutex_lock(&g->journal->lock);
+            left -= is_flushed && jn_table_set(&g->volumes, node.device, IS_FLUSHED, 1) ? nodes : 0;
+        }
+    }
+    return left;
+}
+
+static void *sync_share(void *argument)
+{
+    group *g = argument;
+
+    (void)pthread_mutex_lock(&g->journal->lock);
+    while (g->status == CAIRN_OK && g->next < g->count) {
+        const jn_named node = g->journal->unsynced.items[g->next++];
+        const int failure = sync_node(g, &node);
+
+        if (failure != 0) { /* also after another one, since it may be the one that loses data */
+            g->status = jn_fail_sync(g->journal, failure, node.path, g->error);
+        }
+    }
+    (void)pthread_mutex_unlock(&g->journal->lock);
+    return NULL;
+}
+
+static cairn_status sync_group(cairn_journal *journal, size_t count, cairn_error *error)
+{
+    group g = {.journal = journal, .count = count, .error = error};
+    const size_t wanted = jn_min(flush_volumes(&g) / THREAD_NODES, THREADS_MAX - 1);
+    pthread_t threads[THREADS_MAX - 1];
+    size_t started = 0;
+
+    (void)pthread_mutex_unlock(&journal->lock);
+    while (started < wanted && cairn_thread_start(&threads[started], sync_share, &g) == 0) {
+        started++;
+    }
+    (void)sync_share(&g);
+    while (started > 0) {
+        (void)pthread_join(threads[--started], NULL);
+    }
+    (void)pthread_mutex_lock(&journal->lock);
+    free(g.volumes.cells);
+    return g.status;
+}
+
+/* The caller holds both locks. The nodes stay listed while the disk works, so that a renamed
+ * directory takes them along. */
 static cairn_status sync_listed(cairn_journal *journal, size_t count, cairn_error *error)
 {
     jn_named_list *list = &journal->unsynced;
-    jn_table volumes = {0};
-    cairn_status status = CAIRN_OK;
+    const cairn_status status = sync_group(journal, count, error);
 
-    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
-        const jn_named node = list->items[i];
-
-        (void)pthread_mutex_unlock(&journal->lock);
-        const int failure = sync_node(journal, &node, &volumes);
-        (void)pthread_mutex_lock(&journal->lock);
-        status = failure == 0 ? CAIRN_OK : jn_fail_sync(journal, failure, node.path, error);
-    }
-    free(volumes.cells);
     if (status != CAIRN_OK || count == 0) {
         return status;
     }

@@ -101,6 +101,7 @@ static void close_tally(cairn_journal *journal, unsigned index, bool is_over)
         const jn_run run = jn_run_of(tally, state);
 
         jn_finish_run(&journal->recorder, own->file, &run);
+        jn_writer_flush(journal->writer); /* a kill must leave the run in the table or in the segment */
         tally->place = 0;
         own->use = run.pending > 0 ? JN_TALLY_PENDING : JN_TALLY_FREE;
     }

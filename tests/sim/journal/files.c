@@ -493,6 +493,12 @@ static int clear(void *context, const char *path, jn_range range)
     return write_file(context, path, range.from, zeros, range.to - range.from);
 }
 
+const jn_spot *fs_spot(const char *path, jn_spot *spot)
+{
+    (void)jn_look_at_spot(&model_files, path, spot);
+    return spot;
+}
+
 const jn_files model_files = {.digest = digest,
                               .look = look,
                               .classify = classify,

@@ -8,6 +8,7 @@
  *
  * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a
  * file is not changed while it has several names. */
+#include "foundation/base/array.h"
 #include "world.h"
 
 #include <inttypes.h>
@@ -36,6 +37,8 @@ typedef struct rank {
     phase phase;
     bool is_held;
     uint32_t mapped; /* the node that it has recorded as mapped since its cut, or 0 */
+    uint32_t focus;  /* the directory in which it has last made something, or that it has made */
+    char counter;    /* the name of that */
     call call;
 } rank;
 
@@ -76,6 +79,8 @@ void job_begin(uint64_t number, uint64_t attempt)
     for (uint32_t id = 0; id < the.ranks; id++) {
         begin_segment(id, attempt);
         ranks[id].clock = 0;
+        ranks[id].focus = 0;
+        ranks[id].call.kind = WRITE;
         ranks[id].phase = IDLE;
         ranks[id].is_held = false;
     }
@@ -146,7 +151,7 @@ static void exchange_clocks(rank *r, bool receives)
         }
         if (c->parents[i] != 0) {
             meet(&r->clock, receives ? &parent->alone : &parent->any, receives);
-            meet(&r->clock, &parent->parts[c->names[i][0] - 'a'], receives);
+            meet(&r->clock, &parent->parts[c->names[i][0] % FILE_BYTES], receives);
         }
     }
 }
@@ -157,7 +162,7 @@ static uint32_t pick_slot(call *c, size_t i)
     uint32_t parent = WORK;
 
     for (int depth = 0;; depth++) {
-        c->names[i][0] = (char)('a' + below(3));
+        c->names[i][0] = pick_name();
         const name *found = fs_name(parent, c->names[i]);
 
         if (found == NULL || !S_ISDIR(the.fs.nodes[found->node].mode) || depth == 3 || one_in(3)) {
@@ -170,10 +175,83 @@ static uint32_t pick_slot(call *c, size_t i)
     }
 }
 
-static bool pick_call(call *c)
+/* Leaves the call as it is if the directory is gone, or too deep. */
+static bool pick_in(call *c, size_t i, uint32_t directory, char text)
 {
+    char path[PATH_BYTES];
+
+    if (!the.has_series || directory == 0 || text > '9' || !S_ISDIR(the.fs.nodes[directory].mode) ||
+        !fs_path(directory, path) || strlen(path) >= 10) {
+        return false;
+    }
+    c->names[i][0] = text;
+    const name *found = fs_name(directory, c->names[i]);
+
+    (void)snprintf(c->paths[i], PATH_BYTES, "%.10s/%c", path, text);
+    c->parents[i] = directory;
+    c->nodes[i] = found == NULL ? 0 : found->node;
+    return true;
+}
+
+/* Programs fill the directories that they make, and number their files. */
+static void continue_series(rank *r, size_t i)
+{
+    if (pick_in(&r->call, i, r->focus, (char)(r->counter + 1))) {
+        r->counter++;
+    } else {
+        r->focus = 0;
+    }
+}
+
+/* Takes the last name that some rank has made. */
+static void pick_newest(call *c)
+{
+    const rank *other = &ranks[below(the.ranks)];
+
+    (void)pick_in(c, 0, other->focus, other->counter);
+}
+
+/* Prefers the directories that were made last, which may well be empty. */
+static void pick_directory(call *c)
+{
+    for (const name *at = the.fs.names; at < the.fs.names + the.fs.name_count; at++) {
+        if (at->node != 0 && at->parent != ROOT && S_ISDIR(the.fs.nodes[at->node].mode) && one_in(2)) {
+            (void)pick_in(c, 0, at->parent, at->text[0]);
+        }
+    }
+}
+
+/* Several creations in a row leave a journal much to lose. */
+static void pick_kind_and_slot(rank *r)
+{
+    static const kind of_names[] = {MKDIR, CREATE, CREATE, LINK, MKDIR, REMOVE, REMOVE, RENAME};
+    call *c = &r->call;
+    const bool continues = the.has_series && (c->kind == CREATE || c->kind == MKDIR) && !one_in(3);
+    const bool replaces = the.has_series && c->kind == REMOVE && one_in(2); /* and may get the freed inode */
+
     *c = (call){.kind = one_in(2) ? (kind)below(3) : (kind)below(KINDS)};
-    const uint32_t inode = pick_slot(c, 0);
+    if (replaces) {
+        c->kind = MKDIR;
+        r->focus = 0;
+    } else if (continues || (the.has_series && one_in(2))) {
+        c->kind = of_names[below(continues ? 4 : CAIRN_COUNT_OF(of_names))];
+    }
+    (void)pick_slot(c, 0);
+    if (c->kind >= CREATE && c->kind <= SYMLINK && (continues || one_in(2))) {
+        continue_series(r, 0);
+    } else if (c->kind >= REMOVE && one_in(2)) {
+        pick_directory(c);
+    } else if (one_in(3)) {
+        pick_newest(c);
+    }
+}
+
+static bool pick_call(rank *r)
+{
+    call *c = &r->call;
+
+    pick_kind_and_slot(r);
+    const uint32_t inode = c->nodes[0];
     const node *file = &the.fs.nodes[inode];
 
     c->kind = inode == 0 && c->kind < CREATE ? CREATE : c->kind;
@@ -196,6 +274,9 @@ static bool pick_call(call *c)
     }
     if (c->kind != REMOVE) {
         (void)pick_slot(c, 1);
+    }
+    if (c->kind != REMOVE && inode != 0 && one_in(2)) {
+        continue_series(r, 1);
     }
     return inode != 0 && (c->kind != LINK || (S_ISREG(file->mode) && the.has_links));
 }
@@ -244,12 +325,12 @@ static int record_call(rank *r)
     case LINK:
         return jn_note_link(recorder, c->paths[0], NULL, c->paths[1]);
     case REMOVE:
-        return jn_note_remove(recorder, c->paths[0]);
+        return jn_note_remove(recorder, SPOT(c->paths[0]));
     case RENAME:
     case EXCHANGE:
-        return jn_note_rename(recorder, c->paths[0], c->paths[1], c->kind == EXCHANGE);
+        return jn_note_rename(recorder, SPOT(c->paths[0]), SPOT(c->paths[1]), c->kind == EXCHANGE);
     default:
-        return jn_note_create(recorder, c->paths[0], &c->creation);
+        return jn_note_create(recorder, SPOT(c->paths[0]), &c->creation);
     }
 }
 
@@ -286,6 +367,10 @@ static void make_call(uint32_t id)
     } else if (fs_make(c->parents[0], c->names[0], modes[c->kind], c->kind == SYMLINK ? c->data : NULL) == 0) {
         history *made = &histories[fs_name(c->parents[0], c->names[0])->node];
 
+        if (r->focus == 0 || (c->kind == MKDIR && one_in(2))) {
+            r->focus = c->kind == MKDIR ? fs_name(c->parents[0], c->names[0])->node : c->parents[0];
+            r->counter = '0';
+        }
         /* A message tells of the new node, but none of an earlier one with its inode. */
         *made = (history){
             .any = r->clock + 9, .alone = r->clock + 9, .writers = made->writers, .is_unsure = made->is_unsure};
@@ -320,7 +405,7 @@ static void begin_call(uint32_t id)
     rank *r = &ranks[id];
     call *c = &r->call;
 
-    if (!pick_call(c)) {
+    if (!pick_call(r)) {
         return;
     }
     for (uint32_t other = 0; other < the.ranks; other++) {

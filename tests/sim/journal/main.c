@@ -8,6 +8,7 @@
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
  *   foreign    it refuses what the user has changed, and touches no file then
+ *   stranger   after a loss it takes a user's file only if its time fits, and then warns
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
@@ -15,7 +16,7 @@
  *
  * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
  * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
- * to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
+ * to 20 s. With lost hosts they are so only if no bytes are saved and no names reserved ahead. */
 #include "foundation/base/array.h"
 #include "world.h"
 
@@ -71,6 +72,11 @@ bool one_in(uint64_t n)
 uint64_t below(uint64_t bound)
 {
     return chance_below(&the.random, bound);
+}
+
+char pick_name(void)
+{
+    return (char)(the.has_series ? '1' + below(one_in(2) ? 2 : 7) : 'a' + below(3));
 }
 
 static void prune(void)
@@ -219,6 +225,7 @@ static bool undo(uint32_t index)
     job_begin(generation, goal->attempt);
     bool is_done = jn_plan_check(&plan);
     if (is_done) {
+        the.totals->unrecorded += plan.unrecorded.count;
         const jn_source about = {
             .generation = generation, .attempt = goal->attempt, .is_undo = true, .is_started = true};
         source *log = source_new(about, 0, &clock);
@@ -286,7 +293,7 @@ static bool interfere(uint32_t inode, bool is_quiet)
 /* The user puts a file into a directory that is in no snapshot. */
 static bool intrude(const snapshot *goal)
 {
-    const name *found = fs_name(WORK, "a");
+    const name *found = fs_name(WORK, the.has_series ? "1" : "a");
 
     return found != NULL && strstr(goal->picture, " 4") == NULL && S_ISDIR(the.fs.nodes[found->node].mode) &&
            fs_make(found->node, "mine", S_IFREG | 0644, NULL) == 0;
@@ -337,6 +344,44 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     the.fs = before;
 }
 
+/* After a host was lost, the user makes a file, or brings one along that has an old time. */
+static void try_stranger(const snapshot *goal, bool is_late)
+{
+    static file_system before;
+    static file_system before_power_loss;
+    const bool is_old = one_in(3);
+    const char text[] = {(char)(one_in(2) ? 'z' : pick_name()), '\0'};
+    const uint32_t parent = WORK + (uint32_t)below(8);
+    char path[PATH_BYTES];
+    jn_plan plan;
+
+    before = the.fs;
+    before_power_loss = the.after_power_loss;
+    if (!S_ISDIR(the.fs.nodes[parent].mode) || !fs_path(parent, path) ||
+        fs_make(parent, text, S_IFREG | 0644, NULL) != 0) {
+        the.fs = before;
+        return;
+    }
+    const uint32_t inode = fs_name(parent, text)->node;
+
+    tell("the user makes %s/%s (%u)", path, text, inode);
+    fs_write(inode, 0, "a file that the user needs, and that is longer", FILE_BYTES - 1);
+    the.fs.nodes[inode].now.mtime = is_old ? 1 : the.now;
+    plan_load(&plan, goal->attempt);
+    for (uint32_t at = jn_plan_check(&plan) ? plan.slot_count : 0; at > 0; at--) {
+        const jn_slot *slot = &plan.slots[at];
+        const jn_node *found = &plan.nodes[slot->occupant];
+
+        if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
+            ((is_old ? slot->first_item == 0 : is_late) || !(found->is_assumed || plan.unrecorded.count > 0))) {
+            fail("stranger", "%s/%s would be removed", path, text);
+        }
+    }
+    jn_plan_free(&plan);
+    the.fs = before;
+    the.after_power_loss = before_power_loss;
+}
+
 /* The storage drops what was not synced of some files, and no host fails. */
 static void drop_writes(void)
 {
@@ -352,7 +397,7 @@ static void drop_writes(void)
     }
 }
 
-static void recover(bool is_quiet)
+static void recover(bool is_quiet, bool is_late)
 {
     uint32_t index = pick_snapshot(snapshot_count);
 
@@ -363,6 +408,8 @@ static void recover(bool is_quiet)
     the.totals->older += index + 1 < snapshot_count;
     if (!the.loses_hosts) {
         try_foreign(&snapshots[index], is_quiet);
+    } else if (!the.is_by_path) {
+        try_stranger(&snapshots[index], is_late);
     }
     if (!the.loses_hosts && is_quiet && the.ranks == 1) {
         drop_writes();
@@ -409,9 +456,11 @@ static void launch(void)
     if (the.loses_hosts && !one_in(4)) {
         lose_hosts(1 + (uint32_t)below((1U << the.hosts) - 1));
     }
-    the.now += one_in(2) ? 1000 * SECOND : 0;
+    const bool is_late = one_in(2);
+
+    the.now += is_late ? 1000 * SECOND : 0;
     if (!is_over) {
-        recover(is_quiet);
+        recover(is_quiet, is_late);
     }
 }
 
@@ -421,7 +470,7 @@ static void create_files(void)
 
     fs_begin();
     for (uint64_t left = below(10); left > 0; left--) {
-        const char text[] = {(char)('a' + below(3)), '\0'};
+        const char text[] = {pick_name(), '\0'};
         const bool is_directory = one_in(3);
 
         if (fs_make(directory, text, is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, NULL) != 0) {
@@ -450,8 +499,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     the.loses_hosts = one_in(2);
     the.is_skewed = the.hosts > 1 && !one_in(3);
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
-    the.limits =
-        (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100};
+    the.has_series = one_in(2);
+    the.limits = (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100,
+                             saves_ahead ? 4 : 0};
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }
@@ -488,9 +538,10 @@ static void print(const void *sum)
 
     printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
            " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
-           " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64 " refusals for skew or hard links\n",
+           " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
+           " refusals for skew or hard links, %" PRIu64 " nodes without a record\n",
            t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
-           t->ambiguous);
+           t->ambiguous, t->unrecorded);
 }
 
 int main(int argc, char **argv)

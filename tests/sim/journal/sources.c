@@ -76,6 +76,7 @@ source *source_new(jn_source about, uint32_t host, uint64_t *clock)
     *s = (source){.log = {s, stamp, put, commit, keep}, .about = about, .host = host, .clock = clock};
     (void)snprintf(s->kept, sizeof s->kept, "/k%u", the.source_count++);
     s->about.kept = s->kept;
+    s->about.skips_syncs = true;
     return s;
 }
 
@@ -87,7 +88,7 @@ void source_end(source *s)
 void source_lose(source *s)
 {
     s->about.is_distant = true;
-    s->count = s->synced + below(s->count - s->synced + 1);
+    s->count = s->synced + (one_in(2) ? 0 : below(s->count - s->synced + 1));
     s->synced = s->count;
     for (size_t i = 0; i < s->count; i++) {
         record *r = &s->records[i];

@@ -60,7 +60,7 @@ typedef struct source {
 } source;
 
 typedef struct totals {
-    uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous;
+    uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unrecorded;
 } totals;
 
 typedef struct world {
@@ -73,6 +73,7 @@ typedef struct world {
     int64_t now, skew[RANKS_MAX];
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
     bool is_by_path; /* every undo sees other inode numbers */
+    bool has_series; /* names are digits, and ranks like to count */
     uint64_t mounts; /* so far */
     jn_limits limits;
 
@@ -92,6 +93,8 @@ extern const jn_files model_files;
 
 void fail(const char *property, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* A name for a node, of one character. */
+char pick_name(void);
 bool one_in(uint64_t n);
 uint64_t below(uint64_t bound);
 
@@ -110,6 +113,9 @@ name *fs_name(uint32_t parent, const char *text);
 uint32_t fs_find(const char *path);
 /* Writes one of the paths of a node under "/w". False if it has none. */
 bool fs_path(uint32_t inode, char path[static PATH_BYTES]);
+/* Fills *spot and returns it. */
+const jn_spot *fs_spot(const char *path, jn_spot *spot);
+#define SPOT(path) fs_spot(path, &(jn_spot){0})
 /* These return 0 or an errno, as the system calls do. */
 int fs_make(uint32_t parent, const char *text, uint32_t mode, const char *target);
 int fs_link(uint32_t inode, uint32_t parent, const char *text);

@@ -95,6 +95,8 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
     case JN_SEEN:
     case JN_NAME:
         return jn_type(entry->parent) == S_IFDIR && is_name(payload, bytes);
+    case JN_RESERVED:
+        return entry->node.volume == 0 && jn_type(entry->parent) == S_IFDIR && is_name(payload, bytes);
     case JN_BYTES:
         if ((entry->flags & JN_HOLE) != 0) {
             return is_regular && (entry->flags & JN_ZEROS) != 0 && bytes == 0;

@@ -8,20 +8,48 @@
 typedef struct slot {
     const char *path;
     jn_id parent, node;
-    jn_state state;
+    jn_state state, directory;
     uint32_t flags; /* of the volume */
 } slot;
 
+static size_t directory_length(const char *path)
+{
+    return jn_max((size_t)(jn_base(path) - path) - 1, 1);
+}
+
+static const jn_known *known_directory(jn_recorder *recorder, const slot *found)
+{
+    const jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
+    const size_t length = directory_length(found->path);
+
+    return known != NULL && strlen(known->path) == length && memcmp(known->path, found->path, length) == 0 ? known
+                                                                                                           : NULL;
+}
+
+/* The slots that lead to a known directory have their entries. */
+static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
+{
+    *found = (slot){.path = spot->path, .state = spot->state, .directory = spot->directory};
+    const jn_known *known = known_directory(recorder, found);
+    const int failure = known != NULL ? 0 : jn_find_parent(recorder, spot->path, true, &found->parent, &found->flags);
+
+    if (known != NULL) {
+        found->parent = known->id;
+        found->flags = (known->is_remote ? JN_REMOTE : 0U) | (known->is_by_path ? JN_BY_PATH : 0U);
+    }
+    found->node = jn_id_in(recorder->files, found->flags, found->parent, jn_base(spot->path), &found->state);
+    /* Another rank has put another directory in its place. */
+    return failure == 0 && (found->flags & JN_BY_PATH) == 0 && found->parent.inode != spot->directory.inode ? ESTALE
+                                                                                                            : failure;
+}
+
 static int examine(jn_recorder *recorder, const char *path, slot *found)
 {
-    const jn_files *files = recorder->files;
-    int failure;
+    jn_spot spot;
+    const int failure = jn_look_at_spot(recorder->files, path, &spot);
 
     *found = (slot){.path = path};
-    failure = files->look(files->context, path, true, &found->state);
-    failure = failure != 0 ? failure : jn_find_parent(recorder, path, true, &found->parent, &found->flags);
-    found->node = jn_id_in(files, found->flags, found->parent, jn_base(path), &found->state);
-    return failure;
+    return failure != 0 ? failure : locate(recorder, &spot, found);
 }
 
 static bool is_by_path(const slot *found)
@@ -34,32 +62,41 @@ static jn_known *know(jn_recorder *recorder, const slot *found)
     return jn_know(recorder, found->path, &found->state, found->node, found->flags);
 }
 
-/* Makes the slot's directory known, so that it is synced. */
-static int know_parent(jn_recorder *recorder, const slot *found)
+/* Makes the slot's directory known, so that it is synced. Returns NULL if there is no memory. */
+static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
 {
-    const jn_files *files = recorder->files;
-    char *path = jn_copy(found->path);
-    jn_state state;
+    const jn_known *known = known_directory(recorder, found);
+    char *path = known == NULL ? jn_copy(found->path) : NULL;
 
-    if (path == NULL) {
-        return ENOMEM;
-    }
-    path[jn_max((size_t)(jn_base(path) - path) - 1, 1)] = '\0';
-    int failure = files->look(files->context, path, false, &state);
-    if (failure == 0 && S_ISDIR(state.mode) && jn_know(recorder, path, &state, found->parent, found->flags) == NULL) {
-        failure = ENOMEM;
+    if (path != NULL) {
+        path[directory_length(path)] = '\0';
+        known = jn_know(recorder, path, &found->directory, found->parent, found->flags);
     }
     free(path);
-    return failure;
+    return known;
 }
 
-/* Only a slot's first entry says what it held at the cut, so only that one must be durable. */
+static bool stop_at_name(void *is_empty, const char *name)
+{
+    (void)name;
+    *(bool *)is_empty = false;
+    return false;
+}
+
+static bool is_empty_directory(const jn_recorder *recorder, const slot *found)
+{
+    const jn_files *files = recorder->files;
+    bool is_empty = S_ISDIR(found->state.mode) && !is_by_path(found);
+
+    return is_empty && files->list(files->context, found->path, stop_at_name, &is_empty) == 0 && is_empty;
+}
+
+/* Only a slot's first entry says what it held at the cut, so only that one must be durable. The
+ * undo needs none for a slot that is reserved, or in a new directory (unrecorded.c). */
 static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
-    const size_t bytes = strlen(name);
-    const uint64_t key = recorder->files->digest(name, bytes) ^ found->parent.volume;
-
+    const uint64_t key = jn_slot_key(recorder, found->parent, name);
     jn_entry entry = {
         .kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming};
 
@@ -68,19 +105,38 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
         entry.mode = found->state.mode;
         entry.size = found->state.size;
     }
-    jn_put(recorder, entry, name, bytes);
-    if (jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
+    jn_put(recorder, entry, name, strlen(name));
+    /* What arrives in a moved directory has no `directory`, and is synced as a part of that move. */
+    const jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(const jn_known){0};
+
+    if (parent == NULL) {
+        return ENOMEM;
+    }
+    if (parent->is_new || jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
         return 0;
     }
     recorder->must_sync = true;
-    return jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? know_parent(recorder, found) : ENOMEM;
+    if (!jn_table_set(&recorder->slots, key, found->parent.inode, 1)) {
+        return ENOMEM;
+    }
+    return found->state.mode != 0 || is_by_path(found)
+               ? 0
+               : jn_note_series(recorder, &(jn_spot){found->path, found->state, found->directory}, found->parent);
+}
+
+/* JN_ZEROS for a directory that holds nothing of a snapshot from now on. A rank may take it for a
+ * new one: if a new one gets its inode, or if it is moved to where that rank has just made one. */
+static uint32_t emptiness(const jn_recorder *recorder, const slot *found, const jn_known *known)
+{
+    return (known == NULL || !known->is_new) && is_empty_directory(recorder, found) ? JN_ZEROS : 0;
 }
 
 static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
 {
-    if (!known->has_mode) {
+    if (flags == JN_REMOVES ? !known->has_mode : !known->has_new_mode) {
         known->has_mode = true;
-        recorder->must_sync |= !known->is_born;
+        known->has_new_mode |= flags != JN_REMOVES;
+        recorder->must_sync |= !known->is_born && !(known->is_new && flags == JN_REMOVES);
         jn_put(recorder, (jn_entry){.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777}, NULL, 0);
     }
 }
@@ -114,7 +170,7 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
                            ? log->keep(log->context, found->path, found->state.inode)
                            : NULL;
 
-    recorder->must_sync |= !known->is_born;
+    recorder->must_sync |= !known->is_born && !known->is_new;
     if (kept != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
         if (!known->is_touched && !known->is_kept) {
@@ -138,6 +194,7 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
         failure = copy_target(recorder, found);
     }
     *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
+    *flags |= emptiness(recorder, found, &recorder->known[index]);
     recorder->known[index].needs_name = true;
     if (is_by_path(found) && (stays || (*flags & JN_FREES) == 0)) {
         jn_renew(&recorder->known[index], found->node);
@@ -161,10 +218,10 @@ static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming
     return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
 }
 
-int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation)
+int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *creation)
 {
-    slot found = {.path = path};
-    const int failure = jn_find_parent(recorder, path, true, &found.parent, &found.flags);
+    slot found;
+    const int failure = locate(recorder, spot, &found);
 
     creation->parent = found.parent;
     return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (creation->truncates ? JN_RESIZE : 0), 0);
@@ -180,6 +237,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
         return ENOMEM;
     }
     known->is_born |= is_regular && found->state.size == 0;
+    known->is_new |= is_empty_directory(recorder, found);
     if (is_regular && !known->is_touched) {
         flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
         jn_put(recorder, jn_entry_of(JN_CHANGE, flags, found->node, &found->state), NULL, 0);
@@ -205,10 +263,10 @@ int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creat
     return failure;
 }
 
-int jn_note_remove(jn_recorder *recorder, const char *path)
+int jn_note_remove(jn_recorder *recorder, const jn_spot *spot)
 {
     slot found;
-    const int failure = examine(recorder, path, &found);
+    const int failure = locate(recorder, spot, &found);
 
     return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found, 0);
 }
@@ -217,12 +275,13 @@ int jn_note_remove(jn_recorder *recorder, const char *path)
 static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
 {
     const jn_known *known = jn_know(recorder, NULL, &found->state, found->node, 0);
+    const uint32_t flags = emptiness(recorder, found, known);
 
     recorder->must_sync |= known == NULL || !known->is_born;
     if (known != NULL && jn_know(recorder, to, &found->state, found->node, found->flags) == NULL) {
         return ENOMEM;
     }
-    return note_slot(recorder, found, 0, incoming);
+    return note_slot(recorder, found, flags, incoming);
 }
 
 /* ---------------------------------------------------------------- moves with JN_BY_PATH
@@ -306,16 +365,16 @@ static int note_rename_by_path(jn_recorder *recorder, const slot *source, const 
 
 /* ---------------------------------------------------------------- renames, links and modes */
 
-int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges)
+int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges)
 {
     slot source;
     slot goal;
-    int failure = examine(recorder, from, &source);
+    int failure = locate(recorder, from, &source);
 
     if (failure != 0 || source.state.mode == 0) {
         return failure;
     }
-    failure = examine(recorder, to, &goal);
+    failure = locate(recorder, to, &goal);
     if (failure != 0 || (exchanges && goal.state.mode == 0) || (source.parent.volume ^ goal.parent.volume) != 0 ||
         (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
         return failure; /* the call fails, or does nothing */
@@ -323,9 +382,9 @@ int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool
     if (is_by_path(&goal)) {
         return note_rename_by_path(recorder, &source, &goal, exchanges);
     }
-    failure =
-        exchanges ? note_move(recorder, &goal, from, source.node.inode) : note_loss(recorder, &goal, source.node.inode);
-    return failure != 0 ? failure : note_move(recorder, &source, to, exchanges ? goal.node.inode : 0);
+    failure = exchanges ? note_move(recorder, &goal, from->path, source.node.inode)
+                        : note_loss(recorder, &goal, source.node.inode);
+    return failure != 0 ? failure : note_move(recorder, &source, to->path, exchanges ? goal.node.inode : 0);
 }
 
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to)
@@ -354,6 +413,9 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         jn_put(recorder, entry, NULL, 0);
         failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;
     }
+    const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
+
+    recorder->must_sync |= known == NULL || !known->is_born; /* the undo expects no other in an open slot */
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 

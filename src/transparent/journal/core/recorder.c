@@ -6,7 +6,7 @@
 #include <errno.h>
 
 const jn_limits jn_default_limits = {
-    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096};
+    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .names_ahead = 256};
 
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {
@@ -30,10 +30,15 @@ const char *jn_base(const char *path)
     return strrchr(path, '/') + 1;
 }
 
+uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name)
+{
+    return recorder->files->digest(name, strlen(name)) ^ parent.volume;
+}
+
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node)
 {
     const size_t bytes = strlen(name);
-    const uint64_t key = recorder->files->digest(name, bytes) ^ parent.volume ^ ~(node.inode * 0x9e3779b97f4a7c15U);
+    const uint64_t key = jn_slot_key(recorder, parent, name) ^ ~(node.inode * 0x9e3779b97f4a7c15U);
 
     if (jn_table_get(&recorder->slots, key, parent.inode) != 0) {
         return 0;
@@ -51,6 +56,23 @@ static int look_at_prefix(const jn_files *files, char *path, size_t length, jn_s
     const int failure = files->look(files->context, length == 0 ? "/" : path, false, state);
     path[length] = saved;
     return failure == 0 && !S_ISDIR(state->mode) ? ENOENT : failure;
+}
+
+int jn_look_above(const jn_files *files, const char *path, jn_state *state)
+{
+    char *copy = jn_copy(path);
+    const int failure = copy == NULL ? ENOMEM : look_at_prefix(files, copy, (size_t)(jn_base(path) - path) - 1, state);
+
+    free(copy);
+    return failure;
+}
+
+int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot)
+{
+    *spot = (jn_spot){.path = path};
+    const int failure = files->look(files->context, path, true, &spot->state);
+
+    return failure != 0 ? failure : jn_look_above(files, path, &spot->directory);
 }
 
 static int note_root(jn_recorder *recorder, const char *path, const jn_state *state, jn_id *id, uint32_t *flags)
@@ -145,15 +167,19 @@ const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state)
     return known != NULL && known->is_touched && !known->needs_name ? known : NULL;
 }
 
-/* Another rank may have renamed the file, which changes an id that is derived from the path. */
+/* Another rank may have renamed the file, which changes an id that is derived from the path. It may
+ * also have removed a file that this rank has only created, and given its inode to another one. */
 bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
 {
     const jn_files *files = recorder->files;
-    const jn_known *known = jn_knows(recorder, state);
+    const jn_known *known = find(recorder, state);
     jn_state named;
 
-    return known != NULL && (!known->is_by_path || (files->look(files->context, known->path, false, &named) == 0 &&
-                                                    named.mode != 0 && named.inode == state->inode));
+    if (known == NULL || known->needs_name || !(known->is_touched || (known->is_born && !known->is_by_path))) {
+        return false;
+    }
+    return (known->is_touched && !known->is_by_path) || (files->look(files->context, known->path, false, &named) == 0 &&
+                                                         named.mode != 0 && named.inode == state->inode);
 }
 
 void jn_renew(jn_known *known, jn_id id)
@@ -213,6 +239,8 @@ void jn_recorder_reset(jn_recorder *recorder)
     free(recorder->known);
     free(recorder->by_inode.cells);
     free(recorder->slots.cells);
+    free(recorder->series);
+    free(recorder->series_by_key.cells);
     free(recorder->unsettled);
     free(recorder->buffer);
     *recorder = (jn_recorder){.files = recorder->files, .log = recorder->log, .limits = recorder->limits};

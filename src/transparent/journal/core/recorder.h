@@ -14,6 +14,7 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
     uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
+    uint32_t names_ahead;          /* at most, of one batch of JN_RESERVED entries */
 } jn_limits;
 
 extern const jn_limits jn_default_limits;
@@ -25,7 +26,9 @@ typedef struct jn_known {
     char *path;
     bool is_remote, is_by_path;
     bool is_born; /* no snapshot has it */
+    bool is_new;  /* a directory that the rank has created; the undo lists it if entries are lost */
     bool is_kept, is_removed, has_mode, has_shrunk;
+    bool has_new_mode;  /* its JN_MODE is not just that of a removal, which may fail */
     bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
     bool is_touched;    /* it has its JN_FILE entry */
     bool is_listed;     /* in `unsettled` */
@@ -41,6 +44,13 @@ typedef struct jn_known {
     uint64_t unfinished_bytes;
 } jn_known;
 
+/* The names in one directory that differ only in one number. */
+typedef struct jn_series {
+    uint64_t last, stride; /* the last number that was used or reserved */
+    uint64_t stamp;
+    uint32_t batch;
+} jn_series;
+
 /* Set the first three, and leave the rest zero. */
 typedef struct jn_recorder {
     const jn_files *files;
@@ -51,6 +61,9 @@ typedef struct jn_recorder {
     uint32_t known_count, known_capacity;
     jn_table by_inode; /* the index in `known`, plus 1 */
     jn_table slots;    /* roots and slots that have an entry */
+    jn_series *series;
+    uint32_t series_count, series_capacity;
+    jn_table series_by_key; /* the index in `series`, plus 1 */
     uint32_t *unsettled;
     uint32_t unsettled_count, unsettled_capacity;
     char *buffer;
@@ -63,6 +76,14 @@ typedef struct jn_target {
     const char *access; /* a path by which it can be read */
     jn_state state;     /* `mtime` is 0 if it is expensive to get */
 } jn_target;
+
+/* A name that is about to change, with what a fresh look has just found there and at its directory. */
+typedef struct jn_spot {
+    const char *path;
+    jn_state state, directory;
+} jn_spot;
+
+int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot);
 
 typedef struct jn_creation {
     bool truncates; /* the call empties the file if another one has just created it */
@@ -90,10 +111,10 @@ void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run);
 void jn_settle(jn_recorder *recorder, bool remote);
 
 /* The slot is empty, and the call creates a node in it. Call jn_created afterwards. */
-int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation);
+int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *creation);
 int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation);
-int jn_note_remove(jn_recorder *recorder, const char *path);
-int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges);
+int jn_note_remove(jn_recorder *recorder, const jn_spot *spot);
+int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges);
 /* `from` is NULL for a file without a name. */
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
 int jn_note_mode(jn_recorder *recorder, const char *path);
@@ -116,6 +137,12 @@ void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t b
 /* Finds the directory of `path`, and records the slots that lead to it. Sets *flags to
  * those of the volume. */
 int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
+/* Looks at the directory of `path`. */
+int jn_look_above(const jn_files *files, const char *path, jn_state *state);
+/* With the parent's inode, the key in `slots` of one that has a durable JN_NAME or needs none. */
+uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name);
+/* An empty slot gets its first JN_NAME, and a sync. Reserves the names that seem to come next. */
+int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
 /* Finds or adds the record of a node. The address is valid until the next call. */

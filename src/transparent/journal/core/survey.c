@@ -154,6 +154,14 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     const jn_node *parent = &plan->nodes[slot->parent];
     const jn_id id = jn_id_in(plan->files, jn_volume_flags(plan, parent), parent->id, slot->name, &state);
 
+    const bool is_unrecorded = slot->is_open && slot->first_item == 0;
+
+    if (is_unrecorded) {
+        if (state.mode == 0 || !jn_fits_open_slot(plan, id, &state)) {
+            return true;
+        }
+        slot->is_changed = plan->nodes[slot->parent].has_changed_slot = true;
+    }
     slot->is_empty = state.mode == 0;
     slot->has_socket = S_ISSOCK(state.mode);
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
@@ -182,6 +190,11 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     node->is_born |= has_arrived(plan, slot, &state);
     node->may_be_new |= slot->creating > 0;
     node->lost_until = jn_later(node->lost_until, slot->lost_until);
+    node->is_unrecorded |= is_unrecorded;
+    if (slot->is_open && node->lost_until < plan->unrecorded_until) {
+        node->is_unrecorded |= node->first_item == 0 && slot->lost_until == 0 && !node->may_be_new;
+        node->lost_until = plan->unrecorded_until;
+    }
     if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
         node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
     }
@@ -246,6 +259,7 @@ static bool locate(jn_plan *plan)
         ok = locate_root(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        ok = jn_list_open_slots(plan, plan->order[i]);
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
             ok = locate_in(plan, at);
         }
@@ -315,7 +329,8 @@ static bool is_needed(const jn_plan *plan, const jn_node *node)
 /* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
 static bool may_discard(const jn_node *node)
 {
-    return node->is_born || (node->has_size ? node->size : node->state.size) == 0 || node->state.links > node->names;
+    return node->is_born || (node->has_size ? node->size : node->state.size) == 0 ||
+           (node->may_be_new && node->state.size == 0) || node->state.links > node->names;
 }
 
 /* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
@@ -371,8 +386,15 @@ static bool check_node(jn_plan *plan, uint32_t index)
         !jn_verify(plan, index, &why)) {
         return false;
     }
-    if (why == NULL && is_found && !node->survives && node->slot != 0 && node->state.mtime > node->lost_until &&
-        ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)))) {
+    const bool is_unexplained =
+        is_found && !node->survives && node->slot != 0 &&
+        ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)));
+
+    const int64_t first_time =
+        node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
+
+    if (why == NULL && is_unexplained &&
+        (first_time > node->lost_until || (node->is_unrecorded && is_regular && first_time < plan->unrecorded_from))) {
         why = "was created or replaced by something other than the job";
     }
     if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
@@ -387,6 +409,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
+    } else if (is_unexplained || node->is_unrecorded) {
+        report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
+               jn_node_path(plan, index));
     } else if (node->is_assumed) {
         report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
     }

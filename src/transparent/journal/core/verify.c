@@ -129,7 +129,9 @@ static bool review_chain(review *r)
 /* Whether the size is within what all calls together can have made of it. */
 static void review_bounds(review *r, uint64_t unfinished_appends)
 {
-    const bool is_positional = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES)) == 0;
+    /* With ids by path, a failed removal takes the JN_FILE entries of the writers away. */
+    const bool is_positional =
+        (r->flags & (JN_APPEND | JN_MIXED | JN_FREES)) == 0 && (r->node->has_size || !jn_is_by_path(r->plan, r->node));
     uint64_t most = r->node->size;
 
     for (size_t i = 0; i < r->count; i++) {

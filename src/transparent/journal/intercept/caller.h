@@ -42,6 +42,7 @@ const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd);
 typedef struct jn_place {
     char *path;               /* absolute, without links before its end; NULL if the node has lost its name */
     jn_state state;           /* of what is there */
+    jn_state directory;       /* of `path`, if `link` is empty */
     int fd;                   /* if `link` is not empty */
     char link[JN_LINK_BYTES]; /* to the node, if the path has led through a descriptor */
 } jn_place;
@@ -49,7 +50,7 @@ typedef struct jn_place {
 /* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
  * it sees other files under the path than this process. Other errors of a path fail its call
  * too. */
-int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
+int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);
 void jn_place_free(jn_place *place);

@@ -104,6 +104,7 @@ typedef struct walk {
     char *text; /* holds `rest` */
     char *rest;
     int links;
+    bool has_left_text; /* by a link of any kind */
 } walk;
 
 static int begin_at(walk *w, const char *link)
@@ -162,7 +163,9 @@ static int walk_path(walk *w, bool follows, const char **name)
         const uint32_t link_type = is_link ? cairn_fs_type(w->fd) : 0;
 
         target[bytes > 0 ? bytes : 0] = '\0';
+        w->has_left_text |= is_link;
         if ((follows || !is_last) && names_caller(w, component)) {
+            w->has_left_text = true;
             (void)snprintf(target, sizeof target, JN_PROC "/%d", w->thread);
             failure = begin_at(w, target);
         } else if (!is_link && is_last && !is_dots) {
@@ -176,14 +179,60 @@ static int walk_path(walk *w, bool follows, const char **name)
     return failure;
 }
 
-int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+static bool is_same_node(const jn_state *a, const jn_state *b)
 {
+    return a->mode != 0 && b->mode != 0 && a->device == b->device && a->inode == b->inode;
+}
+
+/* The bytes before the last component. */
+static size_t directory_length(const char *text)
+{
+    const char *slash = strrchr(text, '/');
+
+    return slash == NULL ? 0 : (size_t)(slash - text) + 1;
+}
+
+/* Needs no walk if the text has led to a directory before, and still does, and that is still at its
+ * path. */
+static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
+    const jn_files *files = &disk->files;
+    const size_t length = directory_length(text);
+    const char *name = text + length;
+    char start[JN_LINK_BYTES];
+    char link[CAIRN_PATH_BYTES];
+    jn_state reached;
+
+    if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+        jn_directory_called(disk, text, length, NULL) == NULL) {
+        return false;
+    }
+    (void)snprintf(start, sizeof start, JN_PROC "/%d/root", thread);
+    const char *from = text[0] == '/' ? start : jn_link_of(start, thread, directory);
+
+    if ((size_t)snprintf(link, sizeof link, "%s/%.*s", from, (int)length, text) >= sizeof link ||
+        jn_look_through(link, false, &reached) != 0) {
+        return false;
+    }
+    const jn_directory *known = jn_directory_called(disk, text, length, &reached);
+
+    if (known != NULL && files->look(disk, known->path, false, &place->directory) == 0 &&
+        is_same_node(&place->directory, &reached) && (place->path = jn_join(known->path, name)) != NULL &&
+        files->look(disk, place->path, true, &place->state) == 0 && !(follows && S_ISLNK(place->state.mode))) {
+        return true;
+    }
+    jn_place_free(place);
+    return false;
+}
+
+static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
+    const jn_files *files = &disk->files;
     char link[JN_LINK_BYTES];
     walk w = {.thread = thread, .fd = -1};
     const char *name = NULL;
     int failure = text[0] == '/' ? 0 : begin_at(&w, jn_link_of(link, thread, directory));
 
-    *place = (jn_place){0};
     failure = failure != 0 ? failure : redirect(&w, text);
     failure = failure != 0 ? failure : walk_path(&w, follows, &name);
     failure = failure != 0 ? failure : jn_resolve_link(files, own_link(link, w.fd), place);
@@ -196,14 +245,26 @@ int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *t
     } else if (failure == 0) {
         char *path = jn_join(place->path, name);
 
+        if (!w.has_left_text && strcmp(text + directory_length(text), name) == 0) {
+            jn_remember_directory(disk, text, directory_length(text), place->path, &place->state, w.fd);
+        }
         free(place->path);
         place->path = path;
+        place->directory = place->state;
         failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &place->state);
         failure = failure == ENAMETOOLONG ? ENOENT : failure;
     }
     cairn_close(&w.fd);
     free(w.text);
     return failure;
+}
+
+int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
+    *place = (jn_place){0};
+    return resolve_again(disk, thread, directory, text, follows, place)
+               ? 0
+               : resolve_anew(disk, thread, directory, text, follows, place);
 }
 
 void jn_place_free(jn_place *place)

@@ -3,7 +3,6 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
-#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
@@ -82,11 +81,6 @@ static cairn_fs_kind kind_of(const char *directory)
     return cairn_fs_kind_of(type);
 }
 
-bool jn_is_virtual(const char *directory)
-{
-    return kind_of(directory) == CAIRN_FS_VIRTUAL;
-}
-
 bool jn_is_session(const char *name, size_t length)
 {
     char end[16];
@@ -134,12 +128,21 @@ static bool is_descriptor(const char *path)
     return cairn_path_is_within(path, JN_PROC) && strstr(path, "/fd/") != NULL;
 }
 
+/* Opening a directory costs FUSE a request, and refreshes nothing. */
+static bool needs_refresh(const jn_disk *disk, const char *path)
+{
+    const jn_directory *parent = jn_directory_of(disk, path);
+
+    return parent == NULL || disk->revalidates ||
+           (parent->type != CAIRN_FS_FUSE && cairn_fs_kind_of(parent->type) == CAIRN_FS_OTHER);
+}
+
 static int look(void *context, const char *path, bool fresh, jn_state *state)
 {
     const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
     SPOT(at, path);
 
-    if (fresh && at.directory != -1 && !is_descriptor(path)) {
+    if (fresh && at.directory != -1 && !is_descriptor(path) && needs_refresh(context, path)) {
         char parent[CAIRN_PATH_BYTES];
 
         cairn_fs_refresh(at.directory, cairn_path_parent(parent, at.rest));
@@ -170,6 +173,11 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
         (void)jn_lend_permissions(context, path, state->mode);
     }
     return failure == ENOENT || failure == ENOTDIR ? 0 : failure;
+}
+
+int jn_look(const char *path, jn_state *state)
+{
+    return look(NULL, path, false, state);
 }
 
 static int classify(void *context, const char *path, uint32_t *flags)
@@ -437,42 +445,6 @@ static int remove_file(void *context, const char *path)
     }
     (void)list(context, path, NULL, NULL);
     return result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
-}
-
-int jn_sync_volume(const char *path, uint64_t device)
-{
-    char *above = jn_copy(path);
-    int failure = above == NULL ? ENOMEM : ENOENT;
-
-    for (char *slash; failure == ENOENT && (slash = strrchr(above, '/')) != NULL;) {
-        struct stat about;
-
-        *slash = '\0';
-        int fd = jn_open(slash == above ? "/" : above, O_RDONLY | O_DIRECTORY);
-        if (fd >= 0 && fstat(fd, &about) == 0 && about.st_dev == device) {
-            failure = result_of(syncfs(fd));
-        }
-        cairn_close(&fd);
-    }
-    free(above);
-    return failure;
-}
-
-int jn_sync_path(const char *path)
-{
-    jn_state state;
-    int failure = look(NULL, path, false, &state);
-
-    if (failure != 0 || !(S_ISREG(state.mode) || S_ISDIR(state.mode))) {
-        return failure;
-    }
-    int fd = jn_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0) {
-        return jn_sync_volume(path, state.device);
-    }
-    failure = cairn_sync_descriptor(fd);
-    cairn_close(&fd);
-    return failure == EROFS && S_ISDIR(state.mode) ? 0 : failure; /* a call may have tried to change it */
 }
 
 static int sync_file(void *context, const char *path)

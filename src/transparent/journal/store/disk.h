@@ -2,6 +2,7 @@
 #ifndef CAIRN_JOURNAL_STORE_DISK_H
 #define CAIRN_JOURNAL_STORE_DISK_H
 
+#include "foundation/os/host/filesystem.h"
 #include "transparent/journal/core/sets.h"
 
 #define JN_PROC "/proc"
@@ -12,6 +13,13 @@ typedef struct jn_lent {
     uint32_t mode;
     uint64_t device, inode;
 } jn_lent;
+
+/* A directory that the program has reached by `text`, without a symbolic link. */
+typedef struct jn_directory {
+    char *text, *path; /* NULL: unused */
+    jn_state state;
+    uint32_t type; /* of its file system */
+} jn_directory;
 
 typedef struct jn_disk {
     jn_files files;
@@ -29,6 +37,8 @@ typedef struct jn_disk {
     bool lends;           /* until jn_return_permissions */
     jn_lent *lent;
     size_t lent_count, lent_capacity;
+    jn_directory directories[16];
+    size_t remembered; /* so far */
 } jn_disk;
 
 void jn_disk_init(jn_disk *disk, uint64_t shared_device);
@@ -47,6 +57,16 @@ bool jn_await_stale_name(jn_disk *disk, int directory, const char *name, const j
 /* Ends `revalidates`. */
 void jn_trust_caches(jn_disk *disk);
 
+/* directories.c: `text` has `length` bytes, and `fd` is open on the directory. */
+void jn_remember_directory(jn_disk *disk, const char *text, size_t length, const char *path, const jn_state *state,
+                           int fd);
+void jn_forget_directories(jn_disk *disk);
+/* These two return NULL if none is remembered. A `state` that is NULL fits any. */
+const jn_directory *jn_directory_called(const jn_disk *disk, const char *text, size_t length, const jn_state *state);
+const jn_directory *jn_directory_of(const jn_disk *disk, const char *path);
+/* The kind and the device of the file system that has the directory of `path`. */
+cairn_fs_kind jn_kind_above(const jn_disk *disk, const char *path, uint64_t *device);
+
 /* open(2) for a path of any length. */
 int jn_open(const char *path, int flags);
 /* cairn_fs_revalidate for a path of any length. */
@@ -54,14 +74,19 @@ void jn_revalidate(const char *path);
 /* Follows a link of /proc. Without `with_time` it does not make NFS flush the file. Returns 0 or an
  * errno. */
 int jn_look_through(const char *link, bool with_time, jn_state *state);
-/* Syncs a file or directory, or its whole file system if it cannot be opened. Returns 0 or an
- * errno. */
+/* The `look` of jn_files, from the host's caches. */
+int jn_look(const char *path, jn_state *state);
+
+/* durable.c: syncs a file or directory, or its whole file system if it cannot be opened. Returns 0
+ * or an errno. */
 int jn_sync_path(const char *path);
 /* Syncs the file system with this device, on which `path` is or was. Returns 0 or an errno. */
 int jn_sync_volume(const char *path, uint64_t device);
+/* The same if that is known to make all its files durable. Returns whether it has. */
+bool jn_flush_local_volume(const char *path, uint64_t device);
+/* After that: the errno with which writing this file has failed, or 0. */
+int jn_check_writeback(const char *path);
 
-/* Whether a directory is on a file system such as /proc, whose files hold no data. */
-bool jn_is_virtual(const char *directory);
 /* Whether the name is that of Open MPI's session directory, in which nothing rolls back. */
 bool jn_is_session(const char *name, size_t length);
 

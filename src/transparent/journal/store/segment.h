@@ -32,7 +32,7 @@
 #include <cairn/status.h>
 #include <stdatomic.h>
 
-#define JN_VERSION 1
+#define JN_VERSION 2
 #define JN_MAGIC   "CAIRNJNL"
 
 /* A writer looks for its fence if it has not for this many seconds. An undo waits a little
@@ -92,11 +92,19 @@ typedef struct jn_writer {
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];
+    /* The last records that were gathered, so that those near to each other go out in one write. */
+    bool is_gathering;
+    char *tail;
+    jn_range in_tail, unwritten; /* places in the file */
 } jn_writer;
 
 /* Creates no file yet. Returns NULL if there is no memory. `commit` fails with ECANCELED after the
  * writer was fenced. */
 jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *clock, const jn_files *files);
+/* While a writer gathers, a record may stay unwritten until `commit` or jn_writer_flush. Accepts
+ * NULL. */
+void jn_writer_gather(jn_writer *writer, bool gathers);
+void jn_writer_flush(jn_writer *writer);
 /* Records a process that is about to change files, so that an undo on this host can end it. */
 void jn_writer_add_process(jn_writer *writer, int64_t pid);
 /* Sets flags in the header, durably. These two return 0 or an errno. */

@@ -18,6 +18,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#define TAIL_BYTES ((size_t)512 << 10)
+#define NEAR_BYTES 4096 /* writing this many again costs less than another call */
+
 static uint64_t stamp(void *context)
 {
     const jn_writer *writer = context;
@@ -64,6 +67,67 @@ static void create(jn_writer *writer)
     }
 }
 
+void jn_writer_flush(jn_writer *writer)
+{
+    const jn_range range = writer->unwritten;
+
+    if (range.from < range.to && !writer->is_broken) {
+        write_parts(writer, &(struct iovec){writer->tail + (range.from - writer->in_tail.from), range.to - range.from},
+                    1, range.from);
+    }
+    writer->unwritten = (jn_range){0};
+}
+
+/* Returns the address in the tail for the record at this range, or NULL if it stays outside. */
+static char *place_in_tail(jn_writer *writer, jn_range range)
+{
+    jn_range *tail = &writer->in_tail;
+    jn_range *unwritten = &writer->unwritten;
+
+    if (range.from >= tail->to) {
+        if (!writer->is_gathering || range.to - range.from > NEAR_BYTES ||
+            (writer->tail == NULL && (writer->tail = malloc(TAIL_BYTES)) == NULL)) {
+            return NULL;
+        }
+        if (range.from > tail->to || range.to - tail->from > TAIL_BYTES) {
+            jn_writer_flush(writer);
+            tail->from = range.from;
+        }
+        tail->to = range.to;
+    } else if (range.from < tail->from) {
+        return NULL;
+    }
+    if (range.from > unwritten->to + NEAR_BYTES || range.to + NEAR_BYTES < unwritten->from) {
+        jn_writer_flush(writer);
+    }
+    *unwritten = (jn_range){unwritten->to == 0 ? range.from : jn_min(unwritten->from, range.from),
+                            jn_max(unwritten->to, range.to)};
+    return writer->tail + (range.from - tail->from);
+}
+
+static void write_record(jn_writer *writer, struct iovec *parts, int count, jn_range range)
+{
+    char *at = place_in_tail(writer, range);
+
+    for (int i = 0; at != NULL && i < count; at += parts[i++].iov_len) {
+        memcpy(at, parts[i].iov_base, parts[i].iov_len);
+    }
+    if (at == NULL || !writer->is_gathering) { /* the file has no gap at any time */
+        jn_writer_flush(writer);
+    }
+    if (at == NULL) {
+        write_parts(writer, parts, count, range.from);
+    }
+}
+
+void jn_writer_gather(jn_writer *writer, bool gathers)
+{
+    if (writer != NULL) {
+        jn_writer_flush(writer);
+        writer->is_gathering = gathers;
+    }
+}
+
 static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t place)
 {
     static const char zeros[sizeof(jn_record)];
@@ -82,7 +146,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
     if (!writer->is_broken) {
         record.check = jn_record_check(&record, place);
         create(writer);
-        write_parts(writer, parts, bytes > 0 ? 3 : 1, place);
+        write_record(writer, parts, bytes > 0 ? 3 : 1, (jn_range){place, place + jn_record_bytes(entry)});
     }
     return place;
 }
@@ -122,6 +186,7 @@ static int commit(void *context, bool sync)
 {
     jn_writer *writer = context;
 
+    jn_writer_flush(writer);
     if (!writer->is_broken && ((sync && writer->is_dirty) || writer->synced_at == 0 ||
                                cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
         sync_file(writer);
@@ -277,12 +342,17 @@ bool jn_writer_start_over(jn_writer *writer)
     cairn_close(&writer->fd);
     writer->failure = 0;
     writer->end = sizeof writer->header;
+    writer->in_tail = writer->unwritten = (jn_range){0};
     return true;
 }
 
 void jn_writer_end(jn_writer *writer)
 {
-    if (writer != NULL && writer->fd >= 0) {
+    if (writer == NULL) {
+        return;
+    }
+    jn_writer_flush(writer);
+    if (writer->fd >= 0) {
         if (writer->is_dirty) {
             sync_file(writer);
         }
@@ -290,5 +360,6 @@ void jn_writer_end(jn_writer *writer)
         write_header(writer);
         cairn_close(&writer->fd);
     }
+    free(writer->tail);
     free(writer);
 }

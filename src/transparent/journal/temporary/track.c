@@ -46,17 +46,16 @@ static bool has_temporary_name(const jn_temporary *temporary, const char *path)
 /* A run whose DIR is on a local disk stays on its host, where only cleaning loses files. */
 static bool is_temporary(const cairn_journal *journal, const char *path, bool *is_private)
 {
-    const jn_files *files = &journal->disk.files;
-    char parent[CAIRN_PATH_BYTES];
-    uint32_t flags = JN_REMOTE;
+    uint64_t device;
 
-    if (strlen(path) >= sizeof parent ||
+    if (strlen(path) >= CAIRN_PATH_BYTES ||
         (journal->temporary.is_directory_local && !has_temporary_name(&journal->temporary, path))) {
         return false;
     }
-    (void)files->classify(files->context, cairn_path_parent(parent, path), &flags);
-    *is_private = (flags & JN_PRIVATE) != 0;
-    return (flags & JN_REMOTE) == 0;
+    const bool is_local = jn_kind_above(&journal->disk, path, &device) == CAIRN_FS_LOCAL;
+
+    *is_private = is_local && device != journal->disk.shared_device;
+    return is_local;
 }
 
 static uint64_t digest_of(const cairn_journal *journal, const char *path)

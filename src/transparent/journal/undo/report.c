@@ -100,6 +100,10 @@ void jn_warn_of_plan(const jn_undo *u)
             u, text,
             "its time fits a failure of a host or of the storage, so it is taken for the job's, and is rolled back");
     }
+    if (u->plan.unrecorded.count > 0) {
+        describe(u, &u->plan.unrecorded, text, sizeof text);
+        jn_warn(u, text, "its place and time fit the job's last changes before the failure, so it is removed");
+    }
     warn_of_mappings(u);
     if (u->plan.skipped.count > 0) {
         describe(u, &u->plan.skipped, text, sizeof text);
