@@ -78,10 +78,13 @@ no_copy_stop() {
     expect_no_text "$out" 'another step' "$what"
 }
 
+# The second job learns only from its ranks that they wait.
 no_copy_dependent() {
     fresh 0 behind 2 --no-copy
     says 'rank 0: 16 snapshots in a row abandoned, since this rank needs a message before its safe point'
     never_says 'restart'
+    CAIRN_COPY_SIZE=0 fresh 0 'behind large' 2
+    says 'rank 0: 16 snapshots in a row abandoned'
 }
 
 [ $# -gt 0 ] || set -- rollback_impossible warning_is_true more_ranks refused_ranks no_copy_levels no_copy_events \

@@ -14,7 +14,7 @@ environment=("GATE=$room/gate" 'GATE_AT=*/snapshots/*-000001.h5.tmp' "RECLAIM=$r
     "LD_PRELOAD=$tools/preload_gate.so $tools/preload_reclaim.so")
 some=CAIRN_COPY_SIZE=8
 # Under a limit on the address space, memory never counts as plentiful.
-scarce=(prlimit --as=$((1 << 40)))
+scarce=(prlimit --as=$((1 << 50)))
 
 # start PREFIX... -- OPTION...: rank 0 has 1 MiB, and rank 1 has 16.
 start() {

@@ -34,7 +34,7 @@ separated='ranks 0 and 1 share a window of MPI_Win_allocate_shared, and must be 
 
 echo "- a placement that separates sharers is refused; one that joins two hosts is not"
 fresh && touch "$work/wait.middle"
-placed aabb
+placed aabb --no-copy # the writer reads the windows
 stop_in_the_middle
 rm "$work/wait.middle"
 placed abab && finish
