@@ -25,7 +25,7 @@ full_node_round() (
         transparent=(sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" "${transparent[@]}")
     fi
     start_transparent -n 1 --interval off -- "$build/bin/mpi_memory" run "$mib"
-    trap 'stop_transparent; [ -z "$group" ] || rmdir "$group"' EXIT
+    trap 'stop_transparent; [ -z "$group" ] || await_job rmdir "$group" 2>/dev/null' EXIT
     await_job program_pid 0 >/dev/null
     "$cairn" snapshot "$dir" >/dev/null
     await_job grep -q '"event":"snapshot"' "$dir/log/events.jsonl"
