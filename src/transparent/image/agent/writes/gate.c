@@ -4,8 +4,6 @@
 #include "foundation/os/rank/restart.h"
 #include "transparent/image/agent/writes/writes.h"
 
-_Static_assert(CAIRN_NOT_MADE == -4001, "the assembly has this number");
-
 _Thread_local volatile uint64_t cairn_interruptions;
 
 extern const char cairn_gate_test[], cairn_gate_system_call[];

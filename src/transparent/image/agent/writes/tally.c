@@ -102,7 +102,7 @@ static bool map_table(uint64_t name)
  * keep the epoch even. Signals are blocked, so that no cut sees the descriptor. */
 void cairn_tallies_miss(bool is_file)
 {
-    if (is_refused || (misses += is_file && !is_mapped ? MISSES_PER_FILE : 1) < MISSES_PER_REQUEST ||
+    if (is_refused || atomic_fetch_add(&misses, is_file && !is_mapped ? MISSES_PER_FILE : 1) < MISSES_PER_REQUEST ||
         CAIRN_SYSTEM_CALL(SYS_getpid) != cairn_self.pid) {
         return;
     }

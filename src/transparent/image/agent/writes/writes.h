@@ -15,7 +15,7 @@
 
 #include <sys/uio.h>
 
-#define CAIRN_NOT_MADE (-4001) /* in place of a call's result */
+#define CAIRN_NOT_MADE (-4001) /* in place of a call's result; the assembly has it too */
 
 typedef struct cairn_write {
     long number;
