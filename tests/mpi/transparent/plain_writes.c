@@ -148,11 +148,12 @@ static void *duplicate(void *pair)
 /* The child makes the number a device's, and the parent's stays a file's. */
 static void use_in_child(int device, int fd)
 {
+    (void)raw(SYS_ftruncate, -1, 0, 0); /* tells the journal that the last call has returned */
     const pid_t child = vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork): it is what is tested
 
     if (child == 0) {
         (void)raw(SYS_dup2, device, fd, 0); // NOLINT(clang-analyzer-unix.Vfork): as above
-        (void)raw(SYS_ftruncate, -1, 0, 0); /* tells the journal that dup2 has returned */
+        (void)raw(SYS_ftruncate, -1, 0, 0);
         write_lines(fd, 2);
         _exit(0);
     }
