@@ -11,10 +11,10 @@ extern const char cairn_gate_test[], cairn_gate_system_call[];
 /* RCX is cleared, since the kernel leaves the return address there in a call that it restarts. RDI
  * is cleared, so that no later call inherits the mark. */
 __asm__(".pushsection .text\n"
-        ".globl cairn_gate, cairn_gate_test, cairn_gate_system_call\n"
-        ".hidden cairn_gate, cairn_gate_test, cairn_gate_system_call\n"
-        ".type cairn_gate, @function\n"
-        "cairn_gate:\n"
+        ".globl cairn_gate_enter, cairn_gate_test, cairn_gate_system_call\n"
+        ".hidden cairn_gate_enter, cairn_gate_test, cairn_gate_system_call\n"
+        ".type cairn_gate_enter, @function\n"
+        "cairn_gate_enter:\n"
         "    .cfi_startproc\n"
         "    mov %rcx, %r10\n"
         "    mov %r9, %rax\n"
@@ -30,7 +30,7 @@ __asm__(".pushsection .text\n"
         "2:  mov $-4001, %rax\n"
         "    jmp 1b\n"
         "    .cfi_endproc\n"
-        ".size cairn_gate, . - cairn_gate\n"
+        ".size cairn_gate_enter, . - cairn_gate_enter\n"
         ".popsection\n");
 
 void cairn_gate_interrupt(ucontext_t *context)

@@ -39,14 +39,15 @@ extern _Thread_local volatile uint64_t cairn_interruptions;
 
 /* These make a call with a mark, unless the thread has been interrupted since it read that
  * count. They return what the kernel does, or CAIRN_NOT_MADE. */
-long cairn_gate(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
+long cairn_gate_enter(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
 
 static inline long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3],
                                    uint64_t interruptions)
 {
     const uint64_t descriptor = cairn_marked(mark, fd);
 
-    return CAIRN_NAMED(number, fd, rest[0], cairn_gate(descriptor, rest[0], rest[1], rest[2], interruptions, number));
+    return CAIRN_NAMED(number, fd, rest[0],
+                       cairn_gate_enter(descriptor, rest[0], rest[1], rest[2], interruptions, number));
 }
 
 static inline long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions)
