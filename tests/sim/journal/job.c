@@ -24,7 +24,8 @@ typedef struct call {
     char paths[2][PATH_BYTES];
     uint64_t offset, length;
     char data[FILE_BYTES];
-    bool is_store; /* a WRITE through a mapping */
+    bool is_store;   /* a WRITE through a mapping */
+    bool is_counted; /* by the tally */
     uint32_t file;
     jn_creation creation;
     jn_outcome outcome;
@@ -40,6 +41,7 @@ typedef struct rank {
     uint32_t focus;  /* the directory in which it has last made something, or that it has made */
     char counter;    /* the name of that */
     call call;
+    tally tally;
 } rank;
 
 /* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by
@@ -246,10 +248,27 @@ static void pick_kind_and_slot(rank *r)
     }
 }
 
+/* Another write where the tally ends. */
+static bool pick_counted(rank *r)
+{
+    const tally *t = &r->tally;
+    call *c = &r->call;
+
+    *c = (call){.kind = t->appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
+    c->offset = t->appends ? the.fs.nodes[t->inode].now.size : t->from + t->run.length;
+    for (size_t i = 0; i < c->length; i++) {
+        c->data[i] = (char)('a' + below(26));
+    }
+    return jn_max(c->offset, t->run.length) < FILE_BYTES - (6 * RANKS_MAX);
+}
+
 static bool pick_call(rank *r)
 {
     call *c = &r->call;
 
+    if (r->tally.inode != 0 && one_in(2)) {
+        return pick_counted(r);
+    }
     pick_kind_and_slot(r);
     const uint32_t inode = c->nodes[0];
     const node *file = &the.fs.nodes[inode];
@@ -383,7 +402,11 @@ static void notice_return(rank *r)
 {
     const call *c = &r->call;
 
-    if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
+    if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
+        tally_count(&r->tally, c->data);
+    } else if (r->phase == RETURNED && c->is_counted) {
+        tally_close(&r->tally, &r->recorder);
+    } else if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
         jn_finish(&r->recorder, c->file, c->outcome);
     } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK) {
         (void)jn_created(&r->recorder, c->paths[0], &c->creation);
@@ -418,8 +441,11 @@ static void begin_call(uint32_t id)
     the.totals->calls++;
     exchange_clocks(r, true);
     r->phase = RECORDING;
+    if (!c->is_counted) {
+        tally_close(&r->tally, &r->recorder);
+    }
     the.meanwhile = write_meanwhile;
-    const int failure = c->is_store ? record_mapping(r) : record_call(r);
+    const int failure = c->is_counted ? 0 : c->is_store ? record_mapping(r) : record_call(r);
     the.meanwhile = NULL;
 
     histories[c->nodes[0]].writers |= c->kind <= RESIZE && the.steps_left != 0 ? 1U << id : 0;
@@ -434,11 +460,21 @@ static void begin_call(uint32_t id)
         uint32_t *mapped = &ranks[other].mapped;
 
         *mapped = *mapped == c->nodes[0] || *mapped == c->nodes[1] ? 0 : *mapped; /* its inode may be reused */
+        if (ranks[other].tally.inode == c->nodes[0] || ranks[other].tally.inode == c->nodes[1]) {
+            ranks[other].tally.inode = 0;
+        }
     }
-    if ((failure != 0 || (!c->is_store && jn_commit(&r->recorder) != 0)) && the.steps_left != 0) {
+    if ((failure != 0 || (!c->is_store && !c->is_counted && jn_commit(&r->recorder) != 0)) && the.steps_left != 0) {
         fail("record", "rank %u cannot record its call: error %d", id, failure);
     }
     r->phase = the.steps_left != 0 ? RECORDED : IDLE;
+    if (r->phase == RECORDED && is_shared_use(c) && !c->is_store && !c->is_counted) {
+        tally_open(&r->tally, &r->recorder, c->file, c->nodes[0]);
+        c->is_counted = r->tally.is_open;
+    }
+    if (r->phase == RECORDED && c->is_counted) {
+        tally_announce(&r->tally, c->length);
+    }
 }
 
 void job_step(void)
@@ -450,6 +486,9 @@ void job_step(void)
 
     for (uint32_t other = 0; other < the.ranks; other++) {
         may_pause = may_pause && ranks[other].phase != RECORDED;
+    }
+    for (uint32_t other = 0; may_pause && other < the.ranks; other++) {
+        ranks[other].tally.inode = 0; /* it expires */
     }
     the.now += may_pause ? 4 * JN_LEASE : 1000;
     if (r->phase == RECORDED) {
@@ -472,6 +511,7 @@ static void stop(rank *r)
         exchange_clocks(r, false);
     }
     notice_return(r);
+    tally_close(&r->tally, &r->recorder);
     jn_settle(&r->recorder, true);
 }
 
@@ -540,6 +580,7 @@ void job_end(uint32_t killed)
             stop(&ranks[id]);
             source_end(ranks[id].segment);
         }
+        tally_close(&ranks[id].tally, &ranks[id].recorder);
         jn_recorder_reset(&ranks[id].recorder);
     }
 }
@@ -556,7 +597,7 @@ bool job_is_unsure_of(uint32_t inode, bool is_quiet)
         const bool is_append =
             c->kind == APPEND || (c->kind == WRITE && c->offset + c->length <= the.fs.nodes[inode].now.size);
 
-        if (ranks[id].phase != IDLE && (c->kind == CREATE || (c->nodes[0] == inode && !is_append))) {
+        if (ranks[id].phase != IDLE && (c->kind == CREATE || (c->nodes[0] == inode && (!is_append || c->is_counted)))) {
             return true;
         }
     }

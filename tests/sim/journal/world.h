@@ -73,6 +73,7 @@ typedef struct world {
     int64_t now, skew[RANKS_MAX];
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
     bool is_by_path; /* every undo sees other inode numbers */
+    bool has_tallies;
     bool has_series; /* names are digits, and ranks like to count */
     uint64_t mounts; /* so far */
     jn_limits limits;
@@ -138,6 +139,24 @@ void source_sync(source *s);
 void source_end(source *s);
 void source_lose(source *s);
 void source_remove(source *s);
+
+/* runs.c */
+typedef struct tally {
+    bool is_open, appends;
+    uint32_t inode; /* 0: the program writes no more */
+    uint32_t file;
+    uint64_t from;
+    jn_run run;
+    char data[FILE_BYTES];
+} tally;
+
+/* For the write that has just been recorded, if the core allows it. */
+void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
+void tally_announce(tally *t, uint64_t length);
+/* The announced write has succeeded. */
+void tally_count(tally *t, const char *data);
+/* Does nothing if it is not open. */
+void tally_close(tally *t, jn_recorder *recorder);
 
 /* job.c: the ranks and their programs. */
 void job_begin(uint64_t generation, uint64_t attempt);
