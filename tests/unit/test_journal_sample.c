@@ -1,6 +1,8 @@
 /* A stored journal with ids by path still rolls its files back. The sample is from the job of
  * tests/sites/sshfs.sh at its second gate: `journal`, the files in `mount`, and in `wanted` those
  * of the snapshot. */
+#include "foundation/base/checksum.h"
+#include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
 #include "transparent/journal/state.h"
@@ -78,4 +80,39 @@ static void ids_by_path(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"ids by path", ids_by_path})
+static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,
+                              cairn_error *error)
+{
+    (void)payload, (void)place, (void)error;
+    *(jn_entry *)last = *entry;
+    return CAIRN_OK;
+}
+
+/* The sample is from "plain_writes log", which was killed while a tally counted its writes to `log`. */
+static void tallies(void)
+{
+    const jn_name name = {"segment", 1, 0, 0};
+    char top[] = "/tmp/cairn-sample-XXXXXX";
+    char *log = NULL;
+    size_t bytes = 0;
+    jn_entry last = {0};
+    jn_header header;
+    int64_t mtime;
+
+    MUST(mkdtemp(top) != NULL && chdir(top) == 0);
+    USER("zstd -dqc '" CAIRN_SAMPLES "/journal-tallies.tar.zst' | tar -x --no-same-owner");
+    MUST(cairn_file_read("log", SIZE_MAX, &log, &bytes, NULL) == CAIRN_OK &&
+         jn_read_header(top, name, &header, &mtime, NULL) == CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    MUST(last.offset + last.length == bytes);
+    CU_ASSERT_EQUAL(last.digest, cairn_digest_of(log + last.offset, last.length).low);
+
+    USER("truncate -s 4000 tallies-1-0-0"); /* as a power cut may leave it */
+    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, true, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(last.offset + last.length < bytes);
+    free(log);
+    MUST(chdir("/") == 0);
+    (void)cairn_remove_tree(top, NULL);
+}
+
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path})
