@@ -21,6 +21,7 @@ typedef struct stretch {
 typedef struct model {
     cairn_compression compression;
     double now, disk_done;
+    double flush_seconds, unflushed; /* for each MiB in a cache of the disk; and how many it has */
 } model;
 
 typedef struct result {
@@ -49,6 +50,13 @@ static result write_stretch(model *m, stretch s)
         m->now = fmax(m->now, m->disk_done - (AHEAD_BYTES / MIB / s.disk));
         cairn_compression_wrote(&m->compression, stored, before, m->now);
         total += mib;
+        m->unflushed += mib;
+        if (cairn_compression_wants_sync(&m->compression)) {
+            m->disk_done += m->unflushed * m->flush_seconds;
+            cairn_compression_synced(&m->compression, m->disk_done - m->now);
+            m->now = m->disk_done;
+            m->unflushed = 0.0;
+        }
     }
     return (result){m->disk_done - began, total};
 }
@@ -83,6 +91,13 @@ static void compressed_where_it_pays(void)
     CU_ASSERT_TRUE(write_image(CAIRN_WRITE_SMALLEST, (stretch){2000, 0.94, 300, 2000}).mib < 1881);
 }
 
+static void a_slow_disk_behind_a_fast_cache(void)
+{
+    model m = {.compression = {.goal = CAIRN_WRITE_FASTEST}, .flush_seconds = 1.0 / 50};
+
+    CU_ASSERT_TRUE(write_stretch(&m, (stretch){2000, 0.5, 300, 2000}).mib < 1050);
+}
+
 static void changes_are_followed(void)
 {
     model m = {.compression = {.goal = CAIRN_WRITE_BALANCED}};
@@ -113,5 +128,6 @@ static void zstd_reads_plain_frames(void)
 }
 
 UNIT_MAIN("compression", {"never slower than the disk", never_slower_than_the_disk},
-          {"compressed where it pays", compressed_where_it_pays}, {"changes are followed", changes_are_followed},
-          {"zstd reads plain frames", zstd_reads_plain_frames})
+          {"compressed where it pays", compressed_where_it_pays},
+          {"a slow disk behind a fast cache", a_slow_disk_behind_a_fast_cache},
+          {"changes are followed", changes_are_followed}, {"zstd reads plain frames", zstd_reads_plain_frames})

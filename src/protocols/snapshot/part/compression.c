@@ -3,12 +3,14 @@
 #include <string.h>
 #include <zstd.h>
 
-#define PERIOD_BYTES   ((uint64_t)8 << 20)  /* more than a writer may be ahead of the disk */
-#define BLIND_BYTES    ((uint64_t)32 << 20) /* are compressed while the disk is not known */
-#define SKIP_BYTES_MAX ((uint64_t)64 << 20)
-#define PROBE_SHARE    32 /* tries that do not pay take one in so many seconds */
-#define COST_DECAY     0.9
-#define SMALL_SHARE    4 /* a block that shrinks to one in so many is worth more than time */
+#define PERIOD_BYTES     ((uint64_t)8 << 20)  /* more than a writer may be ahead of the disk */
+#define BLIND_BYTES      ((uint64_t)32 << 20) /* are compressed while the disk is not known */
+#define SKIP_BYTES_MAX   ((uint64_t)64 << 20)
+#define PROBE_SHARE      32 /* tries that do not pay take one in so many seconds */
+#define FIRST_SYNC_BYTES ((uint64_t)64 << 20)
+#define SYNC_GROWTH      8
+#define COST_DECAY       0.9
+#define SMALL_SHARE      4 /* a block that shrinks to one in so many is worth more than time */
 
 bool cairn_compression_tries(cairn_compression *compression, size_t bytes)
 {
@@ -23,7 +25,7 @@ static bool has_paid(const cairn_compression *compression, size_t bytes, size_t 
     return compression->goal == CAIRN_WRITE_SMALLEST ||
            (compression->disk_cost <= 0.0 && compression->tried_bytes <= BLIND_BYTES) ||
            (compression->goal == CAIRN_WRITE_BALANCED && stored_bytes <= bytes / SMALL_SHARE) ||
-           seconds <= ((double)bytes - (double)stored_bytes) * compression->disk_cost;
+           seconds <= ((double)bytes - (double)stored_bytes) * (compression->disk_cost + compression->sync_cost);
 }
 
 void cairn_compression_tried(cairn_compression *compression, size_t bytes, size_t stored_bytes, double seconds)
@@ -47,6 +49,7 @@ void cairn_compression_wrote(cairn_compression *compression, uint64_t bytes, dou
         compression->period.began = began;
         compression->period.writing_seconds = 0.0;
     }
+    compression->written_bytes += bytes;
     compression->period.bytes += bytes;
     compression->period.writing_seconds += now - began;
     if (compression->period.bytes < PERIOD_BYTES) {
@@ -59,6 +62,19 @@ void cairn_compression_wrote(cairn_compression *compression, uint64_t bytes, dou
 
     compression->disk_cost = capped > least ? capped : least;
     compression->period.bytes = 0;
+}
+
+bool cairn_compression_wants_sync(const cairn_compression *compression)
+{
+    return compression->goal != CAIRN_WRITE_SMALLEST && compression->written_bytes >= FIRST_SYNC_BYTES &&
+           compression->written_bytes >= SYNC_GROWTH * compression->synced_bytes;
+}
+
+void cairn_compression_synced(cairn_compression *compression, double seconds)
+{
+    compression->sync_cost = seconds / (double)(compression->written_bytes - compression->synced_bytes);
+    compression->synced_bytes = compression->written_bytes;
+    compression->skip_left = 0;
 }
 
 /* RFC 8878, 3.1.1. */

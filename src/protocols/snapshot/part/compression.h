@@ -9,7 +9,8 @@
 typedef struct cairn_compression {
     cairn_write_goal goal;
     double disk_cost; /* seconds for a stored byte; 0: not known yet */
-    uint64_t tried_bytes;
+    double sync_cost; /* the same, to make it durable */
+    uint64_t tried_bytes, written_bytes, synced_bytes;
     struct {
         double began, writing_seconds;
         uint64_t bytes;
@@ -22,6 +23,10 @@ bool cairn_compression_tries(cairn_compression *compression, size_t bytes);
 void cairn_compression_tried(cairn_compression *compression, size_t bytes, size_t stored_bytes, double seconds);
 /* A write has taken from `began` to `now`, with its waits for the disk. */
 void cairn_compression_wrote(cairn_compression *compression, uint64_t bytes, double began, double now);
+/* A disk may take writes quickly into a large cache of its own, as virtual ones do. So the writer
+ * syncs at times, at growing distances, and tells how long that took. */
+bool cairn_compression_wants_sync(const cairn_compression *compression);
+void cairn_compression_synced(cairn_compression *compression, double seconds);
 
 /* Makes a zstd frame of raw blocks, which is at most ZSTD_compressBound(bytes) long. `bytes` is not
  * 0. Returns its size. */

@@ -200,6 +200,17 @@ static cairn_status put_frame(filler *fill, framer *frames, const cairn_pieces *
     return put(fill, frames->frame, block->stored_bytes);
 }
 
+static cairn_status probe_disk(filler *fill)
+{
+    const double began = cairn_monotonic();
+
+    if (fdatasync(fill->writer.fd) != 0) {
+        return cairn_fail_errno(fill->error, errno, fill->writer.temporary, "sync");
+    }
+    cairn_compression_synced(&fill->compression, cairn_monotonic() - began);
+    return CAIRN_OK;
+}
+
 static cairn_status put_image(filler *fill, cairn_pieces *pieces, const cairn_blocks *blocks)
 {
     framer *frames = new_framer(fill->error);
@@ -215,6 +226,9 @@ static cairn_status put_image(filler *fill, cairn_pieces *pieces, const cairn_bl
         }
         at += blocks->items[i].bytes;
         status = status == CAIRN_OK ? cairn_pieces_release(pieces, at, fill->error) : status;
+        if (status == CAIRN_OK && cairn_compression_wants_sync(&fill->compression)) {
+            status = probe_disk(fill);
+        }
     }
     free_framer(frames);
     return status;
