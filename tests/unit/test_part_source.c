@@ -18,6 +18,7 @@ typedef struct watched {
     uint64_t viewed, released, largest_release;
     unsigned finished; /* how many states were wholly released, with this one */
     bool view_fails, last_release_fails;
+    bool changes; /* its views lie in place, and each changes a byte of every page */
 } watched;
 
 static char dir[CAIRN_PATH_BYTES];
@@ -63,6 +64,12 @@ static const void *view(void *context, uint64_t offset, size_t bytes, void *buff
         return NULL;
     }
     w->viewed += bytes;
+    if (w->changes) {
+        for (size_t at = 0; at < w->state->bytes; at += 4 * KIB) {
+            model_data(w->state)[at]++;
+        }
+        return model_data(w->state) + offset;
+    }
     return memcpy(buffer, model_data(w->state) + offset, bytes);
 }
 
@@ -195,6 +202,26 @@ static void errors_leave_nothing(void)
     }
 }
 
+/* Either the part can be loaded, or writing fails. */
+static void bytes_that_change_meanwhile(void)
+{
+    for (writer_kind kind = 0; kind < WRITER_KINDS; kind++) {
+        begin(kind);
+        CU_ASSERT_EQUAL_FATAL(write_part(kind), CAIRN_OK);
+        watch();
+        sources[1].changes = kind != FORMAT_2;
+        sources[5].changes = true;
+        if (kind == FORMAT_1) {
+            CU_ASSERT_EQUAL(write_part(kind), CAIRN_E_STATE);
+            CU_ASSERT_TRUE(strstr(failure.text, "state c has changed") != NULL && model_files_beside(path) == 0);
+        } else {
+            CU_ASSERT_EQUAL(write_part(kind), CAIRN_OK);
+            CU_ASSERT_EQUAL(model_verify(path, &rank, 1, NULL), CAIRN_OK);
+        }
+        end();
+    }
+}
+
 /* Half of each page of the image is zeros. */
 static void what_is_measured_is_written(void)
 {
@@ -265,6 +292,7 @@ static void reading_back_spares_the_cache(void)
 
 UNIT_MAIN("part source", {"written and released", written_and_released},
           {"unchanged blocks are released", unchanged_blocks_are_released},
-          {"errors leave nothing", errors_leave_nothing}, {"what is measured is written", what_is_measured_is_written},
+          {"bytes that change meanwhile", bytes_that_change_meanwhile}, {"errors leave nothing", errors_leave_nothing},
+          {"what is measured is written", what_is_measured_is_written},
           {"the page cache is spared", the_page_cache_is_spared},
           {"reading back spares the cache", reading_back_spares_the_cache})

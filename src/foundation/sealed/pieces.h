@@ -17,7 +17,11 @@ typedef struct cairn_pieces {
 /* *piece is valid until the next call. */
 cairn_status cairn_pieces_view(cairn_pieces *pieces, uint64_t offset, size_t bytes, const char **piece,
                                cairn_error *error);
-/* The same for a reader that needs the bytes to stay as they are. */
+/* The same, but the piece stays as it is. Those of a source may be the program's own memory, which
+ * another thread can change between writing and hashing. */
+cairn_status cairn_pieces_hold(cairn_pieces *pieces, uint64_t offset, size_t bytes, const char **piece,
+                               cairn_error *error);
+/* The same into the caller's buffer. */
 cairn_status cairn_pieces_copy(const cairn_pieces *pieces, uint64_t offset, size_t bytes, char *to, cairn_error *error);
 /* On the last pass: the bytes before `end` are not needed again. The source is told once a MiB, and
  * at its end. Only after that has succeeded do the bytes count. */

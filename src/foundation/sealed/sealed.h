@@ -55,7 +55,8 @@ typedef struct cairn_extent {
 typedef struct cairn_lasting {
     uint64_t offset;
     cairn_pieces pieces;
-    bool is_written;
+    const char *deferred; /* the name of their dataset; NULL: they are written already */
+    cairn_digest digest;  /* of deferred ones */
 } cairn_lasting;
 
 typedef struct cairn_sealed_writer {
@@ -134,9 +135,10 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
 cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *output, const void *data, size_t bytes,
                                  bool lasting, cairn_error *error);
 /* In place of all appends. Only hashes the bytes; cairn_sealed_finish writes and releases them. The
- * seal covers the file from its start, where their digest will be, so it takes these two passes. */
-cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, cairn_pieces pieces,
-                                cairn_error *error);
+ * seal covers the file from its start, where their digest will be, so it takes these two passes. It
+ * fails if the bytes of a source differ between them. `name` is borrowed until then. */
+cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, const char *name,
+                                cairn_pieces pieces, cairn_error *error);
 cairn_status cairn_output_end(cairn_sealed_writer *writer, cairn_output *output, cairn_status status,
                               cairn_error *error);
 /* All at once. */

@@ -46,9 +46,9 @@ static cairn_status hash_file(cairn_sealed_writer *writer, XXH3_state_t *state, 
     return status;
 }
 
-/* Hashes lasting elements, and writes them if they were deferred. */
-static cairn_status finish_lasting(cairn_sealed_writer *writer, XXH3_state_t *state, cairn_lasting *lasting,
-                                   cairn_error *error)
+/* Hashes lasting elements, and writes them if they were deferred. `own` may be NULL. */
+static cairn_status pass_lasting(cairn_sealed_writer *writer, XXH3_state_t *state, XXH3_state_t *own,
+                                 cairn_lasting *lasting, cairn_error *error)
 {
     cairn_pieces *pieces = &lasting->pieces;
     cairn_status status = pieces->bytes == 0 ? cairn_pieces_release(pieces, 0, error) : CAIRN_OK;
@@ -58,17 +58,45 @@ static cairn_status finish_lasting(cairn_sealed_writer *writer, XXH3_state_t *st
         const size_t bytes = pieces->bytes - at < whole ? (size_t)(pieces->bytes - at) : whole;
         const char *piece = NULL;
 
-        status = cairn_pieces_view(pieces, at, bytes, &piece, error);
-        if (status == CAIRN_OK && !lasting->is_written) {
+        status = cairn_pieces_hold(pieces, at, bytes, &piece, error);
+        if (status == CAIRN_OK && lasting->deferred != NULL) {
             status = cairn_sealed_write(writer, (cairn_extent){lasting->offset + at, bytes, piece}, error);
         }
         at += bytes;
+        if (status == CAIRN_OK && own != NULL) {
+            (void)XXH3_128bits_update(own, piece, bytes);
+        }
         if (status == CAIRN_OK) {
             (void)XXH3_128bits_update(state, piece, bytes);
             status = cairn_pieces_release(pieces, at, error);
         }
     }
     cairn_pieces_end(pieces);
+    return status;
+}
+
+static cairn_status finish_lasting(cairn_sealed_writer *writer, XXH3_state_t *state, cairn_lasting *lasting,
+                                   cairn_error *error)
+{
+    if (lasting->pieces.source == NULL) {
+        return pass_lasting(writer, state, NULL, lasting, error);
+    }
+    XXH3_state_t *own = XXH3_createState();
+
+    if (own == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for a checksum", writer->temporary);
+    }
+    (void)XXH3_128bits_reset(own);
+    cairn_status status = pass_lasting(writer, state, own, lasting, error);
+    const XXH128_hash_t hash = XXH3_128bits_digest(own);
+
+    if (status == CAIRN_OK && !cairn_digest_equal((cairn_digest){hash.high64, hash.low64}, lasting->digest)) {
+        status = cairn_fail(error, CAIRN_E_STATE,
+                            "%s: state %s has changed while it was written; no other thread or pending receive may "
+                            "write to it at a safe point",
+                            writer->temporary, lasting->deferred);
+    }
+    (void)XXH3_freeState(own);
     return status;
 }
 

@@ -234,11 +234,11 @@ static cairn_status keep(cairn_sealed_writer *writer, cairn_lasting lasting, cai
     return CAIRN_OK;
 }
 
-cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, cairn_pieces pieces,
-                                cairn_error *error)
+cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *output, const char *name,
+                                cairn_pieces pieces, cairn_error *error)
 {
     const unsigned held = cairn_quiet_pause();
-    cairn_status status = keep(writer, (cairn_lasting){output->offset, pieces, false}, error);
+    cairn_status status = CAIRN_OK;
 
     while (status == CAIRN_OK && output->at < pieces.bytes) {
         const uint64_t left = pieces.bytes - output->at;
@@ -252,9 +252,13 @@ cairn_status cairn_output_defer(cairn_sealed_writer *writer, cairn_output *outpu
         }
         output->at += bytes;
     }
+    const XXH128_hash_t hash = XXH3_128bits_digest(output->state);
+
     cairn_pieces_end(&pieces);
     cairn_quiet_resume(held);
-    return status;
+    return status == CAIRN_OK
+               ? keep(writer, (cairn_lasting){output->offset, pieces, name, {hash.high64, hash.low64}}, error)
+               : status;
 }
 
 cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *output, const void *data, size_t bytes,
@@ -267,8 +271,9 @@ cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *outp
         return cairn_fail(error, CAIRN_E_BUG, "%s: %s: more bytes than its shape", writer->temporary, output->name);
     }
     if (lasting && bytes >= LASTING_BYTES) {
-        status =
-            keep(writer, (cairn_lasting){output->offset + output->at, {.data = data, .bytes = bytes}, true}, error);
+        status = keep(writer,
+                      (cairn_lasting){.offset = output->offset + output->at, .pieces = {.data = data, .bytes = bytes}},
+                      error);
     }
     held = cairn_quiet_pause();
     status = status == CAIRN_OK ? write_elements(writer, output, data, bytes, error) : status;

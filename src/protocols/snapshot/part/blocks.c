@@ -186,7 +186,6 @@ static void divide_array(division *d, const cairn_state *state)
             take_over(&blocks->items[i], &d->base->blocks->items[i], d->base);
         }
     }
-    blocks->is_hashed = true;
     limit_runs(blocks, state->bytes);
 }
 

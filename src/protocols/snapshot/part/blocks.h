@@ -27,7 +27,6 @@ typedef struct cairn_blocks {
     size_t count;
     uint64_t offset, own_bytes; /* of those in this file, which follow each other */
     uint64_t older_bytes;       /* of the others, as they are stored */
-    bool is_hashed;             /* writing an array: the digests are set */
 } cairn_blocks;
 
 static inline cairn_pieces cairn_pieces_of(const cairn_state *state)

@@ -93,35 +93,25 @@ static cairn_status stopped(const filler *fill)
 
 /* ---------------------------------------------------------------- arrays */
 
-/* Writes the blocks from `first` to `end`, and hashes each while it is in the cache. A piece ends
- * with a large page of the file, so its view may begin with the head of a block that is not hashed. */
+/* Writes the blocks from `first` to `end`. Those that were hashed before are hashed again, so that
+ * each digest is surely that of the bytes in the file. */
 static cairn_status put_run(filler *fill, cairn_pieces *pieces, const cairn_blocks *blocks, size_t first, size_t end)
 {
     const uint64_t block_bytes = cairn_array_block_bytes(pieces->bytes);
-    const uint64_t last = end < blocks->count ? end * block_bytes : pieces->bytes;
     cairn_status status = CAIRN_OK;
 
-    for (size_t i = first; i < end; i++) {
-        blocks->items[i].offset = fill->at + ((i - first) * block_bytes);
-    }
-    for (uint64_t at = first * block_bytes; status == CAIRN_OK && at < last;) {
-        const uint64_t start = first * block_bytes;
-        const uint64_t boundary = at + GATHER_BYTES - (fill->at % GATHER_BYTES);
-        const uint64_t to = boundary < last ? boundary : last;
+    for (size_t i = first; status == CAIRN_OK && i < end; i++) {
+        cairn_block *block = &blocks->items[i];
         const char *piece = NULL;
 
-        status = cairn_pieces_view(pieces, start, (size_t)(to - start), &piece, fill->error);
-        status = status == CAIRN_OK ? put(fill, piece + (at - start), to - at) : status;
-        for (; status == CAIRN_OK && first < end && (first * block_bytes) + blocks->items[first].bytes <= to; first++) {
-            cairn_block *block = &blocks->items[first];
-
-            if (!blocks->is_hashed) {
-                block->digest = cairn_digest_of(piece + ((first * block_bytes) - start), block->bytes);
-            }
+        block->offset = fill->at;
+        status = cairn_pieces_hold(pieces, i * block_bytes, block->bytes, &piece, fill->error);
+        if (status == CAIRN_OK) {
+            block->digest = cairn_digest_of(piece, block->bytes);
+            status = put(fill, piece, block->bytes);
         }
-        at = to;
-        status = status == CAIRN_OK ? cairn_pieces_release(pieces, at < last ? first * block_bytes : at, fill->error)
-                                    : status;
+        status =
+            status == CAIRN_OK ? cairn_pieces_release(pieces, (i * block_bytes) + block->bytes, fill->error) : status;
     }
     return status;
 }

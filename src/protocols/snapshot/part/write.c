@@ -44,7 +44,7 @@ static cairn_status put_state(cairn_sealed_writer *writer, hid_t group, const ca
         status = cairn_put_state_attributes(writer, output.dataset, state, error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_output_defer(writer, &output, cairn_pieces_of(state), error);
+        status = cairn_output_defer(writer, &output, state->name, cairn_pieces_of(state), error);
     }
     return cairn_output_end(writer, &output, status, error);
 }
