@@ -43,7 +43,7 @@ typedef struct cairn_tally {
     _Atomic uint64_t device, inode;
     uint64_t from;
     int64_t expiry;         /* by CLOCK_REALTIME, in nanoseconds */
-    _Atomic uint64_t place; /* of the entry that it lengthens; 0: that entry has all */
+    _Atomic uint64_t place; /* of the entry that it lengthens; 0: none */
     _Atomic uint64_t stamp; /* of that entry */
     int64_t time;           /* when the newest write began */
     cairn_tally_run runs[2];

@@ -283,8 +283,9 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
                           .path = jn_copy(place->path),
                           .creation.truncates = truncates};
     bool is_added = false;
+    const bool is_known = jn_know(&request->journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
 
-    if (is_writable(parent) && may_note(request, place->path)) {
+    if ((is_known || is_writable(parent)) && may_note(request, place->path)) {
         running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);

@@ -97,6 +97,7 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 {
     journal->waiting = 0;
+    journal->recorder.newborn = (jn_state){0};
     for (size_t i = 0; i < journal->running_count;) {
         i += journal->running[i].thread != thread || !finish(journal, i, true);
     }

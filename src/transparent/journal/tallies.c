@@ -101,8 +101,11 @@ static void close_tally(cairn_journal *journal, unsigned index, bool is_over)
         const jn_run run = jn_run_of(tally, state);
 
         jn_finish_run(&journal->recorder, own->file, &run);
-        jn_writer_flush(journal->writer); /* a kill must leave the run in the table or in the segment */
-        tally->place = 0;
+        /* The entry may be unwritten yet. The table repeats it meanwhile, but not a pending write. */
+        if (run.pending > 0) {
+            jn_writer_flush(journal->writer);
+            tally->place = 0;
+        }
         own->use = run.pending > 0 ? JN_TALLY_PENDING : JN_TALLY_FREE;
     }
     finish_pending(journal, index, is_over);
@@ -271,6 +274,7 @@ bool jn_open_tally(cairn_journal *journal, const jn_call *call)
         tally->device = file->device;
         advance(tallies);
     }
+    tally->place = 0;
     tally->state = 0;
     tally->from = file->last.offset;
     tally->runs[0].to = tally->from;

@@ -402,6 +402,7 @@ static void notice_return(rank *r)
 {
     const call *c = &r->call;
 
+    r->recorder.newborn = (jn_state){0};
     if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
         tally_count(&r->tally, c->data);
     } else if (r->phase == RETURNED && c->is_counted) {

@@ -94,8 +94,10 @@ static void uncache(const jn_files *files, const char *access, const jn_known *k
 static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, jn_state *state)
 {
     const jn_files *files = recorder->files;
-    const int failure = files->look(files->context, target->access, true, state);
+    const bool is_newborn = jn_is_newborn(recorder, &target->state);
+    const int failure = is_newborn ? 0 : files->look(files->context, target->access, true, state);
 
+    *state = is_newborn ? recorder->newborn : *state;
     if (failure != 0 || state->inode != target->state.inode || !S_ISREG(state->mode)) {
         return failure != 0 ? failure : ESTALE;
     }

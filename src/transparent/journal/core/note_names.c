@@ -121,7 +121,8 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     }
     return found->state.mode != 0 || is_by_path(found)
                ? 0
-               : jn_note_series(recorder, &(jn_spot){found->path, found->state, found->directory}, found->parent);
+               : jn_note_series(recorder, &(jn_spot){found->path, found->state, found->directory}, found->parent,
+                                parent->is_remote);
 }
 
 /* JN_ZEROS for a directory that holds nothing of a snapshot from now on. A rank may take it for a
@@ -237,6 +238,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
         return ENOMEM;
     }
     known->is_born |= is_regular && found->state.size == 0;
+    recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
     known->is_new |= is_empty_directory(recorder, found);
     if (is_regular && !known->is_touched) {
         flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);

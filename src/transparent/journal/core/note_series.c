@@ -5,10 +5,11 @@
 
 #include <errno.h>
 
-#define NAME_BYTES  256
-#define DIGITS_MAX  18
-#define FIRST_BATCH 4
-#define SLOW_NS     UINT64_C(1000000000) /* for each name; a sync costs a slower series little */
+#define NAME_BYTES   256
+#define DIGITS_MAX   18
+#define FIRST_BATCH  4
+#define REMOTE_BATCH 64                   /* each name that is reserved in vain costs a server a request */
+#define SLOW_NS      UINT64_C(1000000000) /* for each name; a sync costs a slower series little */
 
 /* A number in the last component of a path. */
 typedef struct number {
@@ -100,7 +101,7 @@ static int reserve(jn_recorder *recorder, const jn_spot *spot, jn_id parent, con
 
 /* Three numbers at equal distances begin a series. Each batch is twice the one before, so a rank
  * never reserves many more names than it has used. */
-static int follow(jn_recorder *recorder, const jn_spot *spot, jn_id parent, const number *found)
+static int follow(jn_recorder *recorder, const jn_spot *spot, jn_id parent, const number *found, uint32_t most)
 {
     jn_series *series = find_series(recorder, parent, found);
 
@@ -111,15 +112,16 @@ static int follow(jn_recorder *recorder, const jn_spot *spot, jn_id parent, cons
     const uint64_t stride = found->value > series->last ? found->value - series->last : 0;
     const bool continues =
         stride != 0 && stride == series->stride && now - series->stamp < (series->batch + 1) * SLOW_NS;
-    const uint64_t batch = jn_min(jn_max(2 * (uint64_t)series->batch, FIRST_BATCH), recorder->limits.names_ahead);
+    const uint64_t batch = jn_min(jn_max(2 * (uint64_t)series->batch, FIRST_BATCH), most);
 
     *series =
         (jn_series){.last = found->value, .stride = stride, .stamp = now, .batch = continues ? (uint32_t)batch : 0};
     return series->batch > 0 ? reserve(recorder, spot, parent, found, series) : 0;
 }
 
-int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent)
+int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent, bool is_remote)
 {
+    const uint32_t most = (uint32_t)jn_min(recorder->limits.names_ahead, is_remote ? REMOTE_BATCH : UINT32_MAX);
     const char *path = spot->path;
     int failure = 0;
 
@@ -130,7 +132,7 @@ int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent)
             found.value = (10 * found.value) + (uint64_t)(path[found.to] - '0');
         }
         if (found.to > at && found.to - at <= DIGITS_MAX) {
-            failure = follow(recorder, spot, parent, &found);
+            failure = follow(recorder, spot, parent, &found, most);
         }
         at = jn_max(found.to, at + 1);
     }

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 const jn_limits jn_default_limits = {
-    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .names_ahead = 256};
+    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .names_ahead = 1024};
 
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {
@@ -167,6 +167,13 @@ const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state)
     return known != NULL && known->is_touched && !known->needs_name ? known : NULL;
 }
 
+bool jn_is_newborn(const jn_recorder *recorder, const jn_state *state)
+{
+    const jn_state *newborn = &recorder->newborn;
+
+    return newborn->mode != 0 && newborn->device == state->device && newborn->inode == state->inode && state->size == 0;
+}
+
 /* Another rank may have renamed the file, which changes an id that is derived from the path. It may
  * also have removed a file that this rank has only created, and given its inode to another one. */
 bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
@@ -178,8 +185,9 @@ bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
     if (known == NULL || known->needs_name || !(known->is_touched || (known->is_born && !known->is_by_path))) {
         return false;
     }
-    return (known->is_touched && !known->is_by_path) || (files->look(files->context, known->path, false, &named) == 0 &&
-                                                         named.mode != 0 && named.inode == state->inode);
+    return (!known->is_by_path && (known->is_touched || jn_is_newborn(recorder, state))) ||
+           (files->look(files->context, known->path, false, &named) == 0 && named.mode != 0 &&
+            named.inode == state->inode);
 }
 
 void jn_renew(jn_known *known, jn_id id)

@@ -14,7 +14,7 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
     uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
-    uint32_t names_ahead;          /* at most, of one batch of JN_RESERVED entries */
+    uint32_t names_ahead;          /* of JN_RESERVED entries at once */
 } jn_limits;
 
 extern const jn_limits jn_default_limits;
@@ -66,6 +66,9 @@ typedef struct jn_recorder {
     jn_table series_by_key; /* the index in `series`, plus 1 */
     uint32_t *unsettled;
     uint32_t unsettled_count, unsettled_capacity;
+    /* What jn_created has just found, so that the first write needs no look. The driver clears it
+     * when the next call arrives, and before it reports that the last one has returned. */
+    jn_state newborn;
     char *buffer;
     bool must_sync;
 } jn_recorder;
@@ -94,6 +97,8 @@ typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;
 
 /* The file's record if its contents were changed since the cut, and else NULL. */
 const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state);
+/* Whether this is the file of `newborn`, and is still empty. */
+bool jn_is_newborn(const jn_recorder *recorder, const jn_state *state);
 /* Whether a change of the file can be noted without its path. */
 bool jn_knows_id(const jn_recorder *recorder, const jn_state *state);
 
@@ -142,7 +147,7 @@ int jn_look_above(const jn_files *files, const char *path, jn_state *state);
 /* With the parent's inode, the key in `slots` of one that has a durable JN_NAME or needs none. */
 uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name);
 /* An empty slot gets its first JN_NAME, and a sync. Reserves the names that seem to come next. */
-int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent);
+int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent, bool is_remote);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
 /* Finds or adds the record of a node. The address is valid until the next call. */

@@ -166,7 +166,8 @@ int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char tex
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
         const size_t in_page = PAGE - ((address + done) % PAGE);
-        const size_t bytes = in_page < CAIRN_PATH_BYTES - done ? in_page : CAIRN_PATH_BYTES - done;
+        const size_t wanted = done == 0 ? 256 : CAIRN_PATH_BYTES - done; /* most paths are short */
+        const size_t bytes = in_page < wanted ? in_page : wanted;
         const int failure = jn_peek(channel, thread, address + done, text + done, bytes);
 
         if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {

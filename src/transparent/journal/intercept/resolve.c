@@ -192,33 +192,44 @@ static size_t directory_length(const char *text)
     return slash == NULL ? 0 : (size_t)(slash - text) + 1;
 }
 
-/* Needs no walk if the text has led to a directory before, and still does, and that is still at its
- * path. */
-static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+/* Finds the directory of `text` without a walk: if that has led to it before and still does, and if
+ * it is still at its path. */
+static const jn_directory *reach_again(jn_disk *disk, pid_t thread, int directory, const char *text)
 {
-    const jn_files *files = &disk->files;
     const size_t length = directory_length(text);
-    const char *name = text + length;
+    const jn_directory *known = jn_directory_called(disk, text, length, NULL);
     char start[JN_LINK_BYTES];
     char link[CAIRN_PATH_BYTES];
     jn_state reached;
+    jn_state named;
 
-    if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-        jn_directory_called(disk, text, length, NULL) == NULL) {
-        return false;
+    if (known == NULL || (known == disk->reached && directory == disk->reached_from)) {
+        return known;
     }
-    (void)snprintf(start, sizeof start, JN_PROC "/%d/root", thread);
-    const char *from = text[0] == '/' ? start : jn_link_of(start, thread, directory);
-
-    if ((size_t)snprintf(link, sizeof link, "%s/%.*s", from, (int)length, text) >= sizeof link ||
+    if (text[0] == '/') {
+        (void)snprintf(start, sizeof start, JN_PROC "/%d/root", thread);
+    } else {
+        (void)jn_link_of(start, thread, directory);
+    }
+    if ((size_t)snprintf(link, sizeof link, "%s/%.*s", start, (int)length, text) >= sizeof link ||
         jn_look_through(link, false, &reached) != 0) {
-        return false;
+        return NULL;
     }
-    const jn_directory *known = jn_directory_called(disk, text, length, &reached);
+    known = jn_directory_called(disk, text, length, &reached);
+    disk->reached = known != NULL && jn_look(known->path, &named) == 0 && is_same_node(&named, &reached) ? known : NULL;
+    disk->reached_from = directory;
+    return disk->reached;
+}
 
-    if (known != NULL && files->look(disk, known->path, false, &place->directory) == 0 &&
-        is_same_node(&place->directory, &reached) && (place->path = jn_join(known->path, name)) != NULL &&
-        files->look(disk, place->path, true, &place->state) == 0 && !(follows && S_ISLNK(place->state.mode))) {
+static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
+    const char *name = text + directory_length(text);
+    const bool is_name = name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+    const jn_directory *known = is_name ? reach_again(disk, thread, directory, text) : NULL;
+
+    if (known != NULL && (place->path = jn_join(known->path, name)) != NULL &&
+        disk->files.look(disk, place->path, true, &place->state) == 0 && !(follows && S_ISLNK(place->state.mode))) {
+        place->directory = known->state;
         return true;
     }
     jn_place_free(place);

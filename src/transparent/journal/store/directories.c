@@ -23,6 +23,7 @@ static void forget(jn_directory *directory)
 
 void jn_forget_directories(jn_disk *disk)
 {
+    disk->reached = NULL;
     for (size_t i = 0; i < CAIRN_COUNT_OF(disk->directories); i++) {
         forget(&disk->directories[i]);
     }
@@ -34,6 +35,7 @@ void jn_remember_directory(jn_disk *disk, const char *text, size_t length, const
     jn_directory added = {.text = strndup(text, length), .path = strdup(path), .state = *state};
     const jn_directory *sibling = NULL;
 
+    disk->reached = NULL;
     for (size_t i = 0; i < CAIRN_COUNT_OF(disk->directories); i++) {
         jn_directory *other = &disk->directories[i];
 

@@ -199,6 +199,7 @@ void jn_disk_forget(jn_disk *disk)
     cairn_close(&disk->fd);
     free(disk->path);
     disk->path = NULL;
+    disk->reached = NULL;
 }
 
 static int open_file(jn_disk *disk, const char *path, bool writes)

@@ -39,11 +39,14 @@ typedef struct jn_disk {
     size_t lent_count, lent_capacity;
     jn_directory directories[16];
     size_t remembered; /* so far */
+    /* The one that a path of the present call has led to, from this descriptor. */
+    const jn_directory *reached;
+    int reached_from;
 } jn_disk;
 
 void jn_disk_init(jn_disk *disk, uint64_t shared_device);
-/* Closes the file that was read last. On NFS an open file would keep its directory from being
- * removed. */
+/* Ends a call: forgets `reached`, and closes the file that was read last. On NFS an open file would
+ * keep its directory from being removed. */
 void jn_disk_forget(jn_disk *disk);
 
 /* permissions.c: if disk->lends, a directory of this user that is to have `mode` stays readable for
