@@ -94,6 +94,34 @@ static void series(void)
     bed_end();
 }
 
+static void make_and_remove(void)
+{
+    MUST(mkdir("5/part", 0755) == 0 && remove("5/part") == 0 && mkdir("5.5/other", 0755) == 0);
+}
+
+static void write_times(void)
+{
+    bed_resume(START);
+    SHELL("mkdir 4.25 4.5 4.75");
+    const uint64_t durable = read_header().durable;
+
+    SHELL("mkdir 5 5.25 5.5");
+    CALL(make_and_remove);
+    CU_ASSERT_EQUAL(read_header().durable, durable);
+}
+
+static void fractions(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_kill_job(write_times);
+    lose_power();
+    expect_start(picture);
+    free(picture);
+    bed_end();
+}
+
 static void unpack_old_file(void)
 {
     bed_resume(START);
@@ -142,5 +170,5 @@ static void many_files(void)
     bed_end();
 }
 
-UNIT_MAIN("journal_names", {"new directories", new_directories}, {"series", series}, {"old times", old_times},
-          {"paths that change", paths_that_change}, {"many files", many_files})
+UNIT_MAIN("journal_names", {"new directories", new_directories}, {"series", series}, {"fractions", fractions},
+          {"old times", old_times}, {"paths that change", paths_that_change}, {"many files", many_files})

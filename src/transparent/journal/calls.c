@@ -132,7 +132,7 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
     }
 }
 
-typedef enum action { CREATE, REMOVE, SET_MODE, SET_TIME } action;
+typedef enum action { CREATE, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
 
 static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
 {
@@ -143,8 +143,10 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
     }
     if (what == CREATE) {
         jn_create_place(request, &place, false);
-    } else if (what == REMOVE) {
-        jn_remove_place(request, &place);
+    } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
+        if (S_ISDIR(place.state.mode) == (what == REMOVE_DIRECTORY)) { /* remove(3) tries both */
+            jn_remove_place(request, &place);
+        }
     } else if (what == SET_MODE) {
         jn_chmod_place(request, &place);
     } else {
@@ -330,10 +332,10 @@ static void decode_names(jn_request *request, const uint64_t *a)
         break;
     case SYS_unlink:
     case SYS_rmdir:
-        act(request, REMOVE, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
+        act(request, number == SYS_rmdir ? REMOVE_DIRECTORY : REMOVE, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_unlinkat:
-        act(request, REMOVE, fd, a[1], AT_SYMLINK_NOFOLLOW);
+        act(request, (a[2] & AT_REMOVEDIR) != 0 ? REMOVE_DIRECTORY : REMOVE, fd, a[1], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_rename:
     case SYS_link:

@@ -67,14 +67,25 @@ write_cavity() {
     quietly decomposePar -case "$work/cavity"
 }
 
-cavity_round() {
+# run_cavity cairn|plain END_TIME: sets $seconds to an expression.
+run_cavity() {
     local begun
     new_case
     cp -r "$work/cavity/." "$work/case"
+    sed -i "s/endTime 0.04/endTime $2/" "$work/case/system/controlDict"
     sync --file-system "$work"
     begun=$EPOCHREALTIME
     in_case "$1" 2 icoFoam -parallel
-    sample time "$EPOCHREALTIME - $begun"
+    seconds="($EPOCHREALTIME - $begun)"
+}
+
+cavity_round() {
+    local seconds one_step
+    run_cavity "$1" 0.0005
+    one_step=$seconds
+    run_cavity "$1" 0.04
+    sample whole "$seconds"
+    sample steps "$seconds - $one_step"
 }
 
 server_rows() {
@@ -94,7 +105,7 @@ server_rows() {
 bench_files() {
     local -x WM_PROJECT_DIR=/usr/share/openfoam FOAM_ETC=/usr/share/openfoam/etc
     section 'Files in a transparent run' 'No snapshot is taken, and the baseline is the same binary under mpirun. A
-        small file has 80 bytes. What is old was there before the run. The time of OpenFOAM includes the launch.'
+        small file has 80 bytes. What is old was there before the run.'
     if [ ! -e "$build/libexec/cairn/cairn-companion" ]; then
         not_measured all 'Cairn was built without them'
         return
@@ -115,7 +126,8 @@ bench_files() {
     if command -v icoFoam >/dev/null; then
         write_cavity
         measure cavity_round cairn plain
-        row 'OpenFOAM, 2 ranks, 3,600 cells, written and purged at each step' s '<=1.05' cairn:time plain:time
+        row 'OpenFOAM, 2 ranks, 79 steps that each write and purge 6 files a rank' s '<=1.05' cairn:steps plain:steps
+        row 'the same with the launch and the first step' s none cairn:whole plain:whole
     else
         not_measured OpenFOAM 'the package openfoam is not installed'
     fi

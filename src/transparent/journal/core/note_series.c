@@ -7,6 +7,8 @@
 
 #define NAME_BYTES   256
 #define DIGITS_MAX   18
+#define DECIMALS     9
+#define ONE          UINT64_C(1000000000)
 #define FIRST_BATCH  4
 #define REMOTE_BATCH 64                   /* each name that is reserved in vain costs a server a request */
 #define SLOW_NS      UINT64_C(1000000000) /* for each name; a sync costs a slower series little */
@@ -16,6 +18,7 @@ typedef struct number {
     const char *path;
     size_t from, to;
     uint64_t value;
+    bool is_fraction; /* `value` counts parts of ONE */
 } number;
 
 static bool is_digit(char c)
@@ -23,21 +26,37 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Writes the path with another value, of at least as many digits. `text` has space for that. */
-static const char *spell(char *text, const number *found, uint64_t value)
+/* Appends at least `least` digits at `at`, and returns their end. */
+static size_t put_digits(char *text, size_t at, uint64_t value, size_t least)
 {
     size_t digits = 1;
 
     for (uint64_t rest = value; rest >= 10; rest /= 10) {
         digits++;
     }
-    const size_t end = jn_max(found->from + digits, found->to);
+    const size_t end = at + jn_max(digits, least);
 
+    for (size_t i = end; i-- > at; value /= 10) {
+        text[i] = (char)('0' + (value % 10));
+    }
+    return end;
+}
+
+/* Writes the path with another value. An integer keeps its leading zeros, and a fraction gets no
+ * trailing ones. `text` has space for that. */
+static const char *spell(char *text, const number *found, uint64_t value)
+{
+    size_t end = found->is_fraction ? put_digits(text, found->from, value / ONE, 1)
+                                    : put_digits(text, found->from, value, found->to - found->from);
+
+    if (found->is_fraction && value % ONE != 0) {
+        text[end] = '.';
+        for (end = put_digits(text, end + 1, value % ONE, DECIMALS); text[end - 1] == '0';) {
+            end--;
+        }
+    }
     memcpy(text, found->path, found->from);
     memcpy(text + end, found->path + found->to, strlen(found->path + found->to) + 1);
-    for (size_t at = end; at-- > found->from; value /= 10) {
-        text[at] = (char)('0' + (value % 10));
-    }
     return text;
 }
 
@@ -84,7 +103,7 @@ static uint32_t count_free(const jn_files *files, const jn_spot *spot, const num
 
 static int reserve(jn_recorder *recorder, const jn_spot *spot, jn_id parent, const number *found, jn_series *series)
 {
-    char *text = malloc(strlen(found->path) + DIGITS_MAX + 2);
+    char *text = malloc(strlen(found->path) + DIGITS_MAX + 4);
     int failure = text == NULL ? ENOMEM : 0;
 
     for (uint32_t left = text == NULL ? 0 : count_free(recorder->files, spot, found, series, text);
@@ -119,22 +138,48 @@ static int follow(jn_recorder *recorder, const jn_spot *spot, jn_id parent, cons
     return series->batch > 0 ? reserve(recorder, spot, parent, found, series) : 0;
 }
 
+static number read_integer(const char *path, size_t at)
+{
+    number found = {.path = path, .from = at, .to = at};
+
+    for (; is_digit(path[found.to]); found.to++) {
+        found.value = (10 * found.value) + (uint64_t)(path[found.to] - '0');
+    }
+    return found;
+}
+
+/* Simulations name their output by its time: 0.015, 0.02, 0.025. */
+static bool add_fraction(number *found)
+{
+    if (found->path[found->to] != '.' || found->to - found->from > DIGITS_MAX - DECIMALS) {
+        return false;
+    }
+    number part = read_integer(found->path, found->to + 1);
+
+    if (part.value % 10 == 0 || part.to - part.from > DECIMALS) {
+        return false;
+    }
+    for (size_t digits = part.to - part.from; digits < DECIMALS; digits++) {
+        part.value *= 10;
+    }
+    *found = (number){found->path, found->from, part.to, (found->value * ONE) + part.value, true};
+    return true;
+}
+
 int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent, bool is_remote)
 {
     const uint32_t most = (uint32_t)jn_min(recorder->limits.names_ahead, is_remote ? REMOTE_BATCH : UINT32_MAX);
-    const char *path = spot->path;
     int failure = 0;
 
-    for (size_t at = (size_t)(jn_base(path) - path); failure == 0 && path[at] != '\0';) {
-        number found = {.path = path, .from = at, .to = at};
+    for (size_t at = (size_t)(jn_base(spot->path) - spot->path); failure == 0 && spot->path[at] != '\0';) {
+        number found = read_integer(spot->path, at);
+        const size_t digits = found.to - at;
 
-        for (; is_digit(path[found.to]); found.to++) {
-            found.value = (10 * found.value) + (uint64_t)(path[found.to] - '0');
-        }
-        if (found.to > at && found.to - at <= DIGITS_MAX) {
+        if (digits > 0 && digits <= DIGITS_MAX) {
             failure = follow(recorder, spot, parent, &found, most);
+            failure = failure == 0 && add_fraction(&found) ? follow(recorder, spot, parent, &found, most) : failure;
         }
-        at = jn_max(found.to, at + 1);
+        at += jn_max(digits, 1);
     }
     return failure;
 }
