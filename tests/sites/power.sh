@@ -78,14 +78,37 @@ after_snapshot_and_end() {
     [ "$(tail -n 1 "$mnt/printed")" = "$(tail -n 1 "$wanted/output")" ] || fail "$what: the answer differs"
 }
 
+# The snapshot syncs its files as a group. Of those after it, the names reach the disk and their
+# records do not. The job fails if it finds one again.
+many_files() {
+    # shellcheck disable=SC2016 # for the job's shell
+    local script='set -eC; gate() { echo "gate $1" >&2; while [ -e "$0/$1" ]; do sleep 0.1; done; }
+        fill() { for i in $(seq 200); do echo "$1$i" >"$1$i"; done; }
+        mkdir out; fill out/a; gate 1
+        mkdir out/new; mv out/a1 out/new; echo b >out/new/b; mv out/new/b out; fill out/b
+        mkdir out/new/deep; fill out/new/deep/c; sync out/new/deep; gate 2'
+    job=("$cairn" run -n 1 --dir "$dir" --interval off --transparent -- sh -c "$script" "$gates")
+    mkdir "$room/wanted"
+    env -C "$room/wanted" sh -c "$script" "$gates" 2>/dev/null
+    run_to_gate_2
+    power_cut
+    rm "$gates/2"
+    on_host "${job[@]}"
+    expect_code 0 "$what"
+    expect_text "$err" 'has no record in the journal' "$what"
+    diff -rq "$room/wanted/out" "$mnt/out" >"$room/difference" 2>&1 ||
+        show=$room/difference fail "$what: the files differ"
+}
+
 run_if_case "$@"
 if [ "${1-}" = all ]; then
     for fs in ext4 xfs; do
-        side_by_side "$fs named after_snapshot_and_end" "$fs transparent after_abort" \
+        side_by_side "$fs named after_snapshot_and_end" "$fs transparent "{after_abort,many_files} \
             "$fs "{undo,transparent}" "{after_snapshot,"after_snapshot other",after_stop,in_rollback}
     done
 else
     side_by_side "ext4 undo after_snapshot" "ext4 undo in_rollback" "xfs undo after_stop" \
-        "xfs transparent after_snapshot other" "ext4 transparent after_abort" "xfs named after_snapshot_and_end"
+        "xfs transparent after_snapshot other" "ext4 transparent after_abort" "xfs named after_snapshot_and_end" \
+        "ext4 transparent many_files"
 fi
 report
