@@ -1,6 +1,5 @@
-/* A stored journal with ids by path still rolls its files back. The sample is from the job of
- * tests/sites/sshfs.sh at its second gate: `journal`, the files in `mount`, and in `wanted` those
- * of the snapshot. */
+/* Stored journals still roll their files back. A sample has `journal`, the files in `mount`, and in
+ * `wanted` those of the snapshot. */
 #include "foundation/base/checksum.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -11,6 +10,8 @@
 
 static char mount_point[CAIRN_PATH_BYTES];
 static jn_sources sources;
+static uint32_t root_flags; /* of the volume that is in `mount` */
+static jn_table old_inodes; /* by the present ones */
 
 static int read_payload(void *context, const jn_item *item, void *data)
 {
@@ -22,7 +23,7 @@ static int read_payload(void *context, const jn_item *item, void *data)
 static jn_reach reach(void *context, const jn_entry *root)
 {
     (void)context;
-    return (root->flags & JN_BY_PATH) != 0 ? JN_HERE : JN_ELSEWHERE;
+    return (root->flags & JN_BY_PATH) == root_flags ? JN_HERE : JN_ELSEWHERE;
 }
 
 /* The files are now at another mount point. The last source of the plan is being read. */
@@ -32,7 +33,7 @@ static cairn_status add(void *context, const jn_entry *stored, const char *paylo
     jn_entry entry = *stored;
 
     (void)error;
-    if (entry.kind == JN_ROOT && (entry.flags & JN_BY_PATH) != 0) {
+    if (entry.kind == JN_ROOT && (entry.flags & JN_BY_PATH) == root_flags) {
         CU_ASSERT_NOT_EQUAL(entry.size, 0);
         payload = mount_point;
         entry.payload_bytes = (uint32_t)strlen(mount_point);
@@ -40,7 +41,37 @@ static cairn_status add(void *context, const jn_entry *stored, const char *paylo
     return jn_plan_add(plan, (uint32_t)plan->source_count - 1, &entry, payload, place) ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
-static void ids_by_path(void)
+/* A line of the file `inodes` has the old number of a path in `mount`. */
+static void read_inodes(void)
+{
+    FILE *file = fopen("inodes", "re");
+    char line[200];
+
+    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+        char path[CAIRN_PATH_BYTES];
+        char *name;
+        const uint32_t inode = (uint32_t)strtoul(line, &name, 10);
+        jn_state state;
+
+        name[strcspn(name, "\n")] = '\0';
+        MUST(jn_look(cairn_path_join(path, mount_point, name + 1), &state) == 0 &&
+             jn_table_set(&old_inodes, state.inode, 0, inode));
+    }
+    MUST(file == NULL || fclose(file) == 0);
+}
+
+/* A node that the undo makes must not pass for one that the sample's host has freed. */
+static int look_as_before(void *context, const char *path, bool fresh, jn_state *state)
+{
+    const int failure = ((jn_disk *)context)->files.look(context, path, fresh, state);
+    const uint32_t old = jn_table_get(&old_inodes, state->inode, 0);
+
+    state->inode = old != 0 ? old : ~state->inode;
+    return failure;
+}
+
+/* `is_lost`: the host has failed, and only the synced entries are left. */
+static void roll_back(const char *unpack, uint64_t attempt, bool is_lost, const char *compare)
 {
     char top[] = "/tmp/cairn-sample-XXXXXX";
     char directory[CAIRN_PATH_BYTES];
@@ -48,36 +79,59 @@ static void ids_by_path(void)
     jn_disk disk;
 
     MUST(mkdtemp(top) != NULL && chdir(top) == 0);
-    USER("zstd -dqc '" CAIRN_SAMPLES "/journal-by-path.tar.zst' | tar -x --no-same-owner");
+    USER(unpack);
     (void)cairn_path_join(mount_point, top, "mount");
-    sources =
-        (jn_sources){.directory = cairn_path_join(directory, top, "journal"), .position = {1, 1}, .generation = 2};
+    read_inodes();
+    sources = (jn_sources){.directory = cairn_path_join(directory, top, "journal"),
+                           .position = {.attempt = attempt, .generation = 1},
+                           .generation = 2};
     MUST(jn_find_sources(&sources, NULL, 0, NULL) == CAIRN_OK);
     jn_disk_init(&disk, 0);
-    jn_plan plan = {.files = &disk.files,
+    jn_files files = disk.files;
+
+    files.look = look_as_before;
+    jn_plan plan = {.files = &files,
                     .sample = jn_default_limits.sample,
                     .generation = 2,
-                    .attempt = 1,
+                    .attempt = attempt,
                     .sources = sources.items,
                     .read_payload = read_payload,
                     .reach = reach};
 
     for (size_t i = 0; i < sources.count; i++) {
         plan.source_count = i + 1;
-        sources.items[i].is_distant = false; /* so that no difference is excused */
+        sources.items[i].is_distant = is_lost && !sources.items[i].is_undo;
         CU_ASSERT_NOT_EQUAL(sources.headers[i].mount, 0);
         CU_ASSERT_EQUAL(jn_read_source(&sources, i, add, &plan, NULL), CAIRN_OK);
     }
-    jn_writer *log = jn_writer_new(directory, (jn_name){"undo", 2, 1, 0}, &clock, &disk.files);
+    jn_writer *log = jn_writer_new(directory, (jn_name){"undo", 2, attempt, 0}, &clock, &disk.files);
 
     CU_ASSERT_TRUE(log != NULL && jn_plan_check(&plan) && jn_plan_apply(&plan, &log->log));
-    USER("diff -r wanted mount/out");
+    USER(compare);
     jn_writer_end(log);
     jn_disk_forget(&disk);
     jn_plan_free(&plan);
     jn_free_sources(&sources);
+    free(old_inodes.cells);
+    old_inodes = (jn_table){0};
     MUST(chdir("/") == 0);
     (void)cairn_remove_tree(top, NULL);
+}
+
+#define UNPACK(sample) "zstd -dqc '" CAIRN_SAMPLES "/" sample ".tar.zst' | tar -x --no-same-owner"
+
+/* The sample is from the job of tests/sites/sshfs.sh at its second gate. */
+static void ids_by_path(void)
+{
+    root_flags = JN_BY_PATH;
+    roll_back(UNPACK("journal-by-path"), 1, false, "diff -r wanted mount/out");
+}
+
+/* The job has filled a new directory and begun a series, of which the segment says nothing. */
+static void open_slots(void)
+{
+    root_flags = 0;
+    roll_back(UNPACK("journal-2"), 0, true, "diff -r wanted mount/tmp/sample/out");
 }
 
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,
@@ -100,7 +154,7 @@ static void tallies(void)
     int64_t mtime;
 
     MUST(mkdtemp(top) != NULL && chdir(top) == 0);
-    USER("zstd -dqc '" CAIRN_SAMPLES "/journal-tallies.tar.zst' | tar -x --no-same-owner");
+    USER(UNPACK("journal-tallies"));
     MUST(cairn_file_read("log", SIZE_MAX, &log, &bytes, NULL) == CAIRN_OK &&
          jn_read_header(top, name, &header, &mtime, NULL) == CAIRN_OK);
     CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
@@ -115,4 +169,4 @@ static void tallies(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path})
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"open slots", open_slots})
