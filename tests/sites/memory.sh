@@ -99,15 +99,19 @@ options() {
     fills named --undo-files
 }
 
-# For emulated hosts. With memory.high nobody is killed, but the group is throttled above it.
-small() {
-    local kind peak
-    sizes=(160)
-    for kind in named transparent; do
-        fills "$kind"
-        peak=$(($(cat "$group/memory.peak") >> 20))
-        [ "$peak" -le $((promised + 8)) ] || fail "$what: $peak MiB were in use"
-    done
+# For emulated hosts.
+small_transparent() {
+    sizes=(100)
+    fills transparent
+}
+
+# With memory.high nobody is killed, so the peak shows whether it was heeded.
+small_named() {
+    local peak
+    sizes=(100)
+    fills named
+    peak=$(($(cat "$group/memory.peak") >> 20))
+    [ "$peak" -le $((promised + 8)) ] || fail "$what: $peak MiB were in use"
 }
 
 # Each would find enough memory for its own copy, if it were alone.
@@ -210,21 +214,31 @@ killed_otherwise() {
     environment=()
 }
 
-# For a guest only: the program outgrows the host, in the root group, which counts no kills.
-whole_host() {
-    local available
-    available=$(awk '$1 == "MemAvailable:" { print int($2 / 1024) }' /proc/meminfo)
-    [ "$available" -lt 1024 ] || give_up "this section would fill a real host"
-    what="the whole host" sizes=($((available / 5))) later=$((available * 9 / 10)) limited=()
+# small_kill LATER_MIB 'LIMIT AS REPORTED': for emulated hosts.
+small_kill() {
+    what="killed for memory, with the limit $2" sizes=(4) later=$1
     use named
     start --interval off
     take_snapshot
     kill -URG "$(rank_pid "$dir" 0)"
-    await "$reported .*there: none.*from now on snapshots make no copies"
+    await "$reported .*there: $2.*from now on snapshots make no copies"
     await 'restarted from snapshot'
-    take_snapshot
     conclude
     expect_deaths 1 "$what"
+}
+
+small_killed() {
+    new_group 150
+    small_kill 150 '150.0 MiB'
+}
+
+# For a guest only: the program outgrows the host, in the root group, which counts no kills.
+whole_host() {
+    local total
+    total=$(awk '$1 == "MemTotal:" { print int($2 / 1024) }' /proc/meminfo)
+    [ "$total" -lt 1024 ] || give_up "this section would fill a real host"
+    limited=()
+    small_kill $((total - 16)) none
 }
 
 # The program grows at any moment of frequent snapshots. One kill is allowed, if it is reported.

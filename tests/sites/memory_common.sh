@@ -13,6 +13,13 @@
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 needs_root "make control groups"
 
+# On an emulated host, frequent polling would take most of the processor.
+if [ -n "${MEMORY_NAP-}" ]; then
+    nap() {
+        read -rt "$MEMORY_NAP" -u "$never" || true
+    }
+fi
+
 own_group=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
 if [ -n "$own_group" ]; then
     version=1 group=/sys/fs/cgroup/memory$own_group/cairn-test-$$

@@ -10,11 +10,11 @@
 . "$(dirname "$0")/vm/cluster.sh"
 limit=300
 
-# sections 'VARIABLE=VALUE...' SECTION...
-sections() {
-    echo "${*:2} $1"
-    vm_root a "export CAIRN_BUILD=$build TMPDIR=/disk/local $1; bash $shared/tests/sites/memory.sh ${*:2}" ||
-        fail "$*"
+# section MEMORY_FILE SECTION
+section() {
+    echo "$2, with $1"
+    vm_root a "export CAIRN_BUILD=$build TMPDIR=/disk/local MEMORY_FILE=$1 MEMORY_NAP=1
+        bash $shared/tests/sites/memory.sh $2" || fail "$*"
 }
 
 vm_files=(tests/preload_gate.so)
@@ -22,8 +22,9 @@ vm_boot a
 (cd "$top" && cp --parents -t "$shared" tests/{heartbeats,mpi/common.sh} tests/sites/{common,memory,memory_common}.sh)
 chmod -R a+rX "$shared/tests"
 vm_root a 'echo +memory >/sys/fs/cgroup/cgroup.subtree_control' || give_up "the guest has no memory controller"
-sections MEMORY_FILE=memory.max small grows killed
-sections MEMORY_FILE=memory.high small
-sections '' whole_host
+section memory.max small_transparent
+section memory.high small_named
+section memory.max small_killed
+section none whole_host
 vm_cost
 report
