@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Recovery in place without the memory for copies: ranks roll back from disk, straight into their
-# arrays, beside others that have kept a copy. The answer is that of an undisturbed run.
+# arrays, beside others that have kept a copy. A resume takes no copy either. The answer is that of
+# an undisturbed run.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
@@ -13,16 +14,20 @@ run "$cairn" run --quiet -n 3 --dir "$dir" --interval off -- "${heat[@]}"
 expect_code 0 "undisturbed"
 cp "$out" "$room/expected"
 
-# start WHAT RANKS OPTION...: the processes that mpirun numbers as in the pattern RANKS may copy
-# nothing. The first spare is number 3.
+# launch PATTERN OPTION...: the processes whose number under mpirun matches may copy nothing.
+launch() {
+    # shellcheck disable=SC2016 # the wrapper expands them
+    LINGER_TIMES=1000 GATE=$room/gate GATE_AT='*/snapshots/*/process-000000.h5' LD_PRELOAD=$tools/preload_gate.so \
+        begin_lasting 1000 "$cairn" run --quiet --dir "$dir" --interval off "${@:2}" -- \
+        bash -c '[[ $OMPI_COMM_WORLD_RANK != $0 ]] || export CAIRN_COPY_SIZE=0; exec "$@"' "$1" "${heat[@]}"
+}
+
+# start WHAT PATTERN OPTION...: a new run of 3 ranks. The first spare is number 3.
 start() {
     what=$1
     echo "- $what"
     rm -rf "$dir"
-    # shellcheck disable=SC2016 # the wrapper expands them
-    LINGER_TIMES=1000 GATE=$room/gate GATE_AT='*/snapshots/*/process-000000.h5' LD_PRELOAD=$tools/preload_gate.so \
-        begin_lasting 1000 "$cairn" run --quiet -n 3 --dir "$dir" --interval off "${@:3}" -- \
-        bash -c '[[ $OMPI_COMM_WORLD_RANK != $0 ]] || export CAIRN_COPY_SIZE=0; exec "$@"' "$2" "${heat[@]}"
+    launch "$2" -n 3 "${@:3}"
     until_true 30 ranks_show "$dir" 3 'phase running activity [1-9]' || give_up "$what: it never ran"
 }
 
@@ -84,6 +89,17 @@ must_kill "$(rank_pid "$dir" 2)"
 await_message 'restarted from snapshot 1 '
 expect_text "$err" 'cannot roll back to snapshot 2 in place: .*process-000001.h5: checksum' "$what"
 expect_answer 1
+
+start "resumed on 2 ranks, whose slabs come from 3 parts" '*'
+snapshot 1
+before=$(peak_of 0)
+kill -TERM "$pid"
+finish
+launch '*' -n 2
+await_message 'restarted from snapshot'
+# Each of the two arrays of heat grows by 5.3 MiB.
+[ "$(peak_of 0)" -lt $((before + 11000 + 7000)) ] || fail "$what: $(peak_of 0) KiB after $before"
+expect_answer 0
 
 start "rank 2 has no memory for the copy of rank 1, and the spare none for that of rank 0" '[23]' \
     --spares 2 --copies partner
