@@ -21,6 +21,7 @@ static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_par
         const unsigned checks =
             CAIRN_CHECK_OLDER | (depth == CAIRN_PART_ALL ? CAIRN_CHECK_REST | CAIRN_CHECK_IMAGE : 0);
 
+        (void)posix_fadvise(reader->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
         status = cairn_stored_check(&part->stored, checks, error);
     }
     if (status == CAIRN_OK) {
