@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# timeout: 180
 # Recovery in place without the memory for copies: ranks roll back from disk, straight into their
 # arrays, beside others that have kept a copy. A resume takes no copy either. The answer is that of
 # an undisturbed run.

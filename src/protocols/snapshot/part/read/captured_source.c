@@ -191,9 +191,10 @@ cairn_status cairn_captured_read(cairn_part *part, void *data, cairn_error *erro
     cairn_byte_source source = {0};
     cairn_status status = cairn_captured_source_open(&source, part, error);
 
-    if (status == CAIRN_OK) {
-        status = read_range(source.context, 0, part->captured->bytes, data, error);
+    if (source.context == NULL) {
+        return status;
     }
+    status = read_range(source.context, 0, part->captured->bytes, data, error);
     status = status == CAIRN_OK ? release(source.context, part->captured->bytes, error) : status;
     cairn_captured_source_close(&source);
     return status;
