@@ -1,5 +1,6 @@
 /* Tells programs that cannot call MPI, such as the shell and its usual commands. Loading Open MPI
- * into one of them would take several times as long as running it. */
+ * into one of them would take several times as long as running it. A static program is not among
+ * them: it has no agent, which could pass the library on to its children (preload.c). */
 #include "transparent/image/agent/parts.h"
 
 #include <elf.h>
@@ -18,10 +19,10 @@ static bool read_at(long fd, void *data, size_t bytes, uint64_t offset)
 
 static bool is_plain_library(long fd, uint64_t offset)
 {
-    static const char *const known[] = {"libc.so.",   "ld-linux-x86-64.so.", "libm.so.",       "libpthread.so.",
-                                        "librt.so.",  "libacl.so.",          "libattr.so.",    "libselinux.so.",
-                                        "libcap.so.", "libpcre.so.",         "libpcre2-8.so.", "libtinfo.so.",
-                                        "libz.so."};
+    static const char *const known[] = {
+        "libc.so.",    "ld-linux-x86-64.so.", "libm.so.",     "libpthread.so.", "librt.so.",
+        "libdl.so.",   "libacl.so.",          "libattr.so.",  "libselinux.so.", "libcap.so.",
+        "libpcre.so.", "libpcre2-8.so.",      "libtinfo.so.", "libz.so."};
     char name[NAME_BYTES] = "";
     bool is_known = false;
 
@@ -64,7 +65,7 @@ static uint64_t value_of(const Elf64_Dyn *tags, size_t count, int64_t tag)
 }
 
 /* `load` is the first loaded segment, in which the usual linkers put the names. */
-static bool has_plain_tags(long fd, const Elf64_Phdr *dynamic, const Elf64_Phdr *load)
+static bool has_plain_tags(long fd, const Elf64_Phdr *dynamic, const Elf64_Phdr *load, bool is_shell)
 {
     Elf64_Dyn tags[TAGS_MAX] = {0};
     const size_t count = dynamic->p_filesz / sizeof *tags;
@@ -79,10 +80,10 @@ static bool has_plain_tags(long fd, const Elf64_Phdr *dynamic, const Elf64_Phdr 
     for (size_t i = 0; is_plain && i < count; i++) {
         is_plain = tags[i].d_tag != DT_NEEDED || is_plain_library(fd, names + tags[i].d_un.d_val);
     }
-    return is_plain && !may_reach_mpi(fd, names, value_of(tags, count, DT_STRSZ));
+    return is_plain && (is_shell || !may_reach_mpi(fd, names, value_of(tags, count, DT_STRSZ)));
 }
 
-static bool is_plain_file(long fd)
+static bool is_plain_file(long fd, bool is_shell)
 {
     Elf64_Ehdr file = {0};
     Elf64_Phdr headers[HEADERS_MAX] = {0};
@@ -98,21 +99,18 @@ static bool is_plain_file(long fd)
         dynamic = headers[i].p_type == PT_DYNAMIC ? &headers[i] : dynamic;
         load = headers[i].p_type == PT_LOAD ? &headers[i] : load;
     }
-    return dynamic != NULL && load != NULL && has_plain_tags(fd, dynamic, load);
+    return dynamic != NULL && load != NULL && has_plain_tags(fd, dynamic, load, is_shell);
 }
 
 /* A relative path may lead elsewhere after the actions of posix_spawn. /bin/sh is bash on many
  * systems, which loads libraries only for `enable -f`. */
 bool cairn_is_plain_program(const char *path)
 {
-    if (path == NULL || !cairn_is_readable(path, sizeof "/bin/sh") || path[0] != '/') {
+    if (path == NULL || !cairn_is_readable(path, 1) || path[0] != '/') {
         return false;
     }
-    if (strcmp(path, "/bin/sh") == 0) {
-        return true;
-    }
     const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    const bool is_plain = fd >= 0 && is_plain_file(fd);
+    const bool is_plain = fd >= 0 && is_plain_file(fd, strcmp(path, "/bin/sh") == 0);
 
     if (fd >= 0) {
         (void)CAIRN_SYSTEM_CALL(SYS_close, fd);

@@ -82,14 +82,15 @@ static bool map_table(uint64_t name)
         end = cairn_agent_digits(stpcpy(end, "-"), (int32_t)number);
     }
     *end = '\0';
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDWR | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD), path, O_RDWR | O_CLOEXEC);
 
     if (fd < 0) {
         return false;
     }
     const void *wanted = reusable_address();
-    const long address = CAIRN_SYSTEM_CALL(SYS_mmap, wanted, sizeof *table, PROT_READ | PROT_WRITE,
-                                           MAP_SHARED | (wanted != NULL ? MAP_FIXED : 0), fd);
+    const long address =
+        CAIRN_SYSTEM_CALL(SYS_mmap, wanted, sizeof *table, PROT_READ | PROT_WRITE,
+                          MAP_SHARED | (wanted != NULL ? MAP_FIXED : 0), cairn_marked(CAIRN_MARK_AGENT, (int)fd));
 
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
     if (address > 0) {
