@@ -156,7 +156,7 @@ resume_within() {
     start --interval off
 }
 
-# The program grows while a copy of it is being written. The kernel takes the copy instead of the rank.
+# The program grows while a copy of it is being written. The kernel takes the copy back.
 grows() {
     local kind
     sizes=(120) later=160 environment=("${gated[@]}")
@@ -263,7 +263,7 @@ grows_freely() {
 tmpfs() {
     what="DIR on tmpfs" sizes=(100) later=0 dir=$room/small/dir
     use named
-    new_group 320
+    new_group 280
     if small_disk 1G; then
         start --interval off
         take_snapshot
@@ -301,7 +301,7 @@ data_limit() {
     use named
     new_group 4096
     start --interval 0.1 --restarts 0
-    take_snapshot
+    take_snapshot && take_snapshot && take_snapshot
     : >"$gate.grow"
     await 'has grown'
     take_snapshot

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# LAMMPS fills 90 % of a control group's limit. It is saved, killed and restored, by a relaunch and on
-# a spare, and prints what it prints under mpirun.
+# LAMMPS fills 90 % of a control group's limit. It is saved, killed and restored, by a relaunch and
+# on a spare, and prints what it prints under mpirun.
 # long
 # timeout: 1200
 # shellcheck source=tests/sites/memory_common.sh

@@ -13,7 +13,7 @@
 #define HUGE_BYTES      ((size_t)2 << 20)
 #define PAGE_BYTES      4096
 #define SUPPLY_EVERY_US 50000
-/* A program can fill less than this before a rank has seen it and offered its copy to the kernel. */
+/* More than a program fills before its rank has noticed, and offered its copy to the kernel. */
 #define PLENTY_A_RANK ((uint64_t)512 << 20)
 
 /* What is not atomic is set before the first snapshot. */
@@ -101,8 +101,10 @@ size_t cairn_allowance(size_t wanted, size_t present)
         atomic_store(&own.unwritten, smaller(wanted, UINT64_MAX / (own.ranks + 1)) * own.ranks);
     }
     const cairn_memory_spare spare = read_spare();
-    const uint64_t more = smaller(smaller(spare.mappable, spare.resident), wanted);
-    const uint64_t bytes = smaller(spare.is_short ? 0 : smaller(present + more, wanted), own.setting);
+    /* Only half may be mapped, also of what the caller has: or the copy would grow each time. */
+    const uint64_t mappable = (present / 2) + smaller(spare.mappable, wanted);
+    const uint64_t fitting = smaller(mappable, present + smaller(spare.resident, wanted));
+    const uint64_t bytes = smaller(spare.is_short ? 0 : smaller(fitting, wanted), own.setting);
 
     return bytes > CAIRN_ALLOWANCE_MIN ? bytes : CAIRN_ALLOWANCE_MIN;
 }

@@ -130,7 +130,7 @@ static void add_host(cairn_memory_bounds *bounds, const char *root)
     }
 }
 
-static void add_process_limit(cairn_memory_bounds *bounds, const char *root, int resource, const char *counter)
+static void add_process_limit(cairn_memory_bounds *bounds, const char *root, unsigned resource, const char *counter)
 {
     struct rlimit limit;
     uint64_t used = 0;
@@ -197,7 +197,7 @@ static uint64_t identify(const char *path)
 }
 
 /* A group of version 2 counts the kills of all groups below it. So a Slurm job still knows those of
- * a step that has ended. A group without a limit may hold other jobs, so only the nearest counts. */
+ * a step that has ended. Groups without a limit may hold other jobs: only the nearest counts. */
 cairn_memory_kills cairn_memory_kills_read(const char *root)
 {
     cairn_memory_kills kills = {0};

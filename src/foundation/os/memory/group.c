@@ -129,7 +129,7 @@ cairn_memory_group cairn_memory_group_find(const char *root)
     const char *point = group.version == 1 ? "/sys/fs/cgroup/memory" : "/sys/fs/cgroup";
     const char *below = NULL;
 
-    /* Of several mounts, the one that shows the most groups above this one; of equal ones, the last. */
+    /* The mount that shows the most groups above this one; of equal ones, the last. */
     for (char *rest = mounts, *line; (line = strsep(&rest, "\n")) != NULL;) {
         group_mount mount;
         const char *end = parse_mount(line, group.version, &mount) ? path_below(path, mount.top) : NULL;

@@ -24,7 +24,7 @@ cairn_memory_spare cairn_memory_spare_of(const cairn_memory_bounds *bounds, uint
         spare.is_tight = spare.is_tight || bound->left < bound->limit / 3;
         spare.is_short = spare.is_short || bound->left < margin / 2;
         if (bound->kind == CAIRN_BOUND_RESIDENT) {
-            /* If all ranks take the last step at the same moment, they use a quarter of the margin. */
+            /* If all ranks take the last step at once, they use a quarter of the margin. */
             spare.step = smaller(spare.step, margin / 4 / users);
             spare.resident = smaller(spare.resident, rest);
         } else {

@@ -5,7 +5,7 @@
  * Whichever of them creates the RUNDIR_MEMORY_KILL for the counter's value reports it.
  *
  * A copy of the state may have been the cause. So that process also writes "RUN BYTES", the run's
- * id and its host's limit, to RUNDIR_MEMORY_LIMIT. The run makes no more copies under that limit. */
+ * id and its host's limit, to RUNDIR_MEMORY_LIMIT. The run makes no more copies under it. */
 #ifndef CAIRN_RUNDIR_MEMORY_KILL_H
 #define CAIRN_RUNDIR_MEMORY_KILL_H
 
@@ -21,7 +21,7 @@ bool cairn_memory_kill_claim(const char *dir, const char *run, char text[static 
 void cairn_memory_kill_adopt(const char *dir, const char *run, char text[static CAIRN_MEMORY_KILL_BYTES]);
 /* Claims the kills that have happened so far, which are not this launch's. */
 void cairn_memory_kill_ignore(const char *dir);
-/* Whether the run has had a kill under a limit that was about as high as this process's, or higher. */
+/* Whether the run has had a kill under a limit about as high as this process's, or higher. */
 bool cairn_memory_kill_stops_copies(const char *dir, const char *run);
 
 #endif
