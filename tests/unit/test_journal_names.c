@@ -155,6 +155,21 @@ static void paths_that_change(void)
     bed_end();
 }
 
+static void fail_to_replace(void)
+{
+    MUST(rename("gone", "old/a") != 0 && chmod("old/a", 0600) == 0 && unlink("old/a") == 0);
+}
+
+/* A copy could bring the name back, but the other link would keep the new mode. */
+static void mode_after_failed_removal(void)
+{
+    bed_begin(BED_APART, SETUP "; ln old/a link");
+    bed_resume(START);
+    CALL(fail_to_replace);
+    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "has another hard link"));
+    bed_end();
+}
+
 /* The files on the disk are synced with their file system, and those in /dev/shm by threads. */
 static void many_files(void)
 {
@@ -171,4 +186,5 @@ static void many_files(void)
 }
 
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"series", series}, {"fractions", fractions},
-          {"old times", old_times}, {"paths that change", paths_that_change}, {"many files", many_files})
+          {"old times", old_times}, {"paths that change", paths_that_change},
+          {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files})

@@ -184,7 +184,7 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
     return cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
 }
 
-/* What the threads of one sync share. They hold the journal's `lock`, but not while the disk works. */
+/* What the threads of one sync share. They hold the journal's `lock`, except during I/O. */
 typedef struct group {
     cairn_journal *journal;
     size_t next, count; /* in `unsynced` */

@@ -229,7 +229,7 @@ static void pick_kind_and_slot(rank *r)
     static const kind of_names[] = {MKDIR, CREATE, CREATE, LINK, MKDIR, REMOVE, REMOVE, RENAME};
     call *c = &r->call;
     const bool continues = the.has_series && (c->kind == CREATE || c->kind == MKDIR) && !one_in(3);
-    const bool replaces = the.has_series && c->kind == REMOVE && one_in(2); /* and may get the freed inode */
+    const bool replaces = the.has_series && c->kind == REMOVE && one_in(2);
 
     *c = (call){.kind = one_in(2) ? (kind)below(3) : (kind)below(KINDS)};
     if (replaces) {

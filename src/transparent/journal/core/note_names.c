@@ -106,7 +106,7 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
         entry.size = found->state.size;
     }
     jn_put(recorder, entry, name, strlen(name));
-    /* What arrives in a moved directory has no `directory`, and is synced as a part of that move. */
+    /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     const jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(const jn_known){0};
 
     if (parent == NULL) {
@@ -417,7 +417,8 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
     }
     const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
 
-    recorder->must_sync |= known == NULL || !known->is_born; /* the undo expects no other in an open slot */
+    /* The undo would not take a file from an open slot if it has an old time. */
+    recorder->must_sync |= known == NULL || !known->is_born;
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 

@@ -1,5 +1,5 @@
-/* Reserves the next names of a numbered series, such as dump.100, dump.200 and dump.300. They become
- * durable by one sync, which the call that is being recorded needs anyway. */
+/* Reserves the next names of a numbered series, such as dump.100, dump.200 and dump.300. They
+ * become durable by one sync, which the call that is being recorded needs anyway. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/recorder.h"
 
@@ -10,7 +10,7 @@
 #define DECIMALS     9
 #define ONE          UINT64_C(1000000000)
 #define FIRST_BATCH  4
-#define REMOTE_BATCH 64                   /* each name that is reserved in vain costs a server a request */
+#define REMOTE_BATCH 64                   /* each unused name has cost a server a request */
 #define SLOW_NS      UINT64_C(1000000000) /* for each name; a sync costs a slower series little */
 
 /* A number in the last component of a path. */

@@ -62,7 +62,7 @@ typedef struct jn_slot {
     bool is_empty;             /* it was examined, and nothing has this name */
     bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
     bool is_aside;             /* this undo has made it, to move a node out of the way */
-    bool is_open;              /* a rank may have changed it, and have lost all entries about that */
+    bool is_open;              /* a rank may have changed it, and lost all those entries */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
 
@@ -154,9 +154,10 @@ typedef struct jn_plan {
     jn_table by_id, by_name, by_volume;
     uint32_t *order; /* the nodes that survive, each directory before what it holds */
     uint32_t order_count, order_capacity;
-    int64_t lost_until;                        /* entries of an earlier undo may be lost, of changes before this time */
-    int64_t any_lost_until;                    /* the same for any source, and for the data that it has written */
-    int64_t unrecorded_from, unrecorded_until; /* when open slots may have been filled; 0: never */
+    int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
+    int64_t any_lost_until; /* the same for any source, and for the data that it has written */
+    /* When open slots may have been filled. The second is 0 if there are none. */
+    int64_t unrecorded_from, unrecorded_until;
     char *buffer, *payload;
     uint32_t payload_item; /* whose bytes `payload` holds */
     const jn_log *log;

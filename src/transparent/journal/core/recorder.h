@@ -80,7 +80,7 @@ typedef struct jn_target {
     jn_state state;     /* `mtime` is 0 if it is expensive to get */
 } jn_target;
 
-/* A name that is about to change, with what a fresh look has just found there and at its directory. */
+/* A name that is about to change, with what a fresh look has just found there and above it. */
 typedef struct jn_spot {
     const char *path;
     jn_state state, directory;
