@@ -5,7 +5,8 @@
  * Rank R fills the R-th MIB (or the last) with numbers that do not compress, and changes them all
  * the time. When GATE.grow exists, every rank takes LATER_MIB more as scratch space. SIGURG
  * does the same, and is forgotten by a rollback. When GATE exists, the job checks every number,
- * prints "whole", and ends. */
+ * prints "whole", and ends. With UNUSED_MIB in the environment, it also protects an array of that
+ * size which it never touches. */
 #include <mpi.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -120,6 +121,12 @@ int main(int argc, char **argv)
 
     cairn_mpi_check(cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &step, NULL));
     cairn_mpi_check(cairn_protect_array(process, "field", CAIRN_U64, 1, &words, field, NULL));
+    const char *unused_mib = getenv("UNUSED_MIB");
+    const uint64_t unused = unused_mib != NULL ? strtoull(unused_mib, NULL, 10) << 20 : 0;
+
+    if (unused > 0) {
+        cairn_mpi_check(cairn_protect_array(process, "unused", CAIRN_U8, 1, &unused, allocate(unused), NULL));
+    }
     cairn_mpi_check(cairn_mpi_restore(process, NULL));
 #endif
     compute(argv[1], rank, strtoull(argv[2], NULL, 10) << 20);

@@ -87,6 +87,14 @@ one_rank() {
     fills transparent --spares 1
 }
 
+# An array that is declared for the largest case needs no memory after a restore either.
+unused_array() {
+    sizes=(20) environment=(UNUSED_MIB=120)
+    fills named
+    fills named --incremental
+    environment=()
+}
+
 # Options that would like to have further copies.
 options() {
     sizes=(220 100)
@@ -309,7 +317,7 @@ data_limit() {
     wrapper=()
 }
 
-sections=(full spare many_ranks grows killed tmpfs data_limit)
+sections=(full spare unused_array many_ranks grows killed tmpfs data_limit)
 case ${1-} in
 all) sections+=(one_rank options grows_into_partner_copies killed_otherwise grows_freely grows_freely grows_freely) ;;
 ?*) sections=("$@") ;;

@@ -109,6 +109,11 @@ size_t cairn_allowance(size_t wanted, size_t present)
     return bytes > CAIRN_ALLOWANCE_MIN ? bytes : CAIRN_ALLOWANCE_MIN;
 }
 
+bool cairn_allowance_fits_all(size_t bytes)
+{
+    return bytes <= CAIRN_ALLOWANCE_MIN || bytes <= read_spare().resident / (own.ranks > 0 ? own.ranks : 1);
+}
+
 /* Where the step that begins at `present` ends: on a huge page's border, since that page comes in
  * as a whole. */
 static size_t end_of_step(size_t present)

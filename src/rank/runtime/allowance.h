@@ -28,6 +28,9 @@ size_t cairn_allowance(size_t wanted, size_t present);
  * become false. It may overwrite the bytes from `present` on. */
 size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const atomic_bool *is_wanted);
 
+/* Whether every rank of this host could make so many more bytes resident at once. */
+bool cairn_allowance_fits_all(size_t bytes);
+
 typedef enum cairn_memory_supply {
     CAIRN_MEMORY_PLENTIFUL,  /* idle memory may be kept for the next copy */
     CAIRN_MEMORY_SUFFICIENT, /* copies that serve a purpose may be kept */

@@ -8,12 +8,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
 #endif
 
+#define PAGE_BYTES  4096
 #define HUGE_BYTES  ((size_t)2 << 20)
 #define WORTH_BYTES ((size_t)8 << 20)
 
@@ -66,5 +68,24 @@ void cairn_populate_end(cairn_populate *c)
         atomic_store_explicit(&c->stop, true, memory_order_relaxed);
         (void)pthread_join(c->thread, NULL);
         free(c);
+    }
+}
+
+static bool is_zero(const char *data, size_t bytes)
+{
+    return data[0] == 0 && memcmp(data, data + 1, bytes - 1) == 0;
+}
+
+void cairn_copy_sparsely(void *to, const void *from, size_t bytes)
+{
+    for (size_t at = 0, step = 0; at < bytes; at += step) {
+        char *const page = (char *)to + at;
+        const char *const source = (const char *)from + at;
+
+        step = PAGE_BYTES - ((uintptr_t)page % PAGE_BYTES);
+        step = step < bytes - at ? step : bytes - at;
+        if (!is_zero(source, step) || !is_zero(page, step)) {
+            memcpy(page, source, step);
+        }
     }
 }

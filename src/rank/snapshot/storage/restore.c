@@ -3,10 +3,14 @@
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/os/memory/populate.h"
+#include "protocols/snapshot/part/read/sparse.h"
+#include "rank/runtime/allowance.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define SPARSE_BYTES_MIN ((uint64_t)256 << 10) /* below it, reading the kernel's counters costs too much */
 
 static cairn_status load_bytes(cairn_process *p, cairn_region *r, cairn_part *part, const cairn_state *s,
                                uint32_t old_process, uint32_t old_count)
@@ -30,6 +34,13 @@ static cairn_status load_bytes(cairn_process *p, cairn_region *r, cairn_part *pa
     return status;
 }
 
+/* An array may be declared larger than the program uses it, and than the job's memory. Filling it
+ * whole is faster, where all arrays fit. */
+static bool is_loaded_sparsely(const cairn_process *p, const cairn_state *s)
+{
+    return s->bytes > SPARSE_BYTES_MIN && !cairn_allowance_fits_all(cairn_array_bytes(p));
+}
+
 /* From a part of as many processes; a replicated value from any. */
 static cairn_status load_whole(cairn_process *p, cairn_region *r, const opened *o)
 {
@@ -46,11 +57,12 @@ static cairn_status load_whole(cairn_process *p, cairn_region *r, const opened *
     if (s->kind == CAIRN_STATE_CAPTURED) {
         return cairn_captured_load_part(p, part);
     }
-    cairn_populate *pages = cairn_populate_begin(r->data, (size_t)s->bytes);
+    const bool is_sparse = is_loaded_sparsely(p, s);
+    cairn_populate *pages = is_sparse ? NULL : cairn_populate_begin(r->data, (size_t)s->bytes);
     cairn_error error;
 
     cairn_reading_begin(p, o);
-    status = cairn_part_read(part, s, r->data, &error);
+    status = is_sparse ? cairn_part_read_sparsely(part, s, r->data, &error) : cairn_part_read(part, s, r->data, &error);
     cairn_populate_end(pages);
     return cairn_reading_end(p, o, status, &error);
 }
@@ -340,6 +352,8 @@ static cairn_status load_copy(cairn_process *p, cairn_region *r, const cut *c)
     }
     if (s->kind == CAIRN_STATE_CAPTURED) {
         cairn_captured_load(p, s->data, (size_t)s->bytes);
+    } else if (is_loaded_sparsely(p, s)) {
+        cairn_copy_sparsely(r->data, s->data, (size_t)s->bytes);
     } else if (s->bytes != 0) {
         cairn_populate *pages = fresh ? cairn_populate_begin(r->data, (size_t)s->bytes) : NULL;
 

@@ -1,7 +1,9 @@
 /* Reading elements of an open part: a whole state, or where a slab and a wanted box of the global array overlap. */
 #include "foundation/base/xxh3.h"
+#include "foundation/os/memory/populate.h"
 #include "protocols/snapshot/part/read/captured_source.h"
 #include "protocols/snapshot/part/read/opened.h"
+#include "protocols/snapshot/part/read/sparse.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +16,9 @@ static const cairn_input *input_of(const cairn_part *part, const cairn_state *st
     return &part->inputs[state - part->states];
 }
 
-/* In pieces, which are hashed while they are in the cache. */
-static cairn_status read_plain(const cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
+/* In pieces, which are hashed while they are in the cache. With a buffer, they are copied sparsely from there. */
+static cairn_status read_plain(const cairn_part *part, const cairn_state *state, char *data, char *buffer,
+                               cairn_error *error)
 {
     const cairn_input *input = input_of(part, state);
     XXH3_state_t *hashing = XXH3_createState();
@@ -28,9 +31,13 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
     (void)XXH3_128bits_reset(hashing);
     for (uint64_t at = 0; at < input->bytes && status == CAIRN_OK; at += PIECE_BYTES) {
         size_t bytes = input->bytes - at < PIECE_BYTES ? (size_t)(input->bytes - at) : PIECE_BYTES;
+        char *piece = buffer != NULL ? buffer : data + at;
 
-        status = cairn_read_at(part->reader.fd, (char *)data + at, bytes, input->offset + at, part->path, error);
-        (void)XXH3_128bits_update(hashing, (char *)data + at, bytes);
+        status = cairn_read_at(part->reader.fd, piece, bytes, input->offset + at, part->path, error);
+        (void)XXH3_128bits_update(hashing, piece, bytes);
+        if (status == CAIRN_OK && buffer != NULL) {
+            cairn_copy_sparsely(data + at, buffer, bytes);
+        }
     }
     hash = XXH3_128bits_digest(hashing);
     (void)XXH3_freeState(hashing);
@@ -40,19 +47,45 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
     return status;
 }
 
+static cairn_status read_indexed(const cairn_part *part, const cairn_state *state, char *data, char *buffer,
+                                 cairn_error *error)
+{
+    cairn_block_reader reader = cairn_block_reader_begin(&part->stored);
+    cairn_status status = buffer == NULL ? cairn_block_read(&reader, state, 0, state->bytes, data, error) : CAIRN_OK;
+
+    for (uint64_t at = 0; buffer != NULL && at < state->bytes && status == CAIRN_OK; at += PIECE_BYTES) {
+        const size_t bytes = state->bytes - at < PIECE_BYTES ? (size_t)(state->bytes - at) : PIECE_BYTES;
+
+        status = cairn_block_read(&reader, state, at, bytes, buffer, error);
+        if (status == CAIRN_OK) {
+            cairn_copy_sparsely(data + at, buffer, bytes);
+        }
+    }
+    cairn_block_reader_end(&reader);
+    return status;
+}
+
+static cairn_status read_array(const cairn_part *part, const cairn_state *state, char *data, char *buffer,
+                               cairn_error *error)
+{
+    return cairn_part_is_indexed(part) ? read_indexed(part, state, data, buffer, error)
+                                       : read_plain(part, state, data, buffer, error);
+}
+
 cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
 {
-    if (state == part->captured) {
-        return cairn_captured_read(part, data, error);
-    }
-    if (cairn_part_is_indexed(part)) {
-        cairn_block_reader reader = cairn_block_reader_begin(&part->stored);
-        const cairn_status status = cairn_block_read(&reader, state, 0, state->bytes, data, error);
+    return state == part->captured ? cairn_captured_read(part, data, error)
+                                   : read_array(part, state, data, NULL, error);
+}
 
-        cairn_block_reader_end(&reader);
-        return status;
-    }
-    return read_plain(part, state, data, error);
+cairn_status cairn_part_read_sparsely(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
+{
+    char *buffer = malloc(PIECE_BYTES);
+    const cairn_status status = buffer != NULL ? read_array(part, state, data, buffer, error)
+                                               : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", part->path);
+
+    free(buffer);
+    return status;
 }
 
 /* The elements are visited in the order of the file; short runs come out of a window that moves along with them. */
