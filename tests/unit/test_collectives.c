@@ -441,6 +441,13 @@ static void memory_and_open_receives_are_bounded(void)
     CU_ASSERT_EQUAL(run((call){.kind = ALLTOALL, .count = 0, .varies = true}).messages, 0);
     CU_ASSERT(run((call){.kind = ALLTOALL, .count = 100}).peers <= 14); /* too much for the leaders */
     unplace();
+    place(5, 1, BLOCK);
+    for (int i = 0; i < 4; i++) {
+        const call reduce = {.kind = REDUCE, .count = 300001, .root = i, .in_place = i > 1, .commutes = i % 2 == 0};
+
+        CU_ASSERT(run(reduce).memory <= 2 << 20);
+    }
+    unplace();
 }
 
 /* Rank 5 has a piece of another size than the root expects. */

@@ -9,6 +9,7 @@
 #include <limits.h>
 
 #define PIPELINE_RANKS 8 /* with no more, the root of a binomial tree is hardly busier than in a pipeline */
+#define SLICE_BYTES    ((size_t)1 << 20)
 
 typedef struct reduction {
     const void *in;
@@ -30,31 +31,55 @@ static int place_of(const reduction *r)
     return (r->rank + r->size - r->top) % r->size;
 }
 
-/* A binomial tree: the first place of a subtree computes it. */
-static void reduce_whole(schedule *s, const reduction *r)
+static bool has_children(const reduction *r)
+{
+    return place_of(r) % 2 == 0 && place_of(r) + 1 < r->size;
+}
+
+/* A binomial tree: the first place of a subtree computes it, in the memory of `o`. */
+static void reduce_slice(schedule *s, const reduction *r, range slice, operands o)
 {
     const int place = place_of(r);
-    operands o = {.sum = (void *)(uintptr_t)r->in};
+    const void *in = types_at(r->in, slice.first, r->type);
+    void *out = r->rank == r->root ? types_at(r->out, slice.first, r->type) : NULL;
     int bit = 1;
 
-    if (place % 2 == 0 && place + 1 < r->size) {
-        o = operands_of(s, r->in, schedule_room(s, r->count, r->type), r->count, r->type, r->op);
+    if (has_children(r)) {
+        schedule_copy(s, in, slice.count, r->type, o.sum, slice.count, r->type);
+    } else {
+        o.sum = (void *)(uintptr_t)in;
     }
     for (; bit < r->size && (place & bit) == 0; bit *= 2) {
         if (place + bit < r->size) {
-            schedule_receive(s, o.other, r->count, r->type, rank_at(r, place + bit));
+            schedule_receive(s, o.other, slice.count, r->type, rank_at(r, place + bit));
             schedule_then(s);
-            operands_add(s, &o, (range){0, r->count}, false);
+            operands_add(s, &o, (range){0, slice.count}, false);
         }
     }
     if (place == 0 && r->rank == r->root) {
-        schedule_copy(s, o.sum, r->count, r->type, r->out, r->count, r->type);
+        schedule_copy(s, o.sum, slice.count, r->type, out, slice.count, r->type);
         return;
     }
-    schedule_send(s, o.sum, r->count, r->type, place == 0 ? r->root : rank_at(r, place - bit));
+    schedule_send(s, o.sum, slice.count, r->type, place == 0 ? r->root : rank_at(r, place - bit));
     if (r->rank == r->root) {
         schedule_then(s);
-        schedule_receive(s, r->out, r->count, r->type, r->top);
+        schedule_receive(s, out, slice.count, r->type, r->top);
+    }
+}
+
+/* A job that fills its memory has none for two more operands. */
+static void reduce_in_slices(schedule *s, const reduction *r, int each)
+{
+    operands o = {.type = r->type, .op = r->op};
+
+    if (has_children(r)) {
+        o.sum = schedule_room(s, each, r->type);
+        o.other = schedule_room(s, each, r->type);
+    }
+    reduce_slice(s, r, (range){0, each}, o);
+    for (int i = 1; (int64_t)i * each < r->count; i++) {
+        schedule_then(s);
+        reduce_slice(s, r, operands_segment(r->count, each, i), o);
     }
 }
 
@@ -164,7 +189,7 @@ void collective_reduce(schedule *s, const void *in, void *out, int count, MPI_Da
         !placement_is_small(placement_of(c))) {
         reduce_in_segments(s, &r, operands_in(collective_segment(bytes, collective_depth(c->size)), type));
     } else {
-        reduce_whole(s, &r);
+        reduce_in_slices(s, &r, bytes > SLICE_BYTES ? operands_in(SLICE_BYTES, type) : count);
     }
 }
 
