@@ -9,7 +9,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* The kernel ignores the upper half of an argument of type int, and the filter reads a mark there: in the descriptor, or the signal. */
+/* The kernel ignores the upper half of an argument of type int, and the filter reads a mark there:
+ * in the descriptor, or the signal. */
 #define CAIRN_MARK_PASS    0xca1a55edU /* write, writev and pwrite64 are not stopped */
 #define CAIRN_MARK_AGENT   0xca1a55efU /* nor are openat, mmap, recvmsg and rt_sigaction */
 #define CAIRN_MARK_ASK     0xca1a55eeU /* a write is, and the journal may open a tally for it */
@@ -52,8 +53,8 @@ typedef struct cairn_tally {
 
 typedef struct cairn_tallies {
     uint64_t version;
-    /* Odd while no call runs that may give a descriptor another file, or change its O_APPEND. It rises with each such call,
-     * and when a tally gets another file. */
+    /* Odd while no call runs that may give a descriptor another file, or change its O_APPEND. It
+     * rises with each such call, and when a tally gets another file. */
     _Atomic uint64_t epoch;
     cairn_tally items[CAIRN_TALLIES];
 } cairn_tallies;

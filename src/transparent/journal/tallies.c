@@ -1,6 +1,6 @@
 /* The journal's side of the writes that pass its filter (image/tallies.h). A tally belongs to the
- * entry of the write that has asked for it. To the recorder that write is unfinished while the tally
- * is open, and it has the length of all counted writes afterwards. */
+ * entry of the write that has asked for it. To the recorder that write is unfinished while the
+ * tally is open, and it has the length of all counted writes afterwards. */
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -101,7 +101,8 @@ static void close_tally(cairn_journal *journal, unsigned index, bool is_over)
         const jn_run run = jn_run_of(tally, state);
 
         jn_finish_run(&journal->recorder, own->file, &run);
-        /* The entry may be unwritten yet. The table repeats it meanwhile, but not a pending write. */
+        /* The entry may be unwritten yet. The table repeats it meanwhile, but not a pending
+         * write. */
         if (run.pending > 0) {
             jn_writer_flush(journal->writer);
             tally->place = 0;
@@ -235,6 +236,7 @@ static unsigned choose(cairn_journal *journal, const jn_known *file)
 
         if (tallies->items[i].use != JN_TALLY_FREE && tallies->table->items[i].expiry < (int64_t)cairn_wall_ns()) {
             close_tally(journal, i, false);
+            jn_writer_flush(journal->writer); /* before the table forgets that run */
         }
         if (tallies->items[i].use == JN_TALLY_FREE) {
             return i;

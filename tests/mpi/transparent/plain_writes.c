@@ -1,5 +1,6 @@
-/* plain_writes GATES MODE: writes that pass the journal's filter, for transparent_writes.sh. It prints
- * "phase N:" and then waits for the file GATES/N. No change of a file may be repeated without its undo. */
+/* plain_writes GATES MODE: writes that pass the journal's filter, for transparent_writes.sh. It
+ * prints "phase N:" and then waits for the file GATES/N. No change of a file may be repeated
+ * without its undo. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -149,7 +150,7 @@ static void *duplicate(void *pair)
 static void use_in_child(int device, int fd)
 {
     (void)raw(SYS_ftruncate, -1, 0, 0); /* tells the journal that the last call has returned */
-    const pid_t child = vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork): it is what is tested
+    const pid_t child = vfork();        // NOLINT(clang-analyzer-security.insecureAPI.vfork): it is what is tested
 
     if (child == 0) {
         (void)raw(SYS_dup2, device, fd, 0); // NOLINT(clang-analyzer-unix.Vfork): as above
@@ -317,7 +318,7 @@ static void run_changes(void)
     await_gate(2);
 }
 
-/* ---------------------------------------------------------------- "storm": cuts and kills anywhere */
+/* ---------------------------------------------------------------- "storm" */
 
 static int shared;
 static volatile sig_atomic_t ticks;

@@ -4,8 +4,8 @@
  * moved.
  *
  * A program that cannot call MPI starts without that library: its entry is overwritten with
- * separators, which the dynamic loader skips. The program's agent writes the entry back, so that its
- * own children get the library, however it starts them. */
+ * separators, which the dynamic loader skips. The program's agent writes the entry back, so that
+ * its own children get the library, however it starts them. */
 #include "transparent/image/agent/parts.h"
 
 #include <limits.h>

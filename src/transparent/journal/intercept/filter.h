@@ -54,8 +54,8 @@ typedef struct jn_call {
     uint64_t arguments[6];
 } jn_call;
 
-/* `flags` of a message to the tracer. It returns all but the first when they are done, with an errno in
- * `number`. */
+/* `flags` of a message to the tracer. It returns all but the first when they are done, with an
+ * errno in `number`. */
 enum {
     JN_RESUME = 1,    /* let the thread make its call */
     JN_TRACE,         /* report the calls of this process and its descendants */
@@ -71,8 +71,8 @@ enum {
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
  * set. */
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
- * `is_own`: for the journal's own process, which has no agent. It also stops calls that only read the
- * action of a signal (actions.h), and none that only bring a descriptor.
+ * `is_own`: for the journal's own process, which has no agent. It also stops calls that only read
+ * the action of a signal (actions.h), and none that only bring a descriptor.
  * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h). */
 int jn_filter_with_listener(bool is_own, bool stops_vforks);
 /* The calls stop for the thread's tracer. */

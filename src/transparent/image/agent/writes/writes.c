@@ -31,7 +31,8 @@ static _Thread_local volatile bool owes_result;
 
 ssize_t __write(int fd, const void *data, size_t bytes); // NOLINT(readability-identifier-naming): glibc's
 
-/* A library between the agent and the C library, such as a profiler of files, must see all writes. */
+/* A library between the agent and the C library, such as a profiler of files, must see all
+ * writes. */
 __attribute__((constructor)) static void start(void)
 {
     const int error_number = errno;
