@@ -92,10 +92,12 @@ many_files() {
     env -C "$room/wanted" sh -c "$script" "$gates" 2>/dev/null
     run_to_gate_2
     power_cut
+    echo mine >"$mnt/out/new/deep/mine"
     rm "$gates/2"
     on_host "${job[@]}"
     expect_code 0 "$what"
-    expect_text "$err" 'has no record in the journal' "$what"
+    expect_text "$err" "has no record in the journal.* moved to $dir/unclaimed/" "$what"
+    expect_text "$(echo "$dir/unclaimed/"*"$mnt/out/new/deep/mine")" mine "$what"
     diff -rq "$room/wanted/out" "$mnt/out" >"$room/difference" 2>&1 ||
         show=$room/difference fail "$what: the files differ"
 }

@@ -65,23 +65,26 @@ static void new_directories(void)
     CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "new/x/mine is not the job's"));
     USER("touch -d '10 minutes' new/x/mine");
     CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "new/x/mine is not the job's"));
-    USER("rm new/x/mine");
+    USER("touch new/x/mine");
     expect_start(picture);
+    USER("grep -qx mine $JOURNAL/*$PWD/new/x/mine && test -L $JOURNAL/*$PWD/new/link");
     free(picture);
     bed_end();
 }
 
-/* The rank has reserved up to cell-290. What others make stays, unless it fits in name and time. */
+/* The rank has reserved up to cell-290. What others make stays, or is saved if name and time fit. */
 static void series(void)
 {
-    bed_begin(0, SETUP);
+    bed_begin(BED_APART, SETUP);
     char *picture = bed_picture();
 
     bed_kill_job(make_series);
     lose_power();
+    USER("echo mine >old/cell-280");
     USER("cd old; touch cell-255 cell-310 other; touch -d '10 minutes' cell-260; touch -d yesterday cell-270");
     CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
     USER("cd old; rm cell-255 cell-310 other cell-260 cell-270");
+    USER("grep -qx mine $JOURNAL/*$PWD/old/cell-280");
     expect_start(picture);
     free(picture);
 

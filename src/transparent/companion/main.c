@@ -86,8 +86,12 @@ static bool is_restored(void *context, const char *path)
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
+    char unclaimed[CAIRN_PATH_BYTES];
     cairn_status status = find_directories(c, journal, error);
 
+    if (status == CAIRN_OK) {
+        status = cairn_rundir_path(unclaimed, c->process->dir, RUNDIR_UNCLAIMED, error);
+    }
     if (status == CAIRN_OK && (status = capture_protect(c)) != CAIRN_OK) {
         (void)cairn_fail(error, status, "%s", cairn_error_text(c->process));
     }
@@ -111,6 +115,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     }
     const cairn_journal_options options = {
         .directory = journal,
+        .unclaimed = unclaimed,
         .tools = c->tools,
         .rank = c->rank,
         .ranks = c->count,

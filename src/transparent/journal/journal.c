@@ -27,6 +27,9 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
 
     if (status != CAIRN_OK || journal == NULL || data == NULL ||
         realpath(options->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0 ||
+        (status = cairn_path_absolute(journal->unclaimed,
+                                      options->unclaimed != NULL ? options->unclaimed : options->directory, error)) !=
+            CAIRN_OK ||
         (status = cairn_path_absolute(journal->tools, options->tools, error)) != CAIRN_OK) {
         status = status != CAIRN_OK ? status : cairn_fail_errno(error, errno, options->directory, "open the journal");
         free(journal);

@@ -92,7 +92,7 @@ typedef struct jn_tallies {
 
 struct cairn_journal {
     cairn_journal_options options;
-    char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES];
+    char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES], unclaimed[CAIRN_PATH_BYTES];
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
 
     pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */

@@ -204,7 +204,9 @@ cairn_journal *worker_start(cairn_process *p)
 {
     char directory[CAIRN_PATH_BYTES];
     char local[CAIRN_PATH_BYTES];
+    char unclaimed[CAIRN_PATH_BYTES];
     const cairn_journal_options options = {.directory = directory,
+                                           .unclaimed = unclaimed,
                                            .tools = cairn_config_text(CONFIG_UNDO_FILES),
                                            .rank = p->self,
                                            .ranks = p->count,
@@ -224,6 +226,7 @@ cairn_journal *worker_start(cairn_process *p)
         resolve(worker.local, cairn_store_local_root(local, p->checkpoint->local, p->run));
     }
     if (cairn_rundir_of_run(directory, p->dir, p->run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
+        cairn_rundir_path(unclaimed, p->dir, RUNDIR_UNCLAIMED, &error) != CAIRN_OK ||
         cairn_journal_open(&worker.journal, &options, &error) != CAIRN_OK) {
         files_fail(p, &error);
     }

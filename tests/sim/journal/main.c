@@ -8,7 +8,7 @@
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
  *   foreign    it refuses what the user has changed, and touches no file then
- *   stranger   after a loss it takes a user's file only if its time fits, and then warns
+ *   stranger   after a loss it takes a user's file only if its time fits, and has it saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
@@ -373,7 +373,8 @@ static void try_stranger(const snapshot *goal, bool is_late)
         const jn_node *found = &plan.nodes[slot->occupant];
 
         if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
-            ((is_old ? slot->first_item == 0 : is_late) || !(found->is_assumed || plan.unrecorded.count > 0))) {
+            ((is_old ? slot->first_item == 0 : is_late) ||
+             !(found->is_unclaimed || (found->is_assumed && slot->lost_until != 0)))) {
             fail("stranger", "%s/%s would be removed", path, text);
         }
     }

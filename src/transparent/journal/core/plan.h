@@ -108,7 +108,8 @@ typedef struct jn_node {
 
     /* What becomes of it. */
     bool survives, is_foreign, is_assumed;
-    bool is_replaced; /* it is gone, and left to its copy */
+    bool is_unclaimed; /* it may not be the job's, so the driver saves it before jn_plan_apply */
+    bool is_replaced;  /* it is gone, and left to its copy */
     bool has_size;
     uint64_t size;
     int64_t mtime;
@@ -144,7 +145,7 @@ typedef struct jn_plan {
     jn_fault lost;       /* foreign changes that not even `force` rolls back */
     jn_fault skipped;    /* files that the job has created on hosts that take no part */
     jn_fault assumed;    /* differences that are put down to a lost host or to dropped writes */
-    jn_fault unrecorded; /* nodes that are taken for the job's, whose entries about them are lost */
+    jn_fault unrecorded; /* the nodes with `is_unclaimed` */
     jn_entry *adoptions; /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;

@@ -365,6 +365,14 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     return node->is_replaced;
 }
 
+/* Whether only its open slot excuses a difference of the file. */
+static bool is_only_open(const jn_plan *plan, const jn_node *node)
+{
+    const jn_slot *slot = &plan->slots[node->slot];
+
+    return slot->is_open && slot->lost_until == 0 && node->is_assumed;
+}
+
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -409,7 +417,8 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
-    } else if (is_unexplained || node->is_unrecorded) {
+    } else if (node->slot != 0 && (is_unexplained || node->is_unrecorded || is_only_open(plan, node))) {
+        node->is_unclaimed = true;
         report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
                jn_node_path(plan, index));
     } else if (node->is_assumed) {

@@ -54,7 +54,7 @@ cairn_status jn_log_failure(const jn_undo *u, int failure)
 
 void jn_warn(const jn_undo *u, const char *what, const char *consequence)
 {
-    char text[sizeof(cairn_error) + 200];
+    char text[sizeof(cairn_error) + 400];
 
     (void)snprintf(text, sizeof text, "%s; %s", what, consequence);
     u->journal->options.warn(u->journal->options.context, text);
@@ -82,6 +82,19 @@ static void warn_of_mappings(const jn_undo *u)
     }
 }
 
+void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
+{
+    char text[sizeof u->error->text];
+    char consequence[400] = "it holds no data, and is removed";
+
+    describe(u, &u->plan.unrecorded, text, sizeof text);
+    if (top != NULL) {
+        (void)snprintf(consequence, sizeof consequence,
+                       "all such files are moved to %.300s: take back those that are not the job's", top);
+    }
+    jn_warn(u, text, consequence);
+}
+
 void jn_warn_of_plan(const jn_undo *u)
 {
     char text[sizeof u->error->text];
@@ -99,10 +112,6 @@ void jn_warn_of_plan(const jn_undo *u)
         jn_warn(
             u, text,
             "its time fits a failure of a host or of the storage, so it is taken for the job's, and is rolled back");
-    }
-    if (u->plan.unrecorded.count > 0) {
-        describe(u, &u->plan.unrecorded, text, sizeof text);
-        jn_warn(u, text, "its place and time fit the job's last changes before the failure, so it is removed");
     }
     warn_of_mappings(u);
     if (u->plan.skipped.count > 0) {

@@ -21,7 +21,9 @@ static cairn_status apply(jn_undo *u)
         return jn_log_failure(u, ENOMEM);
     }
     jn_writer_add_process(u->log, getpid());
-    const cairn_status status = jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED));
+    cairn_status status = jn_save_unclaimed(u);
+
+    status = status == CAIRN_OK ? jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED)) : status;
     if (status != CAIRN_OK) {
         return status;
     }

@@ -4,6 +4,7 @@
  *   report.c  words the refusals and warnings
  *   hosts.c   agreements of the ranks
  *   check.c   reads the journal, and makes a plan
+ *   unclaimed.c  saves what may not be the job's
  *   run.c     the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
 #define CAIRN_JOURNAL_UNDO_UNDO_H
@@ -35,6 +36,8 @@ cairn_status jn_log_failure(const jn_undo *u, int failure);
 void jn_warn(const jn_undo *u, const char *what, const char *consequence);
 /* Warns of all that a checked plan passes over or assumes. */
 void jn_warn_of_plan(const jn_undo *u);
+/* `top` has the files of plan.unrecorded, or is NULL if none of them holds data. */
+void jn_warn_of_unclaimed(const jn_undo *u, const char *top);
 
 /* hosts.c */
 /* The lowest rank on a host, or `ranks`. */
@@ -49,5 +52,8 @@ cairn_status jn_compare_views(jn_undo *u, bool is_leader);
 
 /* check.c: touches none of the program's files. */
 cairn_status jn_check_undo(jn_undo *u);
+
+/* unclaimed.c: precedes the first change of a file. */
+cairn_status jn_save_unclaimed(jn_undo *u);
 
 #endif
