@@ -8,6 +8,10 @@
 /* An origin is at most so far ahead of a target, which bounds the memory of both. */
 #define UNFLUSHED_BYTES ((size_t)4 << 20)
 #define ORDER_BYTES     256 /* what the bookkeeping of one order counts for */
+/* A call of more than UNFLUSHED_BYTES is cut into pieces of about this size. */
+#define PIECE_BYTES ((size_t)1 << 20)
+/* Pieces of an accumulation are multiples of this; see operands_cut in coll/operands.h. */
+#define VECTOR_BYTES 2048
 
 typedef struct span {
     const void *buffer;
@@ -32,6 +36,7 @@ typedef struct call {
     MPI_Op op;
     const void *expected; /* of MPI_Compare_and_swap; else NULL */
     bool is_copy;         /* MPI_Put or MPI_Get, which need not be atomic */
+    int64_t shift;        /* of a piece: bytes from the displacement to its first element */
 } call;
 
 static size_t bytes_of(int count, MPI_Datatype type)
@@ -135,7 +140,7 @@ static order *make_order(const window *w, const call *c, const layout *element)
     *o = (order){.kind = c->expected != NULL ? ORDER_SWAP : ORDER_ACCESS,
                  .unit = PMPI_Type_c2f(element->unit),
                  .op = PMPI_Op_c2f(c->op),
-                 .offset = c->to.displacement * w->memories[c->to.rank].unit,
+                 .offset = (c->to.displacement * w->memories[c->to.rank].unit) + c->shift,
                  .elements = (uint32_t)c->to.count,
                  .extent = types_extent(c->to.type),
                  .runs = (uint32_t)element->count,
@@ -191,27 +196,15 @@ static void access_directly(window *w, const call *c, const layout *element)
 }
 
 /* `later`: NULL, or where the program gets a request if a result is to come. */
-static int access_target(window *w, const call *c, MPI_Request *later)
+static void access_whole(window *w, const call *c, const layout *element, MPI_Request *later)
 {
-    const int64_t flat = (int64_t)types_flat(c->to.type);
-    layout_run whole = {.length = flat, .count = 1};
-    const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
-    const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
-    const int64_t to_last = (c->to.count - 1) * (int64_t)types_extent(c->to.type);
     window_peer *peer = &w->peers[c->to.rank];
     request *reply = NULL;
 
-    if (!is_within(w, &c->to, element->first + (to_last < 0 ? to_last : 0),
-                   element->end + (to_last > 0 ? to_last : 0))) {
-        return MPI_ERR_RMA_RANGE;
-    }
-    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
-        return MPI_ERR_TYPE;
-    }
     if (direct_begin(w, c->to.rank)) {
         access_directly(w, c, element);
         direct_end();
-        return MPI_SUCCESS;
+        return;
     }
     if (peer->unflushed > UNFLUSHED_BYTES) {
         window_flush(w, c->to.rank);
@@ -222,8 +215,96 @@ static int access_target(window *w, const call *c, MPI_Request *later)
             *later = (MPI_Request)(void *)reply;
         }
     }
-    peer->unflushed += ORDER_BYTES + element->count * sizeof whole + bytes_of(c->to.count, c->to.type);
+    peer->unflushed += ORDER_BYTES + element->count * sizeof *element->runs + bytes_of(c->to.count, c->to.type);
     window_send(w, c->to.rank, make_order(w, c, element), reply, later == NULL);
+}
+
+/* The least multiple of `bytes` that is whole elements of a type; SIZE_MAX if there is none. */
+static size_t in_whole_elements(size_t bytes, MPI_Datatype type)
+{
+    const size_t size = types_size(type);
+    size_t divisor = bytes;
+    size_t multiple;
+
+    for (size_t other = size; other != 0;) {
+        const size_t rest = divisor % other;
+
+        divisor = other;
+        other = rest;
+    }
+    return size == 0 || __builtin_mul_overflow(bytes / divisor, size, &multiple) ? SIZE_MAX : multiple;
+}
+
+/* A piece ends between two elements of each of the call's datatypes. */
+static size_t piece_bytes(const call *c)
+{
+    size_t least = in_whole_elements(c->is_copy ? 1 : VECTOR_BYTES, c->to.type);
+
+    least = c->data != NULL ? in_whole_elements(least, c->data->type) : least;
+    least = c->result != NULL ? in_whole_elements(least, c->result->type) : least;
+    return least < PIECE_BYTES ? PIECE_BYTES / least * least : least;
+}
+
+/* Removes the first `bytes` from a span, and returns them. */
+static span take_first(span *rest, size_t bytes)
+{
+    const span first = {rest->buffer, (int)(bytes / types_size(rest->type)), rest->type};
+
+    rest->buffer = types_at(rest->buffer, first.count, rest->type);
+    rest->count -= first.count;
+    return first;
+}
+
+/* Both ends copy an order and its reply, so a long call becomes several. The target carries them out
+ * in sequence, and MPI promises atomicity only for each element of a predefined type. */
+static void access_in_pieces(window *w, const call *c, const layout *element, MPI_Request *later)
+{
+    const size_t each = piece_bytes(c);
+    size_t left = c->data != NULL ? bytes_of(c->data->count, c->data->type) : bytes_of(c->to.count, c->to.type);
+    span data = c->data != NULL ? *c->data : (span){0};
+    span result = c->result != NULL ? *c->result : (span){0};
+    call rest = *c;
+
+    rest.data = c->data != NULL ? &data : NULL;
+    rest.result = c->result != NULL ? &result : NULL;
+    for (; left > each; left -= each) {
+        const span first_data = c->data != NULL ? take_first(&data, each) : data;
+        const span first_result = c->result != NULL ? take_first(&result, each) : result;
+        call piece = rest;
+
+        piece.data = c->data != NULL ? &first_data : NULL;
+        piece.result = c->result != NULL ? &first_result : NULL;
+        piece.to.count = (int)(each / types_size(c->to.type));
+        access_whole(w, &piece, element, NULL);
+        rest.to.count -= piece.to.count;
+        rest.shift += piece.to.count * (int64_t)types_extent(c->to.type);
+    }
+    if (later != NULL && c->result != NULL) { /* the request stands for the last reply alone */
+        window_await(w, c->to.rank);
+    }
+    access_whole(w, &rest, element, later);
+}
+
+static int access_target(window *w, const call *c, size_t bytes, MPI_Request *later)
+{
+    const int64_t flat = (int64_t)types_flat(c->to.type);
+    layout_run whole = {.length = flat, .count = 1};
+    const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
+    const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
+    const int64_t to_last = (c->to.count - 1) * (int64_t)types_extent(c->to.type);
+
+    if (!is_within(w, &c->to, element->first + (to_last < 0 ? to_last : 0),
+                   element->end + (to_last > 0 ? to_last : 0))) {
+        return MPI_ERR_RMA_RANGE;
+    }
+    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
+        return MPI_ERR_TYPE;
+    }
+    if (bytes > UNFLUSHED_BYTES) {
+        access_in_pieces(w, c, element, later);
+    } else {
+        access_whole(w, c, element, later);
+    }
     return MPI_SUCCESS;
 }
 
@@ -248,7 +329,7 @@ static int perform(const call *c, MPI_Request *later)
         code = check_target(w, c);
         code = code == MPI_SUCCESS ? check_types(c, bytes) : code;
         if (code == MPI_SUCCESS && bytes > 0) {
-            code = access_target(w, c, later != NULL ? &handle : NULL);
+            code = access_target(w, c, bytes, later != NULL ? &handle : NULL);
         }
     }
     if (code != MPI_SUCCESS) {
