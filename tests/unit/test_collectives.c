@@ -450,6 +450,19 @@ static void memory_and_open_receives_are_bounded(void)
     unplace();
 }
 
+static void very_long_reductions_need_little_memory(void)
+{
+    const int count = (1 << 20) + 77;
+
+    place(3, 1, BLOCK);
+    CU_ASSERT(run((call){.kind = ALLREDUCE, .count = 2 * count, .in_place = true}).memory <= 9 << 20);
+    CU_ASSERT(run((call){.kind = REDUCE_SCATTER, .count = count / 8, .in_place = true}).memory <= 2 << 20);
+    unplace();
+    place(4, 2, BLOCK); /* the chain */
+    CU_ASSERT(run((call){.kind = ALLREDUCE, .count = count / 2, .in_place = true}).memory <= 1 << 20);
+    unplace();
+}
+
 /* Rank 5 has a piece of another size than the root expects. */
 static void plan_mismatch(schedule *s, int rank)
 {
@@ -492,4 +505,5 @@ UNIT_MAIN("collectives", {"short calls are right", short_calls_are_right},
           {"long calls are right", long_calls_are_right}, {"hosts exchange few messages", hosts_exchange_few_messages},
           {"long data enters a host once", long_data_enters_a_host_once},
           {"memory and open receives are bounded", memory_and_open_receives_are_bounded},
+          {"very long reductions need little memory", very_long_reductions_need_little_memory},
           {"wrong sizes are errors", wrong_sizes_are_errors})

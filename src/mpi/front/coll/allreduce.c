@@ -14,6 +14,8 @@
 #define GATHER_RANKS 256   /* one rank combines the operands of so many scattered ranks, */
 #define GATHER_BYTES 256   /* if they are so short */
 
+#define SLICE_BYTES ((size_t)16 << 20) /* of an operand, whose parts are exchanged at once */
+
 /* ---------------------------------------------------------------- in a tree */
 
 doubling collective_doubling(const communicator *c)
@@ -149,25 +151,26 @@ static void gather_and_combine(schedule *s, const void *in, void *out, int count
 
 /* ---------------------------------------------------------------- one after the other */
 
-static range part_of(const communicator *c, int count, MPI_Datatype type, int rank)
+static range part_of(int parts, int count, MPI_Datatype type, int index)
 {
-    const int first = operands_cut((int64_t)rank * count / c->size, type);
+    const int first = operands_cut((int64_t)index * count / parts, type);
 
-    return (range){first, (rank + 1 == c->size ? count : operands_cut((rank + 1LL) * count / c->size, type)) - first};
+    return (range){first, (index + 1 == parts ? count : operands_cut((index + 1LL) * count / parts, type)) - first};
 }
 
 /* Each process gets all operands of one part, sums it up, and gives it to all. Processes wait for
  * each other twice only, which counts where they share cores. The operand of the last rank comes
- * where the sum is to be, unless the process's own one is there (MPI_IN_PLACE). */
-static void exchange_parts(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+ * where the sum is to be, unless the process's own one is there (MPI_IN_PLACE). `others` holds the
+ * own part once for each rank, and is free again for the next steps. */
+static void exchange_parts(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
+                           void *others)
 {
     const communicator *c = schedule_on(s);
-    const range part = part_of(c, count, type, c->rank);
+    const range part = part_of(c->size, count, type, c->rank);
     const int64_t mine = part.count;
     const void *given = in == MPI_IN_PLACE ? out : in;
     const void *own = types_at(given, part.first, type);
     void *sum = types_at(out, part.first, type);
-    void *others = schedule_room(s, c->size * mine, type);
     const int last = c->size - 1;
     const bool has_last = c->rank == last || in != MPI_IN_PLACE; /* in `sum` */
 
@@ -180,7 +183,7 @@ static void exchange_parts(schedule *s, const void *in, void *out, int count, MP
     for (int i = 1; i < c->size; i++) {
         const int to = (c->rank + i) % c->size;
 
-        send_range(s, given, part_of(c, count, type, to), type, to);
+        send_range(s, given, part_of(c->size, count, type, to), type, to);
     }
     for (int i = 1; i < c->size; i++) {
         const int from = (c->rank + i) % c->size;
@@ -200,7 +203,30 @@ static void exchange_parts(schedule *s, const void *in, void *out, int count, MP
     for (int i = 1; i < c->size; i++) {
         const int from = (c->rank + i) % c->size;
 
-        receive_range(s, out, part_of(c, count, type, from), type, from);
+        receive_range(s, out, part_of(c->size, count, type, from), type, from);
+    }
+}
+
+static void exchange_slices(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const size_t wanted = (((size_t)count * types_size(type)) + SLICE_BYTES - 1) / SLICE_BYTES;
+    const int most = count / c->size; /* no part may be empty */
+    const int slices = wanted < (size_t)most ? (int)wanted : most;
+    int longest = 0;
+
+    for (int i = 0; i < slices; i++) {
+        const int mine = part_of(c->size, part_of(slices, count, type, i).count, type, c->rank).count;
+
+        longest = mine > longest ? mine : longest;
+    }
+    void *others = schedule_room(s, (int64_t)c->size * longest, type);
+
+    for (int i = 0; i < slices; i++) {
+        const range slice = part_of(slices, count, type, i);
+
+        exchange_parts(s, in == MPI_IN_PLACE ? in : types_at(in, slice.first, type), types_at(out, slice.first, type),
+                       slice.count, type, op, others);
     }
 }
 
@@ -212,24 +238,26 @@ static void pass_along_chain(schedule *s, const void *in, void *out, int count, 
     const int each = operands_in(collective_segment((size_t)count * types_size(type), c->size), type);
     const bool is_last = c->rank == c->size - 1;
     const void *own = in == MPI_IN_PLACE ? out : in;
-    void *sum = in == MPI_IN_PLACE && !is_last ? schedule_room(s, count, type) : out;
+    void *aside = in == MPI_IN_PLACE && !is_last ? schedule_room(s, each, type) : NULL;
 
     for (int i = 0; i <= (count - 1) / each; i++) {
         const range part = operands_segment(count, each, i);
+        void *place = types_at(out, part.first, type);
+        void *sum = in == MPI_IN_PLACE ? aside : place;
 
         if (!is_last) {
-            receive_range(s, sum, part, type, c->rank + 1);
+            schedule_receive(s, sum, part.count, type, c->rank + 1);
             schedule_then_received(s);
-            schedule_reduce(s, types_at(own, part.first, type), types_at(sum, part.first, type), part.count, type, op);
+            schedule_reduce(s, types_at(own, part.first, type), sum, part.count, type, op);
+        }
+        if (!is_last && in == MPI_IN_PLACE) {
+            schedule_copy(s, sum, part.count, type, place, part.count, type);
         }
         if (c->rank > 0) {
-            send_range(s, is_last ? own : sum, part, type, c->rank - 1);
+            send_range(s, is_last ? own : out, part, type, c->rank - 1);
         }
     }
     schedule_then(s);
-    if (c->rank == 0 && sum != out) {
-        schedule_copy(s, sum, count, type, out, count, type);
-    }
     collective_broadcast(s, out, count, type, 0);
 }
 
@@ -244,7 +272,7 @@ void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI
     } else if (bytes / (size_t)c->size >= PART_BYTES && c->size > 1 && count >= c->size && count <= INT_MAX - c->size) {
         const bool is_direct = placement_is_small(p) || (p->hosts == c->size && c->size <= DIRECT_RANKS);
 
-        (is_direct ? exchange_parts : pass_along_chain)(s, in, out, count, type, op);
+        (is_direct ? exchange_slices : pass_along_chain)(s, in, out, count, type, op);
     } else if (p->order != NULL && c->size <= GATHER_RANKS && bytes <= GATHER_BYTES) {
         gather_and_combine(s, in, out, count, type, op);
     } else {

@@ -70,6 +70,8 @@ static void reduce_slice(schedule *s, const reduction *r, range slice, operands 
 /* A job that fills its memory has none for two more operands. */
 static void reduce_in_slices(schedule *s, const reduction *r, int each)
 {
+    /* A leaf that sends from the program's buffer need not wait, so its MPI_Ireduce returns at once. */
+    const bool waits = has_children(r) || r->rank == r->root || types_flat(r->type) == 0;
     operands o = {.type = r->type, .op = r->op};
 
     if (has_children(r)) {
@@ -78,7 +80,9 @@ static void reduce_in_slices(schedule *s, const reduction *r, int each)
     }
     reduce_slice(s, r, (range){0, each}, o);
     for (int i = 1; (int64_t)i * each < r->count; i++) {
-        schedule_then(s);
+        if (waits) {
+            schedule_then(s);
+        }
         reduce_slice(s, r, operands_segment(r->count, each, i), o);
     }
 }
@@ -258,6 +262,6 @@ void collective_reduce_scatter(schedule *s, const void *in, void *out, const int
     }
     sum.buffer = c->rank == 0 ? schedule_room(s, total, type) : NULL;
     collective_reduce(s, in == MPI_IN_PLACE ? out : in, sum.buffer, total, type, op, 0);
-    schedule_then(s);
+    schedule_then_received(s); /* no result arrives in `out` before rank 0 has all operands */
     collective_scatter(s, &sum, out, pieces_count(&sum, c->rank), type, 0);
 }
