@@ -1,6 +1,7 @@
 #include "mpi/front/contents.h"
 
 #include "mpi/front/memory.h"
+#include "mpi/front/types.h"
 
 #include <stdlib.h>
 
@@ -43,4 +44,24 @@ void contents_free(const contents *c)
     free((void *)c->types);
     free(c->addresses);
     free(c->integers);
+}
+
+bool contents_is_array(MPI_Datatype type)
+{
+    const int combiner = envelope_of(type).combiner;
+
+    if (combiner != MPI_COMBINER_CONTIGUOUS && combiner != MPI_COMBINER_DUP) {
+        return types_flat(type) != 0;
+    }
+    int count;
+    MPI_Aint unused;
+    MPI_Datatype part;
+
+    (void)PMPI_Type_get_contents(type, 1, 1, 1, &count, &unused, &part);
+    const bool is_array = contents_is_array(part);
+
+    if (!contents_is_predefined(envelope_of(part).combiner)) {
+        (void)PMPI_Type_free(&part);
+    }
+    return is_array;
 }

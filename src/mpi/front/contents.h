@@ -18,5 +18,8 @@ bool contents_is_predefined(int combiner);
 /* A predefined type has only its combiner, and nothing to free. */
 contents contents_of(MPI_Datatype type);
 void contents_free(const contents *c);
+/* Is it an array of one named type without gaps, by MPI_Type_contiguous and MPI_Type_dup alone? Its
+ * elements then lie in memory as they are sent. */
+bool contents_is_array(MPI_Datatype type);
 
 #endif

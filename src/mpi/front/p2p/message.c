@@ -10,6 +10,7 @@
  *
  * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
  * are fetched when a receive has got it. Heads and answers are never deferred. */
+#include "mpi/front/contents.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
@@ -30,6 +31,7 @@
 #define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
 #define SHORT_BYTES        4096        /* have room in the slot */
 #define LONG_BYTES         32768       /* a copy costs more than a head */
+#define PACKED_BYTES       1048576     /* a copy costs more than a look at its datatype */
 #define STUCK_SECONDS      30
 
 /* The first 16 bytes go in one cache line with their envelope, and are all if nobody waits for an
@@ -99,15 +101,21 @@ static uint32_t announce_labelled(const request *r, uint32_t to, uint64_t answer
     return WORD_BODY;
 }
 
+/* Whether a message of this size differs from what is in the request's buffer. */
+static inline bool needs_packing(const request *r, size_t bytes)
+{
+    return r->flat == 0 && (bytes < PACKED_BYTES || !contents_is_array(r->type));
+}
+
 void message_start_send(request *r)
 {
     const uint32_t to = r->on->members[r->peer];
     const void *data = r->buffer;
-    size_t bytes = r->flat * r->count;
+    size_t bytes = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
     uint64_t answer = 0;
     uint32_t word;
 
-    if (r->flat == 0) {
+    if (needs_packing(r, bytes)) {
         data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
     }
     if (r->synchronous || (r->strict && !was_stuck && !back_needs_buffering())) {
@@ -230,7 +238,7 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     void *aside = NULL;
     back_landing *coming = NULL;
 
-    if (data == NULL && (r->flat == 0 || bytes > room)) {
+    if (data == NULL && (bytes > room || needs_packing(r, bytes))) {
         data = aside = memory_alloc(bytes);
         back_fetch(waiting, aside);
     }

@@ -51,7 +51,7 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
 
 void request_hand_out(request *r, MPI_Request *handle)
 {
-    if (r->flat == 0 && (r->kind == REQUEST_RECEIVE || r->persistent)) { /* a send is packed at once */
+    if (r->flat == 0 && (r->kind == REQUEST_RECEIVE || r->persistent)) { /* a send needs it only to start */
         r->type = types_hold(r->type);
         r->holds = true;
     }
