@@ -243,6 +243,10 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
     const int failure =
         jn_resolve(&request->journal->disk, thread, directory, text, (at_flags & AT_SYMLINK_NOFOLLOW) == 0, place);
 
+    /* Only the caller's link leads to its mount namespace, in which a hard link must be made. */
+    if (failure == 0 && text[0] == '\0' && directory >= 0) {
+        (void)jn_link_of(place->link, thread, directory);
+    }
     if (failure == ENAMETOOLONG && S_ISREG(place->state.mode) && text[0] == '\0') {
         return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
                place->path != NULL;
