@@ -72,7 +72,7 @@ static void new_directories(void)
     bed_end();
 }
 
-/* The rank has reserved up to cell-290. What others make stays, or is saved if name and time fit. */
+/* The rank has reserved up to cell-290. A foreign file stays, or is saved if it fits. */
 static void series(void)
 {
     bed_begin(BED_APART, SETUP);

@@ -28,7 +28,7 @@ typedef struct cairn_journal_position {
 typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
     const char *tools;     /* the directory of cairn-tracer */
-    const char *unclaimed; /* made when an undo saves files that may be foreign; NULL: in `directory` */
+    const char *unclaimed; /* where an undo saves what may be foreign; NULL: `directory` */
     uint32_t rank, ranks;
     /* The rank's Lamport clock, which its messages carry too. The journal raises it to the time of
      * day in nanoseconds, so all 64 bits count. */

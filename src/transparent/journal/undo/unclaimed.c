@@ -1,5 +1,5 @@
-/* Saves the files that an undo takes out of open slots, since they may be somebody else's. They keep
- * their whole paths below a directory that nothing prunes. */
+/* Saves the files that an undo takes out of open slots, since they may be somebody else's. They
+ * keep their whole paths below a directory that nothing prunes. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"

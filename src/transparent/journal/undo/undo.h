@@ -1,11 +1,11 @@
 /* One undo, for the files of this directory. A file calls only those above it:
  *
- *   view.c    describes restored files, and compares a host's view with that
- *   report.c  words the refusals and warnings
- *   hosts.c   agreements of the ranks
- *   check.c   reads the journal, and makes a plan
+ *   view.c       describes restored files, and compares a host's view with that
+ *   report.c     words the refusals and warnings
+ *   hosts.c      agreements of the ranks
+ *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
- *   run.c     the order of the steps on all ranks */
+ *   run.c        the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
 #define CAIRN_JOURNAL_UNDO_UNDO_H
 
