@@ -2,8 +2,8 @@
  *
  *   mpi_memory copy MIB         measures one copy of it, by memcpy and by process_vm_readv
  *   mpi_memory write MIB FILE   measures a write of it to a new file, with fsync
- *   mpi_memory run MIB          runs until it is stopped, and writes "pause RANK PID END SECONDS" to
- *                               standard error after each pause; its first line has 0 seconds
+ *   mpi_memory run MIB          runs until it is stopped, and writes "pause RANK PID END SECONDS"
+ *                               to standard error after each pause; its first line has 0 seconds
  *
  * END is the time of day, so a process that is restored reports when it computes again. */
 #include "mpi.h"

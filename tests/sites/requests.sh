@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Counts the requests that reach a GlusterFS server for each small file that a program creates: while
-# it runs, and when the files are made durable, as at a snapshot. Those of a run with one file are
-# subtracted. `./dev bench files` shows the figures.
+# Counts the requests that reach a GlusterFS server for each small file that a program creates:
+# while it runs, and when the files are made durable, as at a snapshot. Those of a run with one file
+# are subtracted. `./dev bench files` shows the figures.
 #
 # timeout: 300
 # long

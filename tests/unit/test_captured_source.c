@@ -1,4 +1,5 @@
-/* The captured state of a part as a source: in all formats, in any order, and with little memory. */
+/* The captured state of a part as a source: in all formats, in any order, and with little
+ * memory. */
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"

@@ -1,5 +1,6 @@
 /* Goal: an image is compressed where that saves time, and otherwise written at the disk's speed.
- * Method: the decisions are run against a model of a disk and a compressor, with a clock of its own. */
+ * Method: the decisions are run against a model of a disk and a compressor, with a clock of its
+ * own. */
 #include "protocols/snapshot/part/compression.h"
 #include "support/unit.h"
 

@@ -337,7 +337,8 @@ static void an_image_shifts(void)
     end();
 }
 
-/* The pieces begin anywhere in a page. Pages are also added, as when a program first touches them. */
+/* The pieces begin anywhere in a page. Pages are also added, as when a program first touches
+ * them. */
 static void a_tenth_of_an_image(void)
 {
     static const struct {

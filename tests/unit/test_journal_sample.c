@@ -142,7 +142,8 @@ static cairn_status keep_last(void *last, const jn_entry *entry, const char *pay
     return CAIRN_OK;
 }
 
-/* The sample is from "plain_writes log", which was killed while a tally counted its writes to `log`. */
+/* The sample is from "plain_writes log", which was killed while a tally counted its writes to
+ * `log`. */
 static void tallies(void)
 {
     const jn_name name = {"segment", 1, 0, 0};

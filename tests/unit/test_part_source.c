@@ -1,6 +1,6 @@
 /* Goal: every writer of parts takes its states from sources, releases them as it proceeds, heeds
- * their errors, and leaves little in the page cache. Method: sources over the states of a model rank
- * that watch how they are used. */
+ * their errors, and leaves little in the page cache. Method: sources over the states of a model
+ * rank that watch how they are used. */
 #include "foundation/os/host/filesystem.h"
 #include "support/part_files.h"
 #include "support/unit.h"

@@ -44,7 +44,8 @@ cairn_status cairn_config_read(cairn_config variable, double *value, cairn_error
 /* Returns CAIRN_E_INVALID if a numeric setting that has an effect is invalid. */
 cairn_status cairn_config_check(cairn_error *error);
 
-/* When the allocation ends, in seconds since 1970: CAIRN_END_TIME, or else Slurm's variable, or 0. */
+/* When the allocation ends, in seconds since 1970: CAIRN_END_TIME, or else Slurm's variable, or
+ * 0. */
 double cairn_config_end_time(void);
 
 /* These change the environment of this process. A value of NULL removes the variable. */

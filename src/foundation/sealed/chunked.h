@@ -27,8 +27,8 @@ typedef struct cairn_chunked {
 cairn_status cairn_chunked_open(const cairn_sealed_reader *reader, hid_t parent, hid_t tables, const char *name,
                                 cairn_chunked *out, cairn_error *error);
 
-/* Reads chunks in any order. HDF5 is not called. The dataset has only one checksum, so what was read
- * counts only after cairn_chunk_reader_check. */
+/* Reads chunks in any order. HDF5 is not called. The dataset has only one checksum, so what was
+ * read counts only after cairn_chunk_reader_check. */
 typedef struct cairn_chunk_reader cairn_chunk_reader;
 
 cairn_status cairn_chunk_reader_open(cairn_chunk_reader **out, const cairn_sealed_reader *file,

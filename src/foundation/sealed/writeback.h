@@ -1,9 +1,9 @@
 /* Keeps a long file from filling the page cache while it is written or read back.
  *
  * The cache counts against a job's cgroup, and takes the place of the program's own pages. So the
- * kernel is told to write each 2 MiB at once, the writer waits if it is 6 MiB ahead of the disk, and
- * written pages are dropped. That also keeps the disk's queue short: the consensus log waits in it,
- * and a killed process ends only when the disk has all that it was given.
+ * kernel is told to write each 2 MiB at once, the writer waits if it is 6 MiB ahead of the disk,
+ * and written pages are dropped. That also keeps the disk's queue short: the consensus log waits in
+ * it, and a killed process ends only when the disk has all that it was given.
  *
  * NFS keeps pages until the server has committed them, and on overlayfs sync_file_range does
  * nothing. Whatever the file system, pages that have stayed are synced, so 12 MiB is the bound. */

@@ -17,8 +17,8 @@ typedef struct cairn_captured_state {
 
 /* Copies the end of the state, as far as memory allows; call it once in `capture`. The first
  * *lent_bytes are read when the part is written. After CAIRN_OK the state must stay as it is until
- * `returned`, which may come before this function returns. The errors are CAIRN_E_NOMEM and those of
- * the source. */
+ * `returned`, which may come before this function returns. The errors are CAIRN_E_NOMEM and those
+ * of the source. */
 cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_state *state, uint64_t *lent_bytes,
                                 cairn_error *error);
 

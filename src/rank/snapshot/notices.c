@@ -73,7 +73,8 @@ void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt)
     send_notice(p, CAIRN_SPREAD_PROCESSES, &notice, sizeof notice);
 }
 
-/* It precedes the rank's RECORDED, so the coordinator has it before it names the attempt's level. */
+/* It precedes the rank's RECORDED, so the coordinator has it before it names the attempt's
+ * level. */
 void cairn_notice_lend(cairn_process *p, uint64_t attempt)
 {
     copying *own = &p->checkpoint->copying;

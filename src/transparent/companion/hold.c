@@ -1,7 +1,8 @@
 /* When a program resumes after its cut. Most do at once. But shared windows, file locks and mapped
  * files carry information between ranks, and no marker travels with it. A program that has one of
  * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped
- * files are copied. Any program stays stopped while the snapshot reads from it what was not copied. */
+ * files are copied. Any program stays stopped while the snapshot reads from it what was not
+ * copied. */
 #include "transparent/companion/companion.h"
 
 #include "foundation/os/time.h"

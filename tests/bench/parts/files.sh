@@ -37,7 +37,8 @@ foam_file() {
     { echo "FoamFile { version 2.0; format ascii; class $2; object ${1##*/}; }" && cat; } >"$work/cavity/$1"
 }
 
-# A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older one.
+# A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older
+# one.
 write_cavity() {
     foam_file system/blockMeshDict dictionary <<<'scale 0.1; edges ();
         vertices ((0 0 0) (1 0 0) (1 1 0) (0 1 0) (0 0 .1) (1 0 .1) (1 1 .1) (0 1 .1));

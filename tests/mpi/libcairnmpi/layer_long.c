@@ -112,7 +112,8 @@ static void reduce(void)
     MPI_Request request;
 
     fill(own);
-    /* If rank 1 waited in its call for the root, the root would have to buffer all that it sends. */
+    /* If rank 1 waited in its call for the root, the root would have to buffer all that it
+     * sends. */
     MPI_Recv(NULL, 0, MPI_INT, rank == 0 ? 1 : MPI_PROC_NULL, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
     MPI_Ireduce(own, other, COUNT, MPI_INT64_T, MPI_SUM, 0, MPI_COMM_WORLD, &request);
     MPI_Send(NULL, 0, MPI_INT, rank == 1 ? 0 : MPI_PROC_NULL, 0, MPI_COMM_WORLD);

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# One-sided calls, reductions and messages of 96 MiB are right, and libcairnmpi does not copy them whole.
+# One-sided calls, reductions and messages of 96 MiB are right, and libcairnmpi does not copy them
+# whole.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../common.sh"

@@ -16,8 +16,8 @@ cairn_populate *cairn_populate_begin(void *data, size_t bytes);
 /* Stops where it is. NULL-safe. */
 void cairn_populate_end(cairn_populate *c);
 
-/* The opposite: a memcpy that does not write zeros over a page of zeros, so that a page which was never used stays
- * without memory. */
+/* The opposite: a memcpy that does not write zeros over a page of zeros, so that a page which was
+ * never used stays without memory. */
 void cairn_copy_sparsely(void *to, const void *from, size_t bytes);
 
 #endif

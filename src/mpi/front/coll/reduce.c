@@ -70,7 +70,8 @@ static void reduce_slice(schedule *s, const reduction *r, range slice, operands 
 /* A job that fills its memory has none for two more operands. */
 static void reduce_in_slices(schedule *s, const reduction *r, int each)
 {
-    /* A leaf that sends from the program's buffer need not wait, so its MPI_Ireduce returns at once. */
+    /* A leaf that sends from the program's buffer need not wait, so its MPI_Ireduce returns at
+     * once. */
     const bool waits = has_children(r) || r->rank == r->root || types_flat(r->type) == 0;
     operands o = {.type = r->type, .op = r->op};
 

@@ -255,8 +255,8 @@ static span take_first(span *rest, size_t bytes)
     return first;
 }
 
-/* Both ends copy an order and its reply, so a long call becomes several. The target carries them out
- * in sequence, and MPI promises atomicity only for each element of a predefined type. */
+/* Both ends copy an order and its reply, so a long call becomes several. The target carries them
+ * out in sequence, and MPI promises atomicity only for each element of a predefined type. */
 static void access_in_pieces(window *w, const call *c, const layout *element, MPI_Request *later)
 {
     const size_t each = piece_bytes(c);

@@ -254,7 +254,8 @@ cairn_status cairn_image_measure(const cairn_state *state, const cairn_blocks *b
 
 /* ---------------------------------------------------------------- the part */
 
-/* Gives the blocks the numbers that their older files have here, and returns the bytes of the rest. */
+/* Gives the blocks the numbers that their older files have here, and returns the bytes of the
+ * rest. */
 static uint64_t renumber(const cairn_blocks *blocks, const cairn_part_place *place)
 {
     uint64_t own_bytes = 0;

@@ -142,7 +142,8 @@ void held_collect(copies *c, bool all);
 void held_offer(copies *c);
 /* Withdraws that offer. false: a page is lost. */
 bool held_pin(copies *c);
-/* The core is not told: it still offers these copies, but as parts of 0 bytes, which nobody takes. */
+/* The core is not told: it still offers these copies, but as parts of 0 bytes, which nobody
+ * takes. */
 void held_free(copies *c);
 /* sum ^= more. */
 void parity_add(char *sum, const char *more, size_t bytes);
@@ -159,7 +160,8 @@ bool own_read(const copies *c, uint64_t number, uint32_t at, piece *x);
 void rebuild_drop(copies *c);
 bool rebuild_note_offer(copies *c, uint32_t holder, uint64_t total); /* false: no memory */
 uint64_t rebuild_offered(const copies *c, uint32_t holder);
-/* Memory for the wanted part. false: it does not fit beside the state that is to be loaded from it. */
+/* Memory for the wanted part. false: it does not fit beside the state that is to be loaded from
+ * it. */
 bool rebuild_reserve(copies *c, uint64_t total);
 bool rebuild_fits(const copies *c, const piece *x);
 void rebuild_store(copies *c, const piece *x);

@@ -51,10 +51,11 @@ cairn_copy_status cairn_copy_get_status(const cairn_copy *copy);
 
 /* Makes up to so many more bytes discardable. */
 void cairn_copy_offer(cairn_copy *copy, size_t bytes);
-/* Reads from the next so many bytes of a whole, discardable copy, in turn. The kernel then takes page
- * cache that is not in use before it takes the copy. */
+/* Reads from the next so many bytes of a whole, discardable copy, in turn. The kernel then takes
+ * page cache that is not in use before it takes the copy. */
 void cairn_copy_refresh(cairn_copy *copy, size_t bytes);
-/* Keeps a whole copy until it is offered again, so that its `data` can be read. False: it is lost. */
+/* Keeps a whole copy until it is offered again, so that its `data` can be read. False: it is
+ * lost. */
 bool cairn_copy_pin(cairn_copy *copy);
 
 #endif

@@ -17,7 +17,8 @@ typedef struct idle_arena {
 
 void cairn_idle_arena_init(idle_arena *idle);
 void cairn_idle_arena_free(idle_arena *idle);
-/* Both end `is_preparing`, and wait for one step of it at most. Of two arenas the larger one stays. */
+/* Both end `is_preparing`, and wait for one step of it at most. Of two arenas the larger one
+ * stays. */
 cairn_arena cairn_idle_arena_take(idle_arena *idle);
 void cairn_idle_arena_put(idle_arena *idle, cairn_arena arena);
 /* For the writer: fits the arena to a copy of this size, as long as `is_preparing`. */

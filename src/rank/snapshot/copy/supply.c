@@ -69,7 +69,8 @@ static void take_idle(cairn_process *p, cut *c)
     c->arena = cairn_idle_arena_take(idle);
 }
 
-/* A short pause at every snapshot is worth more than a fast rollback. Partners need the kept cut. */
+/* A short pause at every snapshot is worth more than a fast rollback. Partners need the kept
+ * cut. */
 size_t cairn_supply_provide(cairn_process *p, cut *c, size_t least, size_t whole)
 {
     const size_t wanted = c->head.number != 0 && avoids_copy(p, whole) ? least : whole;

@@ -305,8 +305,8 @@ static void announce(cairn_process *p, uint64_t round, const verdict *v)
     obey(p, round, v);
 }
 
-/* A measured snapshot must be written as it was measured. And an image that is stored plain must not
- * take the space of the next ones, also in DIR if it is copied there; the last one has none. */
+/* A measured snapshot must be written as it was measured. And an image that is stored plain must
+ * not take the space of the next ones, also in DIR if it is copied there; the last one has none. */
 static bool is_short(const cairn_process *p, const judge_task *t, const need *sum, cairn_reserve reserve)
 {
     const uint64_t wanted = sum->bytes * PLENTY_SNAPSHOTS;

@@ -109,16 +109,17 @@ void cairn_storage_forget_attempt(cairn_process *p);
 const char *cairn_storage_directory(const cairn_process *p, cairn_level level, uint64_t number,
                                     char path[CAIRN_PATH_BYTES]);
 
-/* Around the reading of a part, which may take minutes. In a rollback the gate is open meanwhile, or
- * the others would take this rank for lost. So the reader has an error of its own, which the second
- * function passes on, unless it returns the runtime's fatal status: there may be another view. */
+/* Around the reading of a part, which may take minutes. In a rollback the gate is open meanwhile,
+ * or the others would take this rank for lost. So the reader has an error of its own, which the
+ * second function passes on, unless it returns the runtime's fatal status: there may be another
+ * view. */
 void cairn_reading_begin(cairn_process *p, const opened *o);
 cairn_status cairn_reading_end(cairn_process *p, const opened *o, cairn_status status, const cairn_error *error);
 
 /* --- local.c --- */
 /* Opens and checks this rank's part of the snapshot of that value, as the first of `o`.
- * CAIRN_E_NOT_FOUND, CAIRN_E_CORRUPT, CAIRN_E_MISMATCH (another number of processes), and the errors
- * of opening a part. */
+ * CAIRN_E_NOT_FOUND, CAIRN_E_CORRUPT, CAIRN_E_MISMATCH (another number of processes), and the
+ * errors of opening a part. */
 cairn_status cairn_local_open(cairn_process *p, const char *value, opened *o);
 
 /* --- writing.c --- */
@@ -170,9 +171,10 @@ bool cairn_host_file_leads(const cairn_process *p);
 void cairn_host_file_free(cairn_process *p);
 
 /* --- open.c --- */
-/* These three fill in an empty `o`, which is to be closed also after an error. This one is collective,
- * and returns the status of the communication; *own is that of this rank's files. If the record cannot
- * be read, only the coordinator has an error. Without `is_final` the result may be provisional. */
+/* These three fill in an empty `o`, which is to be closed also after an error. This one is
+ * collective, and returns the status of the communication; *own is that of this rank's files. If
+ * the record cannot be read, only the coordinator has an error. Without `is_final` the result may
+ * be provisional. */
 cairn_status cairn_snapshot_open_together(cairn_process *p, uint64_t number, bool is_final, opened *o,
                                           cairn_status *own);
 /* Of a snapshot in DIR of as many processes. */

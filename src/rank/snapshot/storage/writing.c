@@ -116,8 +116,8 @@ cairn_status cairn_writing_sync(cairn_process *p, const part_writing *w, cairn_e
     return status;
 }
 
-/* Small jobs keep format 1, which users' scripts read. It has counters for all peers, and a seal that
- * could cover an image only by reading it back. */
+/* Small jobs keep format 1, which users' scripts read. It has counters for all peers, and a seal
+ * that could cover an image only by reading it back. */
 bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w)
 {
     for (size_t i = 0; i < w->cut->state_count; i++) {

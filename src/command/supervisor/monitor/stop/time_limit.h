@@ -35,7 +35,8 @@ typedef enum cairn_time_limit_action {
     CAIRN_TIME_LIMIT_STOP
 } cairn_time_limit_action;
 
-/* The longest that the run's recent snapshots in DIR took, in earlier jobs too. 0: there is none. */
+/* The longest that the run's recent snapshots in DIR took, in earlier jobs too. 0: there is
+ * none. */
 double cairn_snapshot_seconds(const cairn_run_events *events);
 /* The ample grace period for such snapshots. */
 double cairn_time_limit_advice(double snapshot_seconds);

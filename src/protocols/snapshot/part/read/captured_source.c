@@ -40,8 +40,8 @@ static cairn_status read_pieces(image_source *image, size_t first, size_t count,
                : cairn_block_read_image(&image->blocks, image->part->captured, first, count, to, error);
 }
 
-/* How many pieces from `first` on can go straight into the reader's buffer, which ends at `end`. The
- * last chunk of format 2 cannot, because it is padded. */
+/* How many pieces from `first` on can go straight into the reader's buffer, which ends at `end`.
+ * The last chunk of format 2 cannot, because it is padded. */
 static size_t count_whole(const image_source *image, size_t first, uint64_t end)
 {
     size_t count = 0;

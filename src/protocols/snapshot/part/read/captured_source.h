@@ -1,9 +1,10 @@
-/* The captured state of an open part as a source of bytes, so that it is never in memory as a whole.
+/* The captured state of an open part as a source of bytes, so that it is never in memory as a
+ * whole.
  *
  * It takes two buffers: of 256 KiB in format 3, and of a chunk in format 2, which is at most 1/512
- * of the state if that is more. Format 3 checks each block that it reads. Format 2 has one checksum,
- * which `release` compares when it is called with the state's size. After a view has failed, every
- * `release` returns that error. */
+ * of the state if that is more. Format 3 checks each block that it reads. Format 2 has one
+ * checksum, which `release` compares when it is called with the state's size. After a view has
+ * failed, every `release` returns that error. */
 #ifndef CAIRN_SNAPSHOT_CAPTURED_SOURCE_H
 #define CAIRN_SNAPSHOT_CAPTURED_SOURCE_H
 

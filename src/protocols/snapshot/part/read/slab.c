@@ -16,7 +16,8 @@ static const cairn_input *input_of(const cairn_part *part, const cairn_state *st
     return &part->inputs[state - part->states];
 }
 
-/* In pieces, which are hashed while they are in the cache. With a buffer, they are copied sparsely from there. */
+/* In pieces, which are hashed while they are in the cache. With a buffer, they are copied sparsely
+ * from there. */
 static cairn_status read_plain(const cairn_part *part, const cairn_state *state, char *data, char *buffer,
                                cairn_error *error)
 {
