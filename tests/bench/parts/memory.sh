@@ -12,9 +12,20 @@ new_memory_group() {
     echo "$group"
 }
 
+# sample_snapshot NUMBER: requests it. The samples are durable-NUMBER and pause-NUMBER.
+sample_snapshot() {
+    local event="\"event\":\"snapshot\".*\"snapshot\":$1," earlier
+    earlier=$(wc -l <"$work/err")
+    "$cairn" snapshot "$dir" >/dev/null 2>&1
+    await_job grep -q "$event" "$dir/log/events.jsonl"
+    sample "durable-$1" "$(sed -n "/$event/s/.*\"duration\":\([^,}]*\).*/\1/p" "$dir/log/events.jsonl")"
+    sample "pause-$1" "$(awk -v skip="$earlier" 'NR > skip && $5 > longest { longest = $5 }
+        END { print longest + 0 }' "$work/err")"
+}
+
 # The variant `full` has a limit that leaves 5 % and 64 MiB. A kill for memory ends the benchmarks.
 full_node_round() (
-    group='' transparent+=(--restarts 0 --grace 0)
+    group='' transparent+=(--restarts 0 --grace 0 --keep 9)
     if [ "$1" = plain ]; then
         sampled "${launch[@]}" -n 1 "$build/bin/mpi_memory" write "$mib" "$dir/plain"
         return
@@ -27,16 +38,15 @@ full_node_round() (
     start_transparent -n 1 --interval off -- "$build/bin/mpi_memory" run "$mib"
     trap 'stop_transparent; [ -z "$group" ] || await_job rmdir "$group" 2>/dev/null' EXIT
     await_job program_pid 0 >/dev/null
-    "$cairn" snapshot "$dir" >/dev/null
-    await_job grep -q '"event":"snapshot"' "$dir/log/events.jsonl"
-    sample durable "$(sed -n '/"event":"snapshot"/s/.*"duration":\([^,}]*\).*/\1/p' "$dir/log/events.jsonl")"
-    awk '$1 == "pause" && $5 > longest { longest = $5 } END { print "SAMPLE\tpause\t" longest }' "$work/err"
+    sample_snapshot 1
+    sample_snapshot 2
 )
 
 bench_memory() {
     local mib group
     section 'Full nodes' 'One transparent rank with noisy doubles. The baseline is a write of them to a new file, with
-        fsync. A full node is a control group that leaves 5 % and 64 MiB, for cairn run and mpirun too.'
+        fsync. A full node is a control group that leaves 5 % and 64 MiB, for cairn run and mpirun too. Two
+        snapshots are requested. The first also saves the mapped libraries, and has to get the memory for its copy.'
     if [ ! -e "$build/libexec/cairn/cairn-companion" ] || ! group=$(new_memory_group 64 2>/dev/null); then
         not_measured all 'needs --transparent, and the right to make a control group'
         return
@@ -44,9 +54,11 @@ bench_memory() {
     rmdir "$group"
     for mib in ${CAIRN_BENCH_MIB:-200 2000}; do
         measure full_node_round free plain full
-        row "$mib MiB with free memory, until durable" s '<=1.15' free:durable plain:write
-        row "$mib MiB with free memory, pause" s none free:pause plain:write
-        row "$mib MiB on a full node, until durable" s '<=1.15' full:durable plain:write
-        row "$mib MiB on a full node, pause" s '<=1.15' full:pause plain:write
+        row "$mib MiB with free memory, until durable" s '<=1.15' free:durable-2 plain:write
+        row "$mib MiB with free memory, the first time" s '<=1.15' free:durable-1 plain:write
+        row "$mib MiB with free memory, pause" s none free:pause-2 plain:write
+        row "$mib MiB on a full node, until durable" s '<=1.15' full:durable-2 plain:write
+        row "$mib MiB on a full node, the first time" s '<=1.15' full:durable-1 plain:write
+        row "$mib MiB on a full node, pause" s '<=1.15' full:pause-2 plain:write
     done
 }

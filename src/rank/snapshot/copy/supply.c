@@ -50,15 +50,17 @@ static bool may_touch_kept(const cairn_process *p)
 /* ---------------------------------------------------------------- a cut */
 
 /* Whether the next attempt is better off without a copy of this size. A last snapshot has no time
- * for a lost one. A full disk is found out at once, unless an image has to be compressed for it. */
+ * for a lost one, and that of an image none for any, since no rank waits for a stopped program. A
+ * full disk is found out at once, unless an image has to be compressed for it. */
 static bool avoids_copy(const cairn_process *p, size_t bytes)
 {
     const checkpoint *all = p->checkpoint;
     const copying *own = &all->copying;
 
-    return own->is_off || (bytes > CAIRN_ALLOWANCE_MIN &&
-                           (own->uncopied_left > 0 || (all->stop_heard_at > 0.0 && is_memory_scarce()) ||
-                            (own->refusals_for_space >= REFUSALS_FOR_SPACE && all->captured == NULL)));
+    return own->is_off ||
+           (bytes > CAIRN_ALLOWANCE_MIN &&
+            (own->uncopied_left > 0 || (all->stop_heard_at > 0.0 && (all->captured != NULL || is_memory_scarce())) ||
+             (own->refusals_for_space >= REFUSALS_FOR_SPACE && all->captured == NULL)));
 }
 
 static void take_idle(cairn_process *p, cut *c)
