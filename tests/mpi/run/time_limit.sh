@@ -13,7 +13,9 @@ stalling() {
 }
 
 echo "- a slow snapshot causes a warning long before the stop"
-stalling "$cairn" run -n 2 --dir "$dir" --grace 7 --interval 0.2 -- "${job[@]}"
+stalling "$cairn" run -n 2 --dir "$dir" --grace 7 --interval off -- "${job[@]}"
+until_true 30 ranks_show "$dir" 2 'phase running' || give_up "it does not run"
+"$cairn" snapshot "$dir" >"$room/reply" 2>&1 || fail "no snapshot: $(cat "$room/reply")"
 until_true 30 grep -q 'warning: a snapshot has taken .* may not fit .* of 7 s; give --grace [0-9]*$' "$err" ||
     fail "no warning"
 kill -TERM "$pid"
