@@ -365,12 +365,13 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     return node->is_replaced;
 }
 
-/* Whether only its open slot excuses a difference of the file. */
-static bool is_only_open(const jn_plan *plan, const jn_node *node)
+/* Whether a file that differs from the journal's may be another one: only its open slot excuses
+ * that, or the job has removed the file that had its inode. */
+static bool may_be_another(const jn_plan *plan, const jn_node *node)
 {
     const jn_slot *slot = &plan->slots[node->slot];
 
-    return slot->is_open && slot->lost_until == 0 && node->is_assumed;
+    return node->is_assumed && ((slot->is_open && slot->lost_until == 0) || (node->is_freed && !node->survives));
 }
 
 static bool check_node(jn_plan *plan, uint32_t index)
@@ -417,7 +418,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
-    } else if (node->slot != 0 && (is_unexplained || node->is_unrecorded || is_only_open(plan, node))) {
+    } else if (node->slot != 0 && (is_unexplained || node->is_unrecorded || may_be_another(plan, node))) {
         node->is_unclaimed = true;
         report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
                jn_node_path(plan, index));
