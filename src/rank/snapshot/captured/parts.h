@@ -35,7 +35,11 @@ static inline size_t cairn_captured_expect(const cairn_process *p)
     if (estimate != 0 && own->last_estimate == 0) {
         bytes = estimate;
     } else if (estimate != 0) { /* it is taken to be off by as much as the last one was */
+        /* The last estimate may be from before the last cut, and miss growth that its size has. */
+        const size_t most = estimate + (estimate / 32) > bytes ? estimate + (estimate / 32) : bytes;
+
         bytes = estimate + bytes > own->last_estimate ? estimate + bytes - own->last_estimate : estimate;
+        bytes = bytes < most ? bytes : most;
     }
     own->expected = bytes + (bytes / 64);
     return estimate;
