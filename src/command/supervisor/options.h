@@ -40,6 +40,10 @@ typedef struct cairn_run_options {
     bool transparent; /* whole processes are saved */
     bool undo_files;  /* files and standard output roll back without that */
 
+    /* Job scripts, which are transparent (foundation/rundir/steps/step.h). */
+    bool script;   /* the job is one: a single rank on this host, whose launchers become steps */
+    uint32_t step; /* the job is the step with this number, and `dir` its directory; 0: it is none */
+
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;
     bool ignore_cpu_features;

@@ -100,10 +100,14 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
 {
     char spares[16] = "";
     char lacks[16] = "";
+    char step[16] = "";
     char tools[CAIRN_PATH_BYTES];
 
     if (plan->options->in_place) {
         (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
+    }
+    if (plan->options->step > 0) {
+        (void)snprintf(step, sizeof step, "%u", plan->options->step);
     }
     /* Ranks elsewhere warn of what the supervisor has not. */
     if ((plan->options->transparent || plan->options->undo_files) &&
@@ -117,6 +121,8 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
+    override(command, CONFIG_SCRIPT, plan->options->script ? "1" : "");
+    override(command, CONFIG_STEP, step);
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");

@@ -1,0 +1,43 @@
+/* The steps of a job script. A launcher that the script calls is replaced by a stand-in, which asks
+ * the supervisor for a step and waits. The step is a transparent run of its own, whose DIR is
+ * RUNDIR_STEP. docs/internals/steps.md has the order of events.
+ *
+ * `step` is the path of that directory, and `dir` the script's DIR. */
+#ifndef CAIRN_RUNDIR_STEPS_STEP_H
+#define CAIRN_RUNDIR_STEPS_STEP_H
+
+#include "foundation/base/string_list.h"
+#include "foundation/os/path.h"
+
+#include <stdint.h>
+
+/* How the script has called the launcher. */
+typedef struct cairn_step_request {
+    char *launcher;          /* the path of its executable */
+    cairn_strings arguments; /* from argv[0] on */
+    cairn_strings environment;
+    cairn_strings limits; /* "RESOURCE=SOFT", with the numbers of getrlimit */
+    char *workdir;
+    uint64_t umask;
+    uint64_t merges_errors; /* 1: standard output and standard error are one file or pipe */
+    uint64_t time;          /* of the call, in seconds since 1970 */
+} cairn_step_request;
+
+/* Creates the directory of a new step, which nothing looks at before it has a request. */
+cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *error);
+/* Whether `step` is the directory of a step, and then its script's DIR and its number. */
+bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);
+
+/* The request is durable, and only its owner can read it. */
+cairn_status cairn_step_request_write(const char *step, const cairn_step_request *request, cairn_error *error);
+/* CAIRN_E_NOT_FOUND: there is none. Free it after a failure too. */
+cairn_status cairn_step_request_read(const char *step, cairn_step_request *request, cairn_error *error);
+void cairn_step_request_free(cairn_step_request *request);
+
+/* The result is the launcher's exit status. Before it is written, the step's files and output must
+ * be complete and durable; afterwards the step is never run again. */
+cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error);
+/* CAIRN_E_NOT_FOUND: the step has not ended. */
+cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *error);
+
+#endif
