@@ -1,32 +1,13 @@
 #include "foundation/rundir/invocation.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/format.h"
-#include "foundation/base/json.h"
-#include "foundation/os/durable.h"
-#include "foundation/os/file.h"
+#include "foundation/base/fail.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/command_file.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
+#define MEMBER(type, field) CAIRN_MEMBER(cairn_invocation, type, field)
 
-#define FORMAT    1
-#define BYTES_MAX ((size_t)64 << 20)
-
-typedef enum member_type { MEMBER_LIST, MEMBER_TEXT, MEMBER_NUMBER } member_type;
-
-#define MEMBER(type, field)                                                                                            \
-    {                                                                                                                  \
-        (#field), MEMBER_##type, offsetof(cairn_invocation, field)                                                     \
-    }
-
-static const struct member {
-    const char *name;
-    member_type type;
-    size_t offset;
-} members[] = {
+static const cairn_member members[] = {
     MEMBER(LIST, job),
     MEMBER(LIST, options),
     MEMBER(LIST, environment),
@@ -41,53 +22,17 @@ static const struct member {
     MEMBER(NUMBER, slurm_tasks),
     MEMBER(NUMBER, slurm_cpus_per_task),
 };
+static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 
-/* ---------------------------------------------------------------- reading */
-
-static bool take_list(const json_t *array, cairn_strings *list)
+cairn_status cairn_invocation_read(const char *dir, cairn_invocation *invocation, cairn_error *error)
 {
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        char *const text = cairn_json_text_of(json_array_get(array, i));
+    char path[CAIRN_PATH_BYTES];
 
-        if (text == NULL) {
-            return false;
-        }
-        cairn_strings_add(list, "%s", text);
-        free(text);
-    }
-    return json_is_array(array) && !list->has_failed;
-}
-
-static bool take_member(const json_t *value, member_type type, void *field)
-{
-    if (type == MEMBER_LIST) {
-        return take_list(value, field);
-    }
-    if (type == MEMBER_TEXT) {
-        *(char **)field = cairn_json_text_of(value);
-        return *(char **)field != NULL;
-    }
-    *(uint64_t *)field = (uint64_t)json_integer_value(value);
-    return json_is_integer(value) && json_integer_value(value) >= 0;
-}
-
-static cairn_status take_invocation(const json_t *root, const char *path, cairn_invocation *invocation,
-                                    cairn_error *error)
-{
-    const json_int_t format = json_integer_value(json_object_get(root, "format"));
-
-    if (format < 1) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: format is missing or wrong", path);
-    }
-    if (cairn_format_check(path, (uint64_t)format, FORMAT, error) != CAIRN_OK) {
-        return CAIRN_E_VERSION;
-    }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(members); i++) {
-        const json_t *const value = json_object_get(root, members[i].name);
-
-        if (value != NULL && !take_member(value, members[i].type, (char *)invocation + members[i].offset)) {
-            return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s is wrong", path, members[i].name);
-        }
+    *invocation = (cairn_invocation){0};
+    (void)cairn_rundir_path(path, dir, RUNDIR_INVOCATION, NULL);
+    const cairn_status status = cairn_command_file_read(path, &layout, invocation, error);
+    if (status != CAIRN_OK) {
+        return status;
     }
     if (invocation->job.count == 0 || invocation->workdir == NULL || invocation->workdir[0] != '/' ||
         invocation->dir == NULL || invocation->ranks == 0 || invocation->ranks > UINT32_MAX) {
@@ -96,117 +41,16 @@ static cairn_status take_invocation(const json_t *root, const char *path, cairn_
     return CAIRN_OK;
 }
 
-cairn_status cairn_invocation_check_author(int fd, const char *path, cairn_error *error)
-{
-    struct stat file;
-
-    if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not a file that Cairn wrote", path);
-    }
-    if (file.st_uid != geteuid()) {
-        return cairn_fail(error, CAIRN_E_ACCESS, "%s belongs to another user", path);
-    }
-    return (file.st_mode & (S_IWGRP | S_IWOTH)) == 0
-               ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_ACCESS, "%s can be written by other users", path);
-}
-
-cairn_status cairn_invocation_read(const char *dir, cairn_invocation *invocation, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-    char *text = NULL;
-    size_t bytes = 0;
-    json_error_t fault;
-
-    *invocation = (cairn_invocation){0};
-    (void)cairn_rundir_path(path, dir, RUNDIR_INVOCATION, NULL);
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
-    if (fd < 0) {
-        return errno == ELOOP ? cairn_fail(error, CAIRN_E_ACCESS, "%s is a symbolic link", path)
-                              : cairn_fail_errno(error, errno, path, "open");
-    }
-    cairn_status status = cairn_invocation_check_author(fd, path, error);
-    status = status == CAIRN_OK ? cairn_file_read_fd(fd, path, BYTES_MAX, &text, &bytes, error) : status;
-    cairn_close(&fd);
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    json_t *const root = json_loadb(text, bytes, JSON_REJECT_DUPLICATES, &fault);
-    status = root != NULL ? take_invocation(root, path, invocation, error)
-                          : cairn_fail(error, CAIRN_E_CORRUPT, "%s: line %d: %s", path, fault.line, fault.text);
-    json_decref(root);
-    free(text);
-    return status;
-}
-
-/* ---------------------------------------------------------------- writing */
-
-static bool put_list(json_t *root, const char *name, const cairn_strings *list)
-{
-    json_t *const array = json_array();
-    bool is_complete = json_object_set_new(root, name, array) == 0 && !list->has_failed;
-
-    for (size_t i = 0; is_complete && i < list->count; i++) {
-        is_complete = json_array_append_new(array, cairn_json_text(list->items[i])) == 0;
-    }
-    return is_complete;
-}
-
-static bool put_member(json_t *root, const struct member *member, const void *field)
-{
-    if (member->type == MEMBER_LIST) {
-        return put_list(root, member->name, field);
-    }
-    if (member->type == MEMBER_TEXT) {
-        const char *const text = *(char *const *)field;
-
-        return text == NULL || json_object_set_new(root, member->name, cairn_json_text(text)) == 0;
-    }
-    const uint64_t number = *(const uint64_t *)field;
-    return number == 0 || json_object_set_new(root, member->name, json_integer((json_int_t)number)) == 0;
-}
-
-static cairn_status write_private(const char *path, const char *text, cairn_error *error)
-{
-    char temporary[CAIRN_PATH_BYTES];
-
-    (void)cairn_path_format(temporary, NULL, "%s.tmp", path);
-    (void)unlink(temporary);
-    const int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return cairn_fail_errno(error, errno, temporary, "create");
-    }
-    return cairn_publish_file(fd, temporary, path, cairn_write_at(fd, text, strlen(text), 0, temporary, error), error);
-}
-
 cairn_status cairn_invocation_write(const char *dir, const cairn_invocation *invocation, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    json_t *const root = json_pack("{s:i}", "format", FORMAT);
-    bool is_complete = root != NULL;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_INVOCATION, NULL);
-    for (size_t i = 0; is_complete && i < CAIRN_COUNT_OF(members); i++) {
-        is_complete = put_member(root, &members[i], (const char *)invocation + members[i].offset);
-    }
-    char *const text = is_complete ? json_dumps(root, JSON_INDENT(2)) : NULL;
-    const cairn_status status =
-        text != NULL ? write_private(path, text, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
-    free(text);
-    json_decref(root);
-    return status;
+    return cairn_command_file_write(path, &layout, invocation, error);
 }
 
 void cairn_invocation_free(cairn_invocation *invocation)
 {
-    for (size_t i = 0; i < CAIRN_COUNT_OF(members); i++) {
-        void *const field = (char *)invocation + members[i].offset;
-
-        if (members[i].type == MEMBER_LIST) {
-            cairn_strings_free(field);
-        } else if (members[i].type == MEMBER_TEXT) {
-            free(*(char **)field);
-        }
-    }
+    cairn_command_file_free(&layout, invocation);
     *invocation = (cairn_invocation){0};
 }

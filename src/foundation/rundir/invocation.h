@@ -3,8 +3,7 @@
  *   {"format":1, "job":["./solver","in"], "options":["interval=10m","trace"], "environment":[...],
  *    "workdir":"/a", "dir":"/a/cairn-solver", "ranks":4, ...}
  *
- * The members are the fields below. A string that is not UTF-8 is stored as the array of its bytes.
- * The file names a command to execute, and arguments may be private: only its owner can read it. */
+ * The members are the fields below, stored as requests/command_file.h says. */
 #ifndef CAIRN_RUNDIR_INVOCATION_H
 #define CAIRN_RUNDIR_INVOCATION_H
 
@@ -32,8 +31,5 @@ cairn_status cairn_invocation_read(const char *dir, cairn_invocation *invocation
 /* Replaces the file atomically. The caller syncs DIR. */
 cairn_status cairn_invocation_write(const char *dir, const cairn_invocation *invocation, cairn_error *error);
 void cairn_invocation_free(cairn_invocation *invocation);
-
-/* Checks that only this user can have written a file. `fd` is the open file at `path`. */
-cairn_status cairn_invocation_check_author(int fd, const char *path, cairn_error *error);
 
 #endif

@@ -13,6 +13,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/command_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -105,7 +106,7 @@ static cairn_status use_record(resumption *r, cairn_error *error)
     }
     (void)cairn_rundir_path(path, r->dir, RUNDIR_RECORD, NULL);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
-    const cairn_status status = cairn_invocation_check_author(fd, path, error);
+    const cairn_status status = cairn_command_file_check_author(fd, path, error);
     cairn_close(&fd);
     return status == CAIRN_OK && (r->stored.job.count == 0 || r->stored.job.has_failed)
                ? cairn_fail(error, CAIRN_E_CORRUPT, "%s names no program", path)

@@ -23,7 +23,8 @@ typedef struct cairn_step_request {
     uint64_t time;          /* of the call, in seconds since 1970 */
 } cairn_step_request;
 
-/* Creates the directory of a new step, which nothing looks at before it has a request. */
+/* Creates the directory of a new step, which nothing looks at before it has a request. Numbers
+ * begin at 1 and have no gaps, so a directory may be emptied, but is never removed. */
 cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *error);
 /* Whether `step` is the directory of a step, and then its script's DIR and its number. */
 bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);

@@ -1,0 +1,163 @@
+#include "foundation/rundir/steps/step.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/format.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/command_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RESULT_PREFIX "cairn-result "
+#define RESULT_FORMAT 1
+#define RESULT_BYTES  64
+
+#define MEMBER(type, field) CAIRN_MEMBER(cairn_step_request, type, field)
+
+static const cairn_member members[] = {
+    MEMBER(TEXT, launcher), MEMBER(LIST, arguments), MEMBER(LIST, environment),     MEMBER(LIST, limits),
+    MEMBER(TEXT, workdir),  MEMBER(NUMBER, umask),   MEMBER(NUMBER, merges_errors), MEMBER(NUMBER, time),
+};
+static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
+
+/* ---------------------------------------------------------------- directories */
+
+static bool exists(const char *dir, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_numbered(path, dir, RUNDIR_STEP, number, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+}
+
+/* The numbers have no gaps, so a binary search finds their end without a listing. */
+static uint64_t first_unused(const char *dir)
+{
+    uint64_t used = 0;
+    uint64_t unused = 1;
+
+    while (unused < UINT32_MAX && exists(dir, unused)) {
+        used = unused;
+        unused *= 2;
+    }
+    while (unused - used > 1) {
+        const uint64_t middle = used + ((unused - used) / 2);
+
+        *(exists(dir, middle) ? &used : &unused) = middle;
+    }
+    return unused;
+}
+
+cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *error)
+{
+    char steps[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t next = first_unused(dir);
+
+    (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
+    if (next == 1) {
+        if (mkdir(steps, 0777) != 0 && errno != EEXIST) {
+            return cairn_fail_errno(error, errno, steps, "create the directory");
+        }
+        const cairn_status status = cairn_sync_directory(dir, error);
+        if (status != CAIRN_OK) {
+            return status;
+        }
+    }
+    for (;; next++) {
+        (void)cairn_rundir_numbered(path, dir, RUNDIR_STEP, next, NULL);
+        if (mkdir(path, 0777) == 0) {
+            break;
+        }
+        if (errno != EEXIST) {
+            return cairn_fail_errno(error, errno, path, "create the directory");
+        }
+    }
+    *number = next;
+    return cairn_sync_directory(steps, error);
+}
+
+bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+{
+    char real[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t found = 0;
+
+    if (realpath(step, real) == NULL || !cairn_rundir_match(cairn_path_base(real), RUNDIR_STEP, &found) ||
+        !cairn_rundir_match(cairn_path_base(cairn_path_parent(path, real)), RUNDIR_STEPS, NULL)) {
+        return false;
+    }
+    (void)cairn_path_parent(dir, path);
+    *number = found;
+    return true;
+}
+
+/* ---------------------------------------------------------------- the request */
+
+cairn_status cairn_step_request_write(const char *step, const cairn_step_request *request, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_REQUEST, 0, NULL);
+    const cairn_status status = cairn_command_file_write(path, &layout, request, error);
+    return status == CAIRN_OK ? cairn_sync_directory(step, error) : status;
+}
+
+cairn_status cairn_step_request_read(const char *step, cairn_step_request *request, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    *request = (cairn_step_request){0};
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_REQUEST, 0, NULL);
+    const cairn_status status = cairn_command_file_read(path, &layout, request, error);
+    if (status == CAIRN_OK && (request->launcher == NULL || request->arguments.count == 0 || request->workdir == NULL ||
+                               request->workdir[0] != '/')) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: launcher, arguments or workdir is missing or wrong", path);
+    }
+    return status;
+}
+
+void cairn_step_request_free(cairn_step_request *request)
+{
+    cairn_command_file_free(&layout, request);
+    *request = (cairn_step_request){0};
+}
+
+/* ---------------------------------------------------------------- the result */
+
+cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[RESULT_BYTES];
+    const int length = snprintf(line, sizeof line, RESULT_PREFIX "%d status %d\n", RESULT_FORMAT, status & UINT8_MAX);
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_RESULT, 0, NULL);
+    return cairn_replace_file(path, line, (size_t)length, error);
+}
+
+cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[RESULT_BYTES];
+    const char *at = line;
+    uint32_t format = 0;
+    uint32_t value = 0;
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_RESULT, 0, NULL);
+    if (cairn_file_read_start(path, line, sizeof line) < 0) {
+        return cairn_fail_errno(error, errno, path, "read");
+    }
+    if (cairn_format_check(path, cairn_format_after(line, RESULT_PREFIX), RESULT_FORMAT, error) != CAIRN_OK) {
+        return CAIRN_E_VERSION;
+    }
+    if (!cairn_take_text(&at, RESULT_PREFIX) || !cairn_take_u32(&at, &format) || !cairn_take_text(&at, " status ") ||
+        !cairn_take_u32(&at, &value) || value > UINT8_MAX || *at != '\n') {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not the result of a step", path);
+    }
+    *status = (int)value;
+    return CAIRN_OK;
+}
