@@ -4,6 +4,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/client/run_steps.h"
 #include "foundation/os/time.h"
 
 #include <unistd.h>
@@ -17,8 +18,9 @@ typedef struct status_settings {
 } status_settings;
 
 static const cairn_usage_row rows[] = {
-    USAGE_BOOL("all", 'a', status_settings, all,
-               "list every failure, and describe each of several runs in full; with --stacks, print every line"),
+    USAGE_BOOL(
+        "all", 'a', status_settings, all,
+        "list every failure and step, and describe each of several runs in full; with --stacks, print every line"),
     USAGE_BOOL("json", 'j', status_settings, json, "print a JSON object; for several runs, an array of them"),
     USAGE_BOOL("watch", 'w', status_settings, watch,
                "keep the report up to date until no run is running; with --json, print a line each time"),
@@ -114,6 +116,21 @@ static void print_text(const cli_run *runs, size_t count, bool is_full, cairn_pa
     }
 }
 
+static cairn_status read_run(cli_run *run, bool is_full)
+{
+    const unsigned flags = RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS;
+    cairn_status status = cairn_run_status_read(run->dir, flags, &run->status, &run->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = cairn_run_steps_read(&run->status, flags, is_full ? SIZE_MAX : CAIRN_RUN_STEPS_LISTED, &run->error);
+    if (status != CAIRN_OK) {
+        cairn_run_status_free(&run->status);
+    }
+    return status;
+}
+
 /* Reads all runs before it clears a terminal. Returns the exit status. */
 static int show(cli_run *runs, size_t count, const status_settings *settings, bool *is_running)
 {
@@ -122,8 +139,7 @@ static int show(cli_run *runs, size_t count, const status_settings *settings, bo
 
     *is_running = false;
     for (size_t i = 0; i < count; i++) {
-        runs[i].error.status = cairn_run_status_read(runs[i].dir, RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS,
-                                                     &runs[i].status, &runs[i].error);
+        runs[i].error.status = read_run(&runs[i], settings->all);
         *is_running = *is_running || (runs[i].error.status == CAIRN_OK && runs[i].status.state == RUN_RUNNING);
     }
     if (settings->json) {

@@ -1,6 +1,7 @@
 /* `cairn status --stacks`: what each rank of a running job is doing. */
 #include "command/cli/common.h"
 #include "command/cli/status.h"
+#include "command/client/run_steps.h"
 #include "command/client/stacks.h"
 #include "command/diagnosis/diagnosis.h"
 
@@ -24,7 +25,7 @@ static size_t count_activity(const json_t *ranks, const char *activity)
     return count;
 }
 
-int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool is_full)
+static int show_stacks(const char *dir, double timeout, bool is_json, bool is_full)
 {
     json_t *picture = NULL;
     cairn_error error;
@@ -61,4 +62,23 @@ int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool 
     }
     json_decref(picture);
     return CAIRN_EXIT_OK;
+}
+
+/* The ranks of a job script are those of its running step. */
+int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool is_full)
+{
+    cairn_run_status run;
+
+    if (cairn_run_status_read(dir, 0, &run, NULL) != CAIRN_OK) {
+        return show_stacks(dir, timeout, is_json, is_full);
+    }
+    const bool has_steps = run.state == RUN_RUNNING && cairn_run_steps_read(&run, 0, 0, NULL) == CAIRN_OK;
+    const size_t count = has_steps ? run.script.count : 0;
+    const int exit_status =
+        count > 1 ? cairn_cli_usage_error("status", "%zu steps are running: give the directory of one, such as %s",
+                                          count, run.script.of[0].dir)
+                  : show_stacks(count == 1 ? run.script.of[0].dir : dir, timeout, is_json, is_full);
+
+    cairn_run_status_free(&run);
+    return exit_status;
 }

@@ -1,5 +1,6 @@
 #include "command/cli/status.h"
 
+#include "command/client/run_steps.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
@@ -12,6 +13,7 @@
 #define FAILURES_LISTED 10
 #define TEXT_BYTES      64
 #define LABEL           "  %-13s "
+#define STEP_INDENT     "                                 "
 
 /* A temporary buffer for the functions that return their text. */
 #define TEXT ((char[TEXT_BYTES]){0})
@@ -75,28 +77,33 @@ static void print_headline(const cairn_run_status *s, cairn_pack *out)
     }
 }
 
-static void print_command(const cairn_run_status *s, cairn_pack *out)
+static void print_words(const char *const *words, size_t count, cairn_pack *out)
 {
     char word[CAIRN_PATH_BYTES];
 
-    if (s->record == NULL) {
-        return;
-    }
-    cairn_pack_printf(out, LABEL, "program");
-    for (uint32_t i = 0; i < s->record->argument_count; i++) {
-        (void)cairn_shell_quote(word, sizeof word, s->record->arguments[i]);
+    for (size_t i = 0; i < count; i++) {
+        (void)cairn_shell_quote(word, sizeof word, words[i]);
         for (char *c = word; *c != '\0'; c++) {
             *c = (unsigned char)*c < ' ' ? '?' : *c;
         }
         cairn_pack_printf(out, "%s%s", i > 0 ? " " : "", word);
     }
+}
+
+static void print_command(const cairn_run_status *s, cairn_pack *out)
+{
+    if (s->record == NULL) {
+        return;
+    }
+    cairn_pack_printf(out, LABEL, "program");
+    print_words((const char *const *)s->record->arguments, s->record->argument_count, out);
     cairn_pack_printf(out, "%s\n", s->record->transparent > 0 ? " (transparent)" : "");
 }
 
 static void print_progress(const cairn_run_status *s, cairn_pack *out)
 {
     if (s->total == 0 && s->steps == 0) {
-        if (s->state == RUN_RUNNING && s->phase != RUN_PHASE_STARTING) {
+        if (s->state == RUN_RUNNING && s->phase != RUN_PHASE_STARTING && s->script.total == 0) {
             cairn_pack_printf(out, LABEL "not reported by the program\n", "progress");
         }
         return;
@@ -116,7 +123,7 @@ static void print_progress(const cairn_run_status *s, cairn_pack *out)
 
 static void print_ranks(const cairn_run_status *s, cairn_pack *out)
 {
-    if (s->ranks > 0) {
+    if (s->ranks > 0 && s->script.total == 0) {
         cairn_pack_printf(out, LABEL "%" PRIu64, "ranks", s->ranks);
         if (s->spares > 0) {
             cairn_pack_printf(out, " and %" PRIu64 " spare%s", s->spares, cairn_plural(s->spares));
@@ -219,12 +226,14 @@ static void print_failure(const cairn_run_failure *failure, cairn_pack *out)
     cairn_pack_printf(out, "\n");
 }
 
-static void print_failures(const cairn_run_account *account, bool is_full, cairn_pack *out)
+static void print_failures(const cairn_run_status *s, bool is_full, cairn_pack *out)
 {
+    const cairn_run_account *const account = &s->account;
     const size_t count = account->failure_count;
     const size_t first = is_full || count <= FAILURES_LISTED ? 0 : count - FAILURES_LISTED;
 
     cairn_pack_printf(out, count > 0 ? LABEL "%zu" : LABEL "none", "failures", count);
+    cairn_pack_printf(out, "%s", s->script.total > 0 ? " of the script itself" : "");
     if (first > 0) {
         cairn_pack_printf(out, ", one in %s; these are the last %d, and --all lists the others",
                           duration(TEXT, account->total / (double)count), FAILURES_LISTED);
@@ -232,6 +241,49 @@ static void print_failures(const cairn_run_account *account, bool is_full, cairn
     cairn_pack_printf(out, "\n");
     for (size_t i = first; i < count; i++) {
         print_failure(&account->failures[i], out);
+    }
+}
+
+static void print_step(const cairn_run_step *step, bool is_full, cairn_pack *out)
+{
+    const cairn_run_status *const s = &step->status;
+    const size_t failures = s->account.failure_count;
+    const bool has_phase = s->phase != RUN_PHASE_NONE && s->phase != RUN_PHASE_COMPUTING;
+
+    cairn_pack_printf(out, "%6" PRIu64 "  %-10s  %11s  ", step->number,
+                      has_phase ? cairn_run_phase_names[s->phase] : cairn_run_state_names[s->state],
+                      s->events.count > 0 ? duration(TEXT, s->account.total) : "-");
+    print_words((const char *const *)step->command.items, step->command.count, out);
+    cairn_pack_printf(out, "\n");
+    if (s->exit_status > 0) {
+        cairn_pack_printf(out, STEP_INDENT "exit status %d\n", s->exit_status);
+    } else if (s->exit_status < 0 && s->ranks > 0) {
+        cairn_pack_printf(out, STEP_INDENT "%" PRIu64 " rank%s%s%s; snapshot ", s->ranks, cairn_plural(s->ranks),
+                          s->host_names != NULL ? " on " : "", s->host_names != NULL ? s->host_names : "");
+        print_snapshot(&s->snapshot, s->now, out);
+        cairn_pack_printf(out, "\n");
+    }
+    if (failures > 0) {
+        const char *const cause = s->account.failures[failures - 1].event->text;
+
+        cairn_pack_printf(out, STEP_INDENT "%zu failure%s, %s of work lost%s%s\n", failures, cairn_plural(failures),
+                          duration(TEXT, s->account.lost),
+                          is_full || cause == NULL ? "" : "; last: ", is_full || cause == NULL ? "" : cause);
+    }
+    for (size_t i = 0; is_full && i < failures; i++) {
+        print_failure(&s->account.failures[i], out);
+    }
+}
+
+static void print_steps(const cairn_run_steps *steps, bool is_full, cairn_pack *out)
+{
+    if (steps->total == 0) {
+        return;
+    }
+    cairn_pack_printf(out, LABEL "%zu, of which %zu %s ended%s\n", "steps", steps->total, steps->ended,
+                      steps->ended == 1 ? "has" : "have", steps->count < steps->total ? "; --all lists them all" : "");
+    for (size_t i = 0; i < steps->count; i++) {
+        print_step(&steps->of[i], is_full, out);
     }
 }
 
@@ -250,8 +302,9 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
     if (status->events.count > 0) {
         print_origin(status, out);
         print_times(status, out);
-        print_failures(&status->account, is_full, out);
+        print_failures(status, is_full, out);
     }
+    print_steps(&status->script, is_full, out);
     if (status->note[0] != '\0') {
         cairn_pack_printf(out, LABEL "%s\n", "note", status->note);
     }
@@ -279,7 +332,7 @@ static void print_row(const cairn_run_status *s, int width, cairn_pack *out)
                       number_if(TEXT, s->ranks > 0, s->ranks),
                       number_if(TEXT, s->snapshot.number > 0, s->snapshot.number),
                       s->snapshot.time > 0 ? duration(TEXT, s->now - s->snapshot.time) : "-",
-                      number_if(TEXT, s->events.count > 0, account->failure_count),
+                      number_if(TEXT, s->events.count > 0, cairn_run_failure_count(s)),
                       account->availability >= 0 ? percent(TEXT, account->availability, 1) : "-");
 }
 

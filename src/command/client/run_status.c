@@ -375,12 +375,26 @@ cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_st
     return CAIRN_OK;
 }
 
-void cairn_run_status_free(cairn_run_status *status)
+static void free_records(cairn_run_status *status)
 {
     cairn_run_account_free(&status->account);
     cairn_run_events_free(&status->events);
     cairn_run_record_free(status->record);
     status->record = NULL;
+}
+
+void cairn_run_status_free(cairn_run_status *status)
+{
+    for (size_t i = 0; i < status->script.count; i++) {
+        cairn_run_step *const step = &status->script.of[i];
+
+        free_records(&step->status);
+        cairn_strings_free(&step->command);
+        free(step->dir);
+    }
+    free(status->script.of);
+    status->script = (cairn_run_steps){0};
+    free_records(status);
 }
 
 const char *cairn_run_status_resume_command(char text[CAIRN_RUN_COMMAND_BYTES], const cairn_run_status *status)

@@ -22,11 +22,14 @@
  *                  recovery: "relaunch", "in_place", "survived" or "none"
  *   seconds        {total?, idle?, computing?, paused?, lost?, overhead?}, as in run_account.h
  *   availability?  from 0 to 1
+ *   steps          of a job script: {total, ended, listed[]}. A listed one is {number, command[],
+ *                  state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?, failures[]}
  *   resume?        the command that resumes it */
 #ifndef CAIRN_CLIENT_RUN_STATUS_H
 #define CAIRN_CLIENT_RUN_STATUS_H
 
 #include "command/client/run_account.h"
+#include "foundation/base/string_list.h"
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/state.h"
 
@@ -47,6 +50,13 @@ typedef struct cairn_run_snapshot {
     cairn_run_level level;
     double time; /* of its commit; 0: unknown */
 } cairn_run_snapshot;
+
+/* Those of a job script; run_steps.h reads them. */
+typedef struct cairn_run_steps {
+    struct cairn_run_step *of; /* the listed ones, oldest first */
+    size_t count;
+    size_t total, ended;
+} cairn_run_steps;
 
 /* Zero, NULL and "" stand for "none" or "not known". */
 typedef struct cairn_run_status {
@@ -73,7 +83,15 @@ typedef struct cairn_run_status {
     const char *host_names; /* the first few */
     cairn_run_snapshot snapshot, shared_snapshot;
     bool is_resumable;
+    cairn_run_steps script;
 } cairn_run_status;
+
+typedef struct cairn_run_step {
+    uint64_t number;
+    char *dir;
+    cairn_strings command;   /* as the script has called it */
+    cairn_run_status status; /* its exit status is the script's result, once there is one */
+} cairn_run_step;
 
 enum {
     /* Where locks do not reach other hosts, watches a silent supervisor's lease for up to 3 s.

@@ -118,6 +118,34 @@ static json_t *seconds_json(const cairn_run_status *s)
                      real_if(is_divided, a->overhead));
 }
 
+static json_t *step_json(const cairn_run_step *step)
+{
+    const cairn_run_status *const s = &step->status;
+    json_t *const command = json_array();
+
+    for (size_t i = 0; i < step->command.count; i++) {
+        (void)json_array_append_new(command, string_of(step->command.items[i]));
+    }
+    return json_pack(
+        "{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "number", positive(step->number), "command", command,
+        "state", cairn_run_state_names[s->state], "phase", optional_text(cairn_run_phase_names[s->phase]),
+        "exit_status", integer_if(s->exit_status >= 0, (uint64_t)s->exit_status), "started",
+        cairn_run_time_json(s->started), "seconds", real_if(s->events.count > 0, s->account.total), "ranks",
+        positive(s->ranks), "snapshot", s->exit_status < 0 ? snapshot_json(&s->snapshot, s->now) : json_null(),
+        "failures", failures_json(&s->account));
+}
+
+static json_t *steps_json(const cairn_run_steps *steps)
+{
+    json_t *const listed = json_array();
+
+    for (size_t i = 0; i < steps->count; i++) {
+        (void)json_array_append_new(listed, step_json(&steps->of[i]));
+    }
+    return json_pack("{s:o, s:o, s:o}", "total", integer_if(true, steps->total), "ended",
+                     integer_if(true, steps->ended), "listed", listed);
+}
+
 json_t *cairn_run_status_json(const cairn_run_status *status)
 {
     const cairn_run_record *const record = status->record;
@@ -154,6 +182,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"failures", failures_json(account)},
         {"seconds", seconds_json(status)},
         {"availability", real_if(true, account->availability)},
+        {"steps", steps_json(&status->script)},
         {"resume", optional_text(status->is_resumable ? cairn_run_status_resume_command(resume, status) : NULL)},
     };
     json_t *const object = json_object();

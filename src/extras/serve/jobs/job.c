@@ -141,6 +141,8 @@ static cairn_status read_rest(serve_job *job, bool begun, job_detail detail, cai
     if (status != CAIRN_OK) {
         job->status = (cairn_run_status){
             .dir = job->dir, .state = RUN_STOPPED, .exit_status = -1, .account.availability = CAIRN_RUN_UNKNOWN};
+    } else { /* without memory, fewer steps are listed */
+        (void)cairn_run_steps_read(&job->status, 0, CAIRN_RUN_STEPS_LISTED, NULL);
     }
     job->active = job->active || job->status.state == RUN_RUNNING;
     job->done = job->status.done;

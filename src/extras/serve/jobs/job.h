@@ -3,7 +3,7 @@
 #ifndef CAIRN_SERVE_JOBS_JOB_H
 #define CAIRN_SERVE_JOBS_JOB_H
 
-#include "command/client/run_status.h"
+#include "command/client/run_steps.h"
 #include "extras/serve/http/conditional.h"
 #include "extras/serve/http/content.h"
 #include "extras/serve/http/response.h"

@@ -72,6 +72,15 @@ static void hide_paths_in(const serve_server *server, json_t *string)
     free(text);
 }
 
+static void hide_paths_in_failures(const serve_server *server, const json_t *owner)
+{
+    const json_t *const failures = json_object_get(owner, "failures");
+
+    for (size_t i = 0; i < json_array_size(failures); i++) {
+        hide_paths_in(server, json_object_get(json_array_get(failures, i), "cause"));
+    }
+}
+
 static json_t *job_json(const serve_server *server, const serve_job *job)
 {
     const cairn_run_status *const status = &job->status;
@@ -83,7 +92,7 @@ static json_t *job_json(const serve_server *server, const serve_job *job)
         "{s:s, s:s, s:o, s:i, s:o, s:o, s:I}", "id", job->id, "state", serve_job_state_names[job->state], "started",
         start_time_json(server, job), "launches", job->record == NULL ? 0 : (int)job->record->launches, "arguments",
         arguments_json(server, job->record), "directory", cairn_json_text(short_dir(path, server, job)), "failures",
-        (json_int_t)status->account.failure_count);
+        (json_int_t)cairn_run_failure_count(status));
 
     if (job->total > 0) { /* an integer, so that the list's ETag seldom changes */
         const double percent = 100.0 * (double)job->done / (double)job->total;
@@ -146,7 +155,7 @@ void serve_summary_get(serve_request *r)
     cairn_run_status status = job->status;
     status.dir = short_dir(path, r->server, job);
     json_t *value = cairn_run_status_json(&status);
-    const json_t *failures = json_object_get(value, "failures");
+    const json_t *steps = json_object_get(json_object_get(value, "steps"), "listed");
     const char *resume = serve_json_get_string(value, "resume");
 
     (void)json_object_set_new(value, "command", arguments_json(r->server, job->record));
@@ -156,8 +165,14 @@ void serve_summary_get(serve_request *r)
     hide_paths_in(r->server, json_object_get(value, "reason"));
     hide_paths_in(r->server, json_object_get(value, "warning"));
     hide_paths_in(r->server, json_object_get(value, "note"));
-    for (size_t i = 0; i < json_array_size(failures); i++) {
-        hide_paths_in(r->server, json_object_get(json_array_get(failures, i), "cause"));
+    hide_paths_in_failures(r->server, value);
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *const command = json_object_get(json_array_get(steps, i), "command");
+
+        hide_paths_in_failures(r->server, json_array_get(steps, i));
+        for (size_t k = 0; k < json_array_size(command); k++) {
+            hide_paths_in(r->server, json_array_get(command, k));
+        }
     }
     serve_respond_tagged_json(r, value);
 }

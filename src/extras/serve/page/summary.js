@@ -1,5 +1,6 @@
 // How a job is doing: the facts of `cairn status`.
 import { duration, make, progressBar, time } from './make.js';
+import { stepTable } from './steps.js';
 
 /** @typedef {import('./make.js').Child} Child */
 
@@ -39,7 +40,9 @@ function newestSnapshot(snapshot) {
 
 /** @type {import('./main.js').Viewer} */
 export function show(summary) {
-    const { progress, seconds, availability, snapshots, hosts } = summary;
+    const { progress, seconds, availability, snapshots, hosts, steps } = summary;
+    const failures = [summary, ...steps.listed].flatMap((part) => part.failures);
+    const lost = steps.total > 0 ? failures.reduce((sum, one) => sum + one.seconds_lost, 0) : seconds.lost;
     const hasTimes = seconds.total !== null;
     const reason = summary.reason && `${summary.state === 'failed' ? 'Failed' : 'Stopped'}: ${summary.reason}`;
     return [
@@ -69,8 +72,8 @@ export function show(summary) {
             ),
             fact(
                 'Failures',
-                hasTimes ? summary.failures.length : null,
-                seconds.lost > 0 && `${duration(seconds.lost)} of work lost`,
+                hasTimes ? failures.length : null,
+                lost > 0 && `${duration(lost)} of work lost`,
             ),
             fact(
                 'Ranks',
@@ -80,6 +83,7 @@ export function show(summary) {
                     .join(', '),
             ),
         ),
+        steps.total > 0 && stepTable(steps),
         summary.note && make('p', { class: 'remark', 'data-key': 'note' }, `Note: ${summary.note}`),
         summary.resume &&
             make(
