@@ -31,39 +31,11 @@ small_operations_round() {
     rm "$work/case/old/"{log,blocks}
 }
 
-# foam_file PATH CLASS: standard input is the rest.
-foam_file() {
-    mkdir -p "$work/cavity/${1%/*}"
-    { echo "FoamFile { version 2.0; format ascii; class $2; object ${1##*/}; }" && cat; } >"$work/cavity/$1"
-}
-
 # A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older
 # one.
 write_cavity() {
-    foam_file system/blockMeshDict dictionary <<<'scale 0.1; edges ();
-        vertices ((0 0 0) (1 0 0) (1 1 0) (0 1 0) (0 0 .1) (1 0 .1) (1 1 .1) (0 1 .1));
-        blocks (hex (0 1 2 3 4 5 6 7) (60 60 1) simpleGrading (1 1 1));
-        boundary (lid { type wall; faces ((3 7 6 2)); } walls { type wall; faces ((0 4 7 3) (2 6 5 1) (1 5 4 0)); }
-            sides { type empty; faces ((0 3 2 1) (4 5 6 7)); });'
-    foam_file system/controlDict dictionary <<<'application icoFoam; startFrom startTime; startTime 0;
-        stopAt endTime; endTime 0.04; deltaT 0.0005; writeControl timeStep; writeInterval 1; purgeWrite 10;
-        writeFormat ascii; writePrecision 15; writeCompression off; timeFormat general; timePrecision 6;
-        runTimeModifiable true;'
-    foam_file system/fvSchemes dictionary <<<'ddtSchemes { default Euler; } gradSchemes { default Gauss linear; }
-        divSchemes { default none; div(phi,U) Gauss linear; } laplacianSchemes { default Gauss linear orthogonal; }
-        interpolationSchemes { default linear; } snGradSchemes { default orthogonal; }'
-    foam_file system/fvSolution dictionary <<<'solvers {
-        p { solver PCG; preconditioner DIC; tolerance 1e-6; relTol 0.05; }
-        pFinal { solver PCG; preconditioner DIC; tolerance 1e-6; relTol 0; }
-        U { solver smoothSolver; smoother symGaussSeidel; tolerance 1e-5; relTol 0; } }
-        PISO { nCorrectors 2; nNonOrthogonalCorrectors 0; pRefCell 0; pRefValue 0; }'
-    foam_file system/decomposeParDict dictionary <<<'numberOfSubdomains 2; method simple;
-        simpleCoeffs { n (2 1 1); delta 0.001; }'
-    foam_file constant/transportProperties dictionary <<<'nu 0.01;'
-    foam_file 0/U volVectorField <<<'dimensions [0 1 -1 0 0 0 0]; internalField uniform (0 0 0);
-        boundaryField { lid { type fixedValue; value uniform (1 0 0); } walls { type noSlip; } sides { type empty; } }'
-    foam_file 0/p volScalarField <<<'dimensions [0 2 -2 0 0 0 0]; internalField uniform 0;
-        boundaryField { lid { type zeroGradient; } walls { type zeroGradient; } sides { type empty; } }'
+    cp -r "$top/tests/sites/job_scripts/cavity" "$work/cavity"
+    sed -i 's/writeInterval 10; purgeWrite 4/writeInterval 1; purgeWrite 10/' "$work/cavity/system/controlDict"
     quietly blockMesh -case "$work/cavity"
     quietly decomposePar -case "$work/cavity"
 }
