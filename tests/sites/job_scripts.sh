@@ -88,6 +88,20 @@ preemption() {
     await 60 "a preemption" for_all has_restarted 1 || report
 }
 
+power_off() {
+    local all
+    cut_off "$1"
+    mapfile -t all < <(below "${host_of[$1]}")
+    kill -KILL "${all[@]}" 2>/dev/null
+}
+
+power_on() {
+    on "$1" find "$room/local" /dev/shm -mindepth 1 -delete
+    heal "$1"
+    start_munge "$1"
+    start_daemon "$1"
+}
+
 # A host of the first job loses its power, and later comes back with empty local disks.
 lost_node() {
     local hosts host
@@ -143,5 +157,4 @@ for subject in "${subjects[@]}"; do
 done
 await 300 "the plain jobs" for_all is_over || report
 for_all compare
-[ "$failures" -eq 0 ] || [ -z "${KEEP-}" ] || cp -a "$room" "$KEEP"
 report
