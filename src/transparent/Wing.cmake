@@ -53,6 +53,11 @@ cairn_without_sanitizers(cairn_guard)
 target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)
 
+add_library(cairn_serial_mpi MODULE transparent/serial/serial.c)
+cairn_without_sanitizers(cairn_serial_mpi)
+target_link_libraries(cairn_serial_mpi PRIVATE ${CMAKE_DL_LIBS})
+cairn_tool(cairn_serial_mpi cairn-serial)
+
 add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)

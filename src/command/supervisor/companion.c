@@ -99,6 +99,14 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     (void)cairn_path_join(library, cairn_path_parent(tools, program->companion), MPI_LIBRARY);
     const cairn_inspection found = inspect(executable, library);
     program->may_be_serial = !found.uses_mpi;
+    if (options->script) { /* its commands keep their own MPI */
+        program->kind = CAIRN_PROGRAM_TRANSPARENT;
+        return found.is_static && !cairn_is_launcher_name(name)
+                   ? cairn_fail(error, CAIRN_E_INVALID,
+                                "--script: %s is linked statically, so it cannot be saved, nor its launchers be seen",
+                                name)
+                   : CAIRN_OK;
+    }
     if (found.uses_cairn) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",

@@ -99,11 +99,14 @@ cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cai
 {
     char remedy[64] = "without --transparent";
 
-    if (record->transparent == (options->transparent ? options->ranks : 0)) {
+    if (record->transparent == (options->transparent ? options->ranks : 0) && record->script == options->script) {
         return CAIRN_OK;
     }
-    if (record->transparent > 0) {
-        (void)snprintf(remedy, sizeof remedy, "with --transparent -n %u", record->transparent);
+    if (record->script) {
+        (void)snprintf(remedy, sizeof remedy, "as a job script (--script)");
+    } else if (record->transparent > 0) {
+        (void)snprintf(remedy, sizeof remedy, "with --transparent -n %u%s", record->transparent,
+                       options->script ? ", without --script" : "");
     }
     return cairn_fail(error, CAIRN_E_STATE,
                       "%s holds an unfinished run that was started %s: resume it in the same way, use another --dir, "

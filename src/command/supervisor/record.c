@@ -90,6 +90,7 @@ static cairn_status replace_record(cairn_run *run, const cairn_identity *identit
     (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
     run->record->previous = kept;
     run->record->transparent = run->options->transparent ? run->options->ranks : 0;
+    run->record->script = run->options->script;
     return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 

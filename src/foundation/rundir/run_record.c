@@ -114,6 +114,7 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: transparent is not a number of ranks", path);
     }
     record->transparent = (uint32_t)json_integer_value(transparent);
+    record->script = json_is_true(json_object_get(root, "script"));
     if (!json_is_string(run) || json_string_length(run) != CAIRN_RUN_BYTES - 1 ||
         strspn(json_string_value(run), "0123456789abcdef") != CAIRN_RUN_BYTES - 1) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: run is not 16 hex digits", path);
@@ -220,6 +221,9 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     }
     if (root != NULL && record->transparent > 0) {
         good = good && json_object_set_new(root, "transparent", json_integer(record->transparent)) == 0;
+    }
+    if (root != NULL && record->script) {
+        good = good && json_object_set_new(root, "script", json_true()) == 0;
     }
     good = good && root != NULL && put_history(root, record) && put_digest(root, "input", record->input) &&
            put_digest(root, "program", record->program);

@@ -2,9 +2,9 @@
  *
  *   {"format":1, "run":"0123456789abcdef", "finished":false, "launches":1, "arguments":["scan",...]}
  *
- * The members "local", "input", "program", "previous", "from" and "back" are optional. A string
- * that is not UTF-8 is stored as the array of its bytes. Only a record with the member "transparent"
- * has format 2, so that earlier releases refuse it and still read the others. */
+ * The members "local", "input", "program", "previous", "from", "back" and "script" are optional. A
+ * string that is not UTF-8 is stored as the array of its bytes. Only a record with the member
+ * "transparent" has format 2, so that earlier releases refuse it and still read the others. */
 #ifndef CAIRN_RUNDIR_RUN_RECORD_H
 #define CAIRN_RUNDIR_RUN_RECORD_H
 
@@ -39,6 +39,7 @@ typedef struct cairn_run_record {
     char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": unknown */
     uint64_t previous;           /* the last snapshot of the previous, finished run, which is kept; 0: none */
     uint32_t transparent;        /* the number of ranks of a run with --transparent; 0: it is another run */
+    bool script;                 /* its one rank is a job script */
     char *from;                  /* owned; the DIR with whose snapshot the run began, or NULL */
     uint64_t from_snapshot;
     cairn_run_back back;

@@ -6,6 +6,7 @@
  *   crash.c      whether a crash repeats an earlier one
  *   fence.c      the tree of this rank's previous companion is gone
  *   obstacles.c  reporting what keeps snapshots from being taken
+ *   script.c     the start and the end of a job script
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   hold.c       when the program resumes after its cut
@@ -48,6 +49,7 @@ typedef struct program {
     cairn_tree *tree;             /* NULL: it has no processes */
     cairn_tree_externals streams; /* of the tree */
     bool has_exited;              /* its first process has */
+    double exited_at;             /* when that was first seen, in a script; 0: it was not */
     int child_signal;             /* of the last crash of another of its processes; 0: none */
     double missed_at;             /* when its MPI process was found gone without a trace; 0: it was not */
     /* Its age is the time that it has run for in the history that was not rolled back. */
@@ -97,6 +99,7 @@ typedef struct companion {
     bool has_run;           /* a program was started or restored here */
     bool is_replacement;    /* it has taken over a rank, and not yet restored its program */
     bool has_signal_filter; /* the batch system's signals reach every process of the job */
+    bool is_script;         /* the program is a job script (script.h) */
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */
     unsigned long timer_slack;      /* likewise */

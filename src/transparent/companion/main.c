@@ -254,6 +254,7 @@ static companion *new_companion(char **command)
     c->argv = (const char *const *)command;
     c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
     c->has_signal_filter = cairn_config_is_set(CONFIG_TERM);
+    c->is_script = cairn_config_is_set(CONFIG_SCRIPT_COMMAND);
     return c;
 }
 

@@ -8,6 +8,7 @@
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "transparent/companion/script.h"
 
 #include <math.h>
 #include <signal.h>
@@ -98,6 +99,9 @@ cairn_status program_check(companion *c, cairn_error *error)
 
 static cairn_status start(companion *c, const cairn_tree_options *options, cairn_error *error)
 {
+    if (c->is_script) {
+        return script_start(c, options, error);
+    }
     char **environment = cairn_relay_environment(c->relay, c->environment, c->tools);
 
     if (environment == NULL) {
@@ -119,6 +123,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     c->committed_age_ms = c->saved.age_ms;
     own->state = c->saved.state;
     own->has_exited = own->state != PROGRAM_RUNS;
+    own->exited_at = 0;
     own->child_signal = 0;
     own->missed_at = 0;
     own->frozen_samples = 0;
@@ -284,6 +289,13 @@ static bool may_have_obeyed(const companion *c)
     return c->has_signal_filter && (cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2));
 }
 
+static program_state refused(program *own)
+{
+    own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE};
+    (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
+    return PROGRAM_FAILED;
+}
+
 static program_state judge(companion *c)
 {
     program *const own = &c->program;
@@ -297,9 +309,7 @@ static program_state judge(companion *c)
     const cairn_relay_report report = cairn_relay_get_report(c->relay);
 
     if (cairn_tree_refusal(own->tree) != NULL) { /* at once: a script may ignore the exit status */
-        own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE};
-        (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
-        return PROGRAM_FAILED;
+        return refused(own);
     }
     if (cairn_tree_has_library_failed(own->tree) && (own->has_exited || report.phase == CAIRN_RELAY_ABORTED)) {
         own->failure = (cairn_ending){.status = CAIRN_EXIT_FAILURE};
@@ -329,12 +339,48 @@ static program_state judge(companion *c)
     return report.phase == CAIRN_RELAY_NO_MPI ? PROGRAM_DONE_WITHOUT_MPI : PROGRAM_DONE;
 }
 
+/* How a command has ended is for the script to see, unless it was killed from outside. */
+static program_state judge_script(companion *c)
+{
+    program *const own = &c->program;
+    cairn_tree_death death;
+    int wait_status = 0;
+
+    own->has_exited = cairn_tree_has_ended(own->tree, &wait_status);
+    while (own->exited_at <= 0 && cairn_tree_take_death(own->tree, &death)) {
+        if (death.is_by_cut || !crash_is_signal(death.signal)) {
+            return killed(own, death.is_by_cut ? SIGKILL : death.signal);
+        }
+    }
+    if (cairn_tree_refusal(own->tree) != NULL) {
+        return refused(own);
+    }
+    if (!own->has_exited) {
+        return PROGRAM_RUNS;
+    }
+    const int signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
+    const int exit_status = signal != 0 ? SIGNAL_STATUS + signal : WEXITSTATUS(wait_status);
+
+    if (signal != 0 && !cairn_tree_has_sent(own->tree, signal)) {
+        return killed(own, signal);
+    }
+    if (script_end_leftovers(c)) {
+        return PROGRAM_LINGERS;
+    }
+    if (exit_status == 0) {
+        return PROGRAM_DONE_WITHOUT_MPI;
+    }
+    own->failure = (cairn_ending){.status = exit_status, .is_own = true};
+    (void)snprintf(own->failure.text, sizeof own->failure.text, "the script ended with exit status %d", exit_status);
+    return PROGRAM_FAILED;
+}
+
 program_state program_observe(companion *c)
 {
     program *const own = &c->program;
 
     if (own->tree != NULL && (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS)) {
-        own->state = judge(c);
+        own->state = c->is_script ? judge_script(c) : judge(c);
     }
     return own->state;
 }

@@ -328,6 +328,11 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
     return true;
 }
 
+bool cairn_tree_has_sent(const cairn_tree *tree, int signal)
+{
+    return (cairn_tree_control_sent_to(tree->control, tree->control->program) & cairn_sent_bit(signal)) != 0;
+}
+
 bool cairn_tree_has_library_failed(const cairn_tree *tree)
 {
     return tree->control->has_library_failed;

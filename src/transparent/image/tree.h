@@ -119,6 +119,8 @@ void cairn_tree_files_free(cairn_tree_files *files);
 int cairn_tree_descriptor(const cairn_tree *tree);
 /* If the program has ended, sets its status as waitpid does. */
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
+/* Whether a process of the tree has sent this signal to the program, or to a group. */
+bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
 bool cairn_tree_has_library_failed(const cairn_tree *tree);
 /* The text that one has given to cairn_agent_note_refusal, or NULL. */

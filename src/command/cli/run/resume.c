@@ -102,7 +102,7 @@ static cairn_status use_record(resumption *r, cairn_error *error)
         cairn_strings_add(&r->stored.job, "%s", r->record->arguments[i]);
     }
     if (r->record->transparent > 0) {
-        cairn_strings_add(&r->stored.options, "transparent");
+        cairn_strings_add(&r->stored.options, r->record->script ? "script" : "transparent");
     }
     (void)cairn_rundir_path(path, r->dir, RUNDIR_RECORD, NULL);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);

@@ -1,8 +1,9 @@
 /* `cairn run`: checks and completes the settings, and calls the supervisor. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/detect.h"
 #include "command/cli/run/remember.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/script/launcher.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
 #include "foundation/base/array.h"
@@ -29,7 +30,7 @@ typedef struct command_line {
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_origin origin;
-    bool implies_undo_files;
+    bool implies_undo_files, implies_script;
 } command_line;
 
 static bool is_one_of(const char *word, const char *const *words)
@@ -52,9 +53,7 @@ static int resolve_job(command_line *line)
         return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
     }
     options->resume_arguments = (const char *const *)line->resume_arguments;
-    if (is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))) {
-        return REFUSE("the job has an argument ':', which mpirun takes for the start of another program");
-    }
+    options->transparent = options->transparent || options->script;
     if (settings->mpi != NULL) {
         options->preload = strcmp(settings->mpi, "auto") == 0  ? CAIRN_PRELOAD_AUTO
                            : strcmp(settings->mpi, "yes") == 0 ? CAIRN_PRELOAD_YES
@@ -70,7 +69,8 @@ static int resolve_dir(command_line *line)
     const char *const given = options->dir != NULL ? options->dir : named_after_job;
     cairn_error error;
 
-    (void)cairn_path_format(named_after_job, NULL, "cairn-%s", cairn_path_base(options->job[0]));
+    (void)cairn_path_format(named_after_job, NULL, "cairn-%s",
+                            options->transparent ? run_name_of(options->job) : cairn_path_base(options->job[0]));
     if (given[0] == '\0') {
         return REFUSE("--dir '': the name is empty");
     }
@@ -80,6 +80,44 @@ static int resolve_dir(command_line *line)
     options->dir = line->dir;
     return strlen(line->dir) + DIR_HEADROOM > sizeof line->dir ? REFUSE("--dir %s: the path is too long", given)
                                                                : CONTINUE;
+}
+
+/* A run that has snapshots keeps its mode, whatever has become of its script's text. */
+static bool is_script(const cairn_run_options *options)
+{
+    cairn_run_record *record = NULL;
+    const bool continues = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+                           record->transparent > 0 && (!record->finished || options->back_to > 0) &&
+                           cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
+                           (record->script || cairn_restart_point_of(options->dir, record->run).may_exist);
+    const bool found = continues ? record->script : run_is_script(options->job);
+
+    cairn_run_record_free(record);
+    return found;
+}
+
+static int resolve_script(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (options->script && options->ranks > 1) {
+        return REFUSE("-n %u does not work with --script: the script runs once, and its mpirun or srun has the number "
+                      "of ranks",
+                      options->ranks);
+    }
+    line->implies_script =
+        options->transparent && !options->script && options->step == 0 && options->ranks <= 1 && is_script(options);
+    options->script = options->script || line->implies_script;
+    if (options->script) {
+        options->ranks = 1;
+        return CONTINUE;
+    }
+    if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->transparent) {
+        return REFUSE("-n %u would start %s that many times: leave -n to it", options->ranks, options->job[0]);
+    }
+    return is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))
+               ? REFUSE("the job has an argument ':', which mpirun takes for the start of another program")
+               : CONTINUE;
 }
 
 static int resolve_from(command_line *line)
@@ -194,7 +232,7 @@ static int check_snapshots(command_line *line)
     if (has_copies && !cairn_copies_kind(options->copies, &group_size)) {
         return REFUSE("--copies %s: must be partner, xor, xor=G (2 to 16) or none", options->copies);
     }
-    if (has_copies && (!options->in_place || options->ranks < 2)) {
+    if (has_copies && (!options->in_place || (options->ranks < 2 && !options->script))) {
         return REFUSE("--copies %s needs --spares and at least two ranks", options->copies);
     }
     if (options->final_snapshot && options->no_copy) {
@@ -318,7 +356,7 @@ static int check_others(command_line *line)
     if (options->trace_size > 0 && !options->trace && !cairn_config_is_set(CONFIG_TRACE)) {
         return REFUSE("--trace-size is for --trace");
     }
-    for (uint32_t i = 0; i < options->kill_count; i++) {
+    for (uint32_t i = 0; i < options->kill_count && !options->script; i++) { /* a script passes them to its steps */
         if (options->kills[i].rank >= options->ranks) {
             return REFUSE("--kill: there is no rank %u; the ranks are 0 to %u", options->kills[i].rank,
                           options->ranks - 1);
@@ -344,14 +382,17 @@ static int describe(command_line *line)
     if (line->implies_undo_files) {
         cairn_strings_add(&line->invocation.options, "undo-files");
     }
+    if (line->implies_script) {
+        cairn_strings_add(&line->invocation.options, "script");
+    }
     return CONTINUE;
 }
 
 int run_start(const run_settings *settings)
 {
     static int (*const steps[])(command_line *) = {
-        resolve_job,     resolve_dir,       resolve_from,     follow_origin, resolve_launcher,
-        check_snapshots, check_transparent, check_undo_files, check_others,  describe};
+        resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin, resolve_launcher,
+        check_snapshots, check_transparent, check_undo_files, check_others,   describe};
     command_line line = {.settings = *settings};
     int status = CONTINUE;
 
@@ -359,7 +400,10 @@ int run_start(const run_settings *settings)
         status = steps[i](&line);
     }
     if (status == CONTINUE) {
-        status = cairn_supervise(&line.settings.run);
+        const cairn_run_options *const of_run = &line.settings.run;
+        const cairn_run_options options = of_run->script ? cairn_script_options(of_run) : *of_run;
+
+        status = cairn_supervise(&options);
     }
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);

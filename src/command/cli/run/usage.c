@@ -40,6 +40,9 @@ static const cairn_usage_row rows[] = {
     USAGE_HELP('h'),
 
     USAGE_HEADING("Starting and resuming"),
+    FLAG("script", script,
+         "like --transparent, for a job script: it runs once, and each mpirun or srun in it is a step with snapshots "
+         "of its own. --transparent chooses this if the job's text calls a launcher or has #SBATCH lines"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
     FLAG("ignore-cpu-features", ignore_cpu_features,

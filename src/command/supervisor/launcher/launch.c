@@ -30,7 +30,9 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
         cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
     }
     cairn_command_add(command, CAIRN_ARGV(plan->program->path));
-    cairn_command_add(command, plan->arguments);
+    if (!options->script) { /* its arguments are in CONFIG_SCRIPT_COMMAND */
+        cairn_command_add(command, plan->arguments);
+    }
 }
 
 static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)

@@ -114,6 +114,13 @@ bool cairn_is_interpreted(const char *executable)
     return found;
 }
 
+bool cairn_is_launcher_name(const char *name)
+{
+    return cairn_starts_with(name, "mpirun.") || cairn_starts_with(name, "mpiexec.") || strcmp(name, "mpirun") == 0 ||
+           strcmp(name, "mpiexec") == 0 || strcmp(name, "orterun") == 0 || strcmp(name, "prterun") == 0 ||
+           strcmp(name, "srun") == 0;
+}
+
 /* ---------------------------------------------------------------- diagnosis */
 
 /* Suggests a job in `directory` whose name is close to `name`, unless there is a hint already. */

@@ -43,6 +43,9 @@ const char *cairn_program_behind_env(const cairn_program *program, const char *c
  * one. */
 bool cairn_is_interpreted(const char *executable);
 
+/* Whether a command of this name, without a directory, is mpirun, srun or one of their kind. */
+bool cairn_is_launcher_name(const char *name);
+
 /* Whether the launcher's ranks are jobs of libcairn, and not of MPI. */
 static inline bool cairn_program_is_native(const cairn_program *program)
 {

@@ -1,0 +1,189 @@
+#include "command/supervisor/launcher/script/launcher.h"
+
+#include "command/supervisor/launcher/openmpi.h"
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "protocols/snapshot/interval.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* CONFIG_SCRIPT_COMMAND. It has no name, since the environment may hold secrets. */
+static int command_file = -1;
+
+/* ---------------------------------------------------------------- the script's command */
+
+static bool has_name(const char *variable, const char *name)
+{
+    return cairn_starts_with(variable, name) && variable[strlen(name)] == '=';
+}
+
+/* With these, a command that is linked with libcairn would join the run, or stop at the end of an
+ * earlier allocation. */
+static bool is_withheld(const char *variable)
+{
+    static const char *const names[] = {
+#define SETTING(id, name, type, help)
+#define INTERNAL(id, name, type) name,
+#define CLIENT(id, name, type)
+#include "foundation/rundir/config.def"
+#undef SETTING
+#undef INTERNAL
+#undef CLIENT
+    };
+    bool found =
+        has_name(variable, cairn_config_name(CONFIG_DIR)) || has_name(variable, cairn_config_name(CONFIG_END_TIME));
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
+        found = found || has_name(variable, names[i]);
+    }
+    return found;
+}
+
+static void pack_word(cairn_pack *words, const char *word)
+{
+    cairn_pack_bytes(words, word, strlen(word) + 1);
+}
+
+/* The command bypasses mpirun, which would add variables, and split the arguments at ":". */
+static cairn_status write_command(const cairn_run_options *options, const cairn_program *program, cairn_error *error)
+{
+    /* Only a process with the agent replaces a launcher by its stand-in. */
+    const bool is_launcher = cairn_is_launcher_name(cairn_path_base(program->path));
+    cairn_pack words = {0};
+    size_t count = 0;
+
+    while (options->job[count] != NULL) {
+        count++;
+    }
+    cairn_pack_printf(&words, "%zu", count + is_launcher);
+    cairn_pack_u8(&words, 0);
+    if (is_launcher) {
+        pack_word(&words, "/usr/bin/env");
+    }
+    for (size_t i = 0; i < count; i++) {
+        pack_word(&words, i == 0 ? program->path : options->job[i]);
+    }
+    for (char **variable = environ; *variable != NULL; variable++) {
+        if (!is_withheld(*variable)) {
+            pack_word(&words, *variable);
+        }
+    }
+    cairn_close(&command_file);
+    errno = ENOMEM;
+    const bool is_written = cairn_pack_ok(&words) && (command_file = memfd_create("cairn-script", MFD_CLOEXEC)) >= 0 &&
+                            cairn_write_all(command_file, words.data, words.bytes);
+    const cairn_status status = is_written ? CAIRN_OK : cairn_fail_errno(error, errno, "the script's command", "store");
+
+    free(words.data);
+    return status;
+}
+
+static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
+                          cairn_error *error)
+{
+    const cairn_status status = cairn_mpirun.probe(options, program, traits, error);
+
+    traits->is_local = true;
+    traits->follows_hostfile = false;
+    return status == CAIRN_OK ? write_command(options, program, error) : status;
+}
+
+/* ---------------------------------------------------------------- mpirun's command */
+
+/* The parameters that begin with mca_ tell Open MPI where it is installed. */
+static bool is_for_steps(const char *variable)
+{
+    static const char *const prefixes[] = {"SLURM_",          "PBS_",  "LSB_",      "LSF_",      "PE_HOSTFILE=",
+                                           "SGE_ROOT=",       "FLUX_", "OMPI_MCA_", "PRTE_MCA_", "PMIX_MCA_",
+                                           "OMPI_COMM_WORLD_"};
+    bool found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
+        found = found || cairn_starts_with(variable, prefixes[i]);
+    }
+    return found && strstr(variable, "_MCA_mca_base_component_path=") == NULL &&
+           !has_name(variable, "SLURM_JOB_END_TIME");
+}
+
+/* Steps rely on the script's snapshots, so these are always in DIR. */
+static void set_storage(const cairn_run_options *options, cairn_command *command)
+{
+    const char *const interval = options->interval != NULL ? options->interval : cairn_config_text(CONFIG_INTERVAL);
+    cairn_intervals levels;
+
+    cairn_command_unsetenv(command, cairn_config_name(CONFIG_LOCAL));
+    cairn_command_unsetenv(command, cairn_config_name(CONFIG_COPIES));
+    if (interval != NULL && cairn_intervals_parse(interval, &levels) && (levels.local >= 0 || levels.memory >= 0)) {
+        const double seconds = levels.shared >= 0 ? levels.shared : levels.flush;
+
+        cairn_command_setenv(command, cairn_config_name(CONFIG_INTERVAL),
+                             levels.shared_auto ? "auto"
+                             : seconds >= 0     ? "%.15g"
+                                                : "off",
+                             seconds);
+    }
+}
+
+static void set_environment(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char text[CAIRN_PATH_BYTES];
+
+    for (char **variable = environ; *variable != NULL; variable++) {
+        if (is_for_steps(*variable)) {
+            (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(*variable, "="), *variable);
+            cairn_command_unsetenv(command, text);
+        }
+    }
+    set_storage(plan->options, command);
+    cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "%s",
+                         cairn_proc_path(text, getpid(), "fd/%d", command_file));
+    cairn_command_setenv(command, cairn_config_name(CONFIG_NO_TERMINAL), "%d", !isatty(STDOUT_FILENO));
+}
+
+static void add_parameter(const cairn_openmpi *openmpi, const char *name, const char *value, cairn_command *command)
+{
+    if (name != NULL && value != NULL) {
+        cairn_command_add(command, CAIRN_ARGV(openmpi->launcher_option, name, value));
+    }
+}
+
+static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
+{
+    const cairn_openmpi *const openmpi = plan->traits->openmpi;
+
+    set_environment(plan, command);
+    if (geteuid() == 0) {
+        cairn_command_add(command, CAIRN_ARGV("--allow-run-as-root"));
+    }
+    cairn_command_add(command,
+                      CAIRN_ARGV("-n", "1", "--bind-to", "none", "--mca", "pml", "ob1", "--mca", "btl", "self"));
+    cairn_command_add(command, openmpi->raw_output);
+    add_parameter(openmpi, openmpi->default_hostfile, "none", command);
+    add_parameter(openmpi, openmpi->kill_timeout, "0", command);
+    add_parameter(openmpi, "plm", openmpi->local_plm, command);
+    add_parameter(openmpi, openmpi->session_directory, scratch->session.lock >= 0 ? scratch->session.path : NULL,
+                  command);
+}
+
+static const cairn_launcher launcher = {.name = "mpirun", .forwards_input = true, .probe = probe, .build = build};
+
+cairn_run_options cairn_script_options(const cairn_run_options *of_run)
+{
+    cairn_run_options own = *of_run;
+
+    own.launcher = &launcher;
+    own.launcher_arguments = NULL;
+    own.container = NULL;
+    own.hostfile = NULL;
+    own.local = NULL;
+    own.copies = NULL;
+    own.in_place = false;
+    own.spares = 0;
+    return own;
+}

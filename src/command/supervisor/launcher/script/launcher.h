@@ -1,0 +1,12 @@
+/* The launch of a job script. Its one rank runs on this host and is not bound, and its mpirun knows
+ * neither the allocation nor the user's parameters of Open MPI: those are for the steps. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_LAUNCHER_H
+#define CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_LAUNCHER_H
+
+#include "command/supervisor/launcher/launcher.h"
+
+/* The options of the script's own rank, from those of the whole run. DIR remembers the latter for
+ * the steps. The result shares their storage. */
+cairn_run_options cairn_script_options(const cairn_run_options *of_run);
+
+#endif

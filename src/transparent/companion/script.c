@@ -1,0 +1,126 @@
+#include "transparent/companion/script.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
+#include "foundation/os/pid_handle.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PRELOAD "LD_PRELOAD="
+#define LIBRARY "libcairn-serial.so"
+
+#define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */
+#define FILTER_SECONDS   30.0 /* for the rest of its input */
+
+/* ---------------------------------------------------------------- the start */
+
+/* `words` has a place for every string of `text`, and three more. It gets the arguments, NULL, the
+ * environment and NULL. Returns the environment. */
+static const char **split(const char *text, size_t bytes, const char *tools, const char **words, cairn_pack *preload)
+{
+    const size_t arguments = cairn_leading_u64(text, 0);
+    size_t count = 0;
+
+    cairn_pack_printf(preload, PRELOAD);
+    for (const char *at = text + strlen(text) + 1; at < text + bytes; at += strlen(at) + 1) {
+        if (count < arguments || !cairn_starts_with(at, PRELOAD)) {
+            words[count + (count >= arguments)] = at;
+            count++;
+        } else if (at[strlen(PRELOAD)] != '\0') {
+            cairn_pack_printf(preload, "%s:", at + strlen(PRELOAD));
+        }
+    }
+    cairn_pack_printf(preload, "%s/" LIBRARY, tools);
+    words[count + 1] = cairn_pack_string(preload);
+    return count >= arguments && arguments > 0 && cairn_pack_ok(preload) ? words + arguments + 1 : NULL;
+}
+
+cairn_status script_start(companion *c, const cairn_tree_options *options, cairn_error *error)
+{
+    cairn_pack preload = {0};
+    char *text = NULL;
+    size_t bytes = 0;
+    size_t count = 0;
+    cairn_status status = cairn_file_read(cairn_config_text(CONFIG_SCRIPT_COMMAND), SIZE_MAX / 2, &text, &bytes, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < bytes; i++) {
+        count += text[i] == '\0';
+    }
+    const char **const words = (const char **)calloc(count + 3, sizeof *words);
+    const char **const environment = words != NULL ? split(text, bytes, c->tools, words, &preload) : NULL;
+
+    status = environment != NULL ? cairn_tree_start(&c->program.tree, options, words, environment, error)
+                                 : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the script's command");
+    free((void *)words);
+    free(preload.data);
+    free(text);
+    return status;
+}
+
+/* ---------------------------------------------------------------- the end */
+
+/* Whether its standard input is a pipe within the script, as that of the tee in `exec > >(tee log)`. */
+static bool is_filter(const companion *c, pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat input;
+    struct stat of_run;
+
+    return stat(cairn_proc_path(path, pid, "fd/0"), &input) == 0 && S_ISFIFO(input.st_mode) &&
+           (fstat(c->program.streams.items[STDIN_FILENO].fd, &of_run) != 0 || of_run.st_ino != input.st_ino ||
+            of_run.st_dev != input.st_dev);
+}
+
+static void warn_of_filter(companion *c, const char *name)
+{
+    char text[WARNING_BYTES];
+
+    (void)snprintf(text, sizeof text,
+                   "warning: %s, which reads from a pipe, was killed %.0f s after the script had ended, so its output "
+                   "may be incomplete. To let it finish, wait for it in the script",
+                   name, FILTER_SECONDS);
+    obstacles_warn(c, text);
+}
+
+bool script_end_leftovers(companion *c)
+{
+    program *const own = &c->program;
+    const double now = cairn_monotonic();
+    size_t count = 0;
+    pid_t *const pids = cairn_descendants(cairn_tree_keeper(own->tree), &count);
+    bool is_any_left = false;
+
+    own->exited_at = own->exited_at > 0 ? own->exited_at : now;
+    for (size_t i = 0; i < count; i++) {
+        char name[32];
+        char path[CAIRN_PATH_BYTES];
+        cairn_pid_handle handle;
+
+        /* In a namespace the tree has a second keeper. */
+        if (cairn_proc_has_ended(pids[i]) ||
+            !cairn_file_read_line(cairn_proc_path(path, pids[i], "comm"), name, sizeof name) ||
+            strcmp(name, "cairn-keeper") == 0 || !cairn_pid_open(&handle, pids[i])) {
+            continue;
+        }
+        if (!is_filter(c, pids[i]) && now > own->exited_at + LEFTOVER_SECONDS) {
+            (void)cairn_pid_signal(&handle, SIGKILL);
+        }
+        if (now <= own->exited_at + FILTER_SECONDS) {
+            is_any_left = true;
+        } else if (is_filter(c, pids[i])) {
+            warn_of_filter(c, name);
+        }
+        cairn_pid_close(&handle);
+    }
+    free(pids);
+    return is_any_left;
+}

@@ -1,0 +1,14 @@
+/* What differs when the program is a job script. */
+#ifndef CAIRN_COMPANION_SCRIPT_H
+#define CAIRN_COMPANION_SCRIPT_H
+
+#include "transparent/companion/companion.h"
+
+/* Starts the script with the command and the environment that the supervisor has. */
+cairn_status script_start(companion *c, const cairn_tree_options *options, cairn_error *error);
+
+/* The script has exited. Ends the processes that it has left, as a batch system does, but lets
+ * those that read from a pipe pass their input on. Returns whether any is left. */
+bool script_end_leftovers(companion *c);
+
+#endif
