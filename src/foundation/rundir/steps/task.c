@@ -1,0 +1,149 @@
+#include "foundation/rundir/steps/task.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/resource.h>
+
+#define FORMAT         1
+#define HEADER_BYTES   8
+#define OFFSET_BYTES   UINT64_C(8)
+#define TASK_BYTES_MAX (UINT64_C(1) << 28)
+
+void cairn_task_add(cairn_task *task, cairn_task_field field, const char *format, ...)
+{
+    cairn_pack text = {0};
+    va_list arguments;
+
+    cairn_pack_u8(&text, (uint8_t)field);
+    va_start(arguments, format);
+    cairn_pack_vprintf(&text, format, arguments);
+    va_end(arguments);
+    cairn_strings_take(task, &text);
+}
+
+const char *cairn_task_get(const cairn_task *task, cairn_task_field field)
+{
+    for (size_t i = 0; i < task->count; i++) {
+        if (task->items[i][0] == (char)field) {
+            return task->items[i] + 1;
+        }
+    }
+    return NULL;
+}
+
+void cairn_task_list(const cairn_task *task, cairn_task_field field, cairn_strings *values)
+{
+    for (size_t i = 0; i < task->count; i++) {
+        if (task->items[i][0] == (char)field) {
+            cairn_strings_add(values, "%s", task->items[i] + 1);
+        }
+    }
+}
+
+const char *cairn_task_getenv(const cairn_task *task, const char *name)
+{
+    for (size_t i = 0; i < task->count; i++) {
+        const char *at = task->items[i] + 1;
+
+        if (task->items[i][0] == TASK_VARIABLE && cairn_take_text(&at, name) && cairn_take_text(&at, "=")) {
+            return at;
+        }
+    }
+    return NULL;
+}
+
+void cairn_tasks_pack(cairn_pack *pack, const cairn_task *tasks, uint32_t count)
+{
+    uint64_t offset = HEADER_BYTES + (OFFSET_BYTES * (count + UINT64_C(1)));
+
+    cairn_pack_u32(pack, FORMAT);
+    cairn_pack_u32(pack, count);
+    for (uint32_t i = 0; i < count; i++) {
+        cairn_pack_u64(pack, offset);
+        pack->failed = pack->failed || tasks[i].has_failed;
+        for (size_t k = 0; k < tasks[i].count; k++) {
+            offset += strlen(tasks[i].items[k]) + 1;
+        }
+    }
+    cairn_pack_u64(pack, offset);
+    for (uint32_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < tasks[i].count; k++) {
+            cairn_pack_bytes(pack, tasks[i].items[k], strlen(tasks[i].items[k]) + 1);
+        }
+    }
+}
+
+cairn_status cairn_tasks_write(const char *path, const cairn_task *tasks, uint32_t count, cairn_error *error)
+{
+    cairn_pack pack = {0};
+
+    cairn_tasks_pack(&pack, tasks, count);
+    const cairn_status status = cairn_pack_ok(&pack) ? cairn_replace_file(path, pack.data, pack.bytes, error)
+                                                     : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
+    free(pack.data);
+    return status;
+}
+
+/* Sets where a task lies in the file. Returns false if the file is damaged or has no such task. */
+static bool locate(int fd, uint32_t index, uint32_t *count, uint64_t *start, uint64_t *bytes)
+{
+    uint8_t data[HEADER_BYTES + (2 * OFFSET_BYTES)];
+    cairn_unpack unpack = {.data = data, .bytes = sizeof data};
+
+    if (cairn_pread_all(fd, data, HEADER_BYTES, 0) != HEADER_BYTES ||
+        cairn_pread_all(fd, data + HEADER_BYTES, 2 * OFFSET_BYTES, HEADER_BYTES + (OFFSET_BYTES * index)) !=
+            (ssize_t)(2 * OFFSET_BYTES) ||
+        cairn_unpack_u32(&unpack) != FORMAT) {
+        return false;
+    }
+    *count = cairn_unpack_u32(&unpack);
+    *start = cairn_unpack_u64(&unpack);
+    *bytes = cairn_unpack_u64(&unpack) - *start;
+    return index < *count && *bytes < TASK_BYTES_MAX;
+}
+
+cairn_status cairn_task_read(const char *path, uint32_t index, cairn_task *task, uint32_t *count, cairn_error *error)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint32_t all = 0;
+    uint64_t start = 0;
+    uint64_t bytes = 0;
+
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "open");
+    }
+    const bool is_located = locate(fd, index, &all, &start, &bytes);
+    char *const text = is_located ? calloc(bytes + 1, 1) : NULL;
+    const cairn_status status = text != NULL ? cairn_read_at(fd, text, bytes, start, path, error)
+                                : is_located
+                                    ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path)
+                                    : cairn_fail(error, CAIRN_E_CORRUPT, "%s: is damaged, or of a later release", path);
+
+    for (size_t at = 0; text != NULL && status == CAIRN_OK && at < bytes; at += strlen(text + at) + 1) {
+        cairn_strings_add(task, "%s", text + at);
+    }
+    if (count != NULL && status == CAIRN_OK) {
+        *count = all;
+    }
+    free(text);
+    cairn_close(&fd);
+    return status == CAIRN_OK && task->has_failed ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path) : status;
+}
+
+void cairn_task_set_limit(const char *limit)
+{
+    struct rlimit now;
+    uint32_t resource;
+    uint64_t soft;
+
+    if (cairn_take_u32(&limit, &resource) && cairn_take_text(&limit, "=") && cairn_take_u64(&limit, &soft) &&
+        getrlimit(resource, &now) == 0) {
+        now.rlim_cur = soft < now.rlim_max ? soft : now.rlim_max;
+        (void)setrlimit(resource, &now);
+    }
+}

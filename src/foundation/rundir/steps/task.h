@@ -1,0 +1,63 @@
+/* A task is one rank of a step, as the script's launcher would have started it: where, with which
+ * environment, and with which program. RUNDIR_TASK_TABLE has those of a step.
+ *
+ * A task is a list of strings, each a field's letter and its value. A file of tasks has the format's
+ * number (u32), their count (u32), the offsets of all tasks and of the end (u64), and then the
+ * strings, each with a NUL. So a rank reads only its own. */
+#ifndef CAIRN_RUNDIR_STEPS_TASK_H
+#define CAIRN_RUNDIR_STEPS_TASK_H
+
+#include "foundation/base/string_list.h"
+
+#define CAIRN_TASK_TOOL   "cairn-task" /* src/transparent/task */
+#define CAIRN_TASK_NOTICE "cairn-task has reported; tasks: "
+
+typedef enum cairn_task_field {
+    /* Reported by the tool, which the launcher has started in place of the program. */
+    TASK_HOST = 'h',
+    TASK_CPUS = 'c', /* their numbers, each followed by a comma */
+    TASK_WORKDIR = 'd',
+    TASK_UMASK = 'u',
+    TASK_LIMIT = 'l',    /* repeated: "RESOURCE=SOFT", as in a request */
+    TASK_VARIABLE = 'e', /* repeated */
+    TASK_PROGRAM = 'p',  /* its index on the command line */
+    TASK_FOUND = 'f',    /* the path of the executable; absent if there is none */
+
+    /* Added by the supervisor. */
+    TASK_NODE = 'n',         /* the launcher's name of the host */
+    TASK_ARGUMENT = 'a',     /* repeated, from argv[0] on */
+    TASK_SEARCH = 's',       /* directories that are searched for the program before PATH */
+    TASK_OWN_VARIABLE = 'E', /* repeated: one of Cairn's, which the companion would remove */
+    TASK_INPUT = '0',        /* a file in place of standard input */
+    TASK_OUTPUT = '1',       /* only in the first task: the same for the output of all, */
+    TASK_ERRORS = '2',
+    TASK_OUTPUT_LABEL = 'o', /* and what precedes each line */
+    TASK_ERRORS_LABEL = 'r',
+    TASK_MERGES = 'm',     /* present if standard error goes to standard output */
+    TASK_TIME_LIMIT = 't', /* "SECONDS STATUS": after so long the step ends with that status */
+    TASK_ENDS_ALONE = 'k'  /* present if its own failure leaves the other tasks running */
+} cairn_task_field;
+
+typedef cairn_strings cairn_task;
+
+void cairn_task_add(cairn_task *task, cairn_task_field field, const char *format, ...) CAIRN_PRINTF(3, 4);
+/* The first value of a field, or NULL. */
+const char *cairn_task_get(const cairn_task *task, cairn_task_field field);
+/* Appends all values of a field. */
+void cairn_task_list(const cairn_task *task, cairn_task_field field, cairn_strings *values);
+/* The value of one of its variables, or NULL. */
+const char *cairn_task_getenv(const cairn_task *task, const char *name);
+
+/* The contents of a file of tasks. */
+void cairn_tasks_pack(cairn_pack *pack, const cairn_task *tasks, uint32_t count);
+/* Replaces the file durably. */
+cairn_status cairn_tasks_write(const char *path, const cairn_task *tasks, uint32_t count, cairn_error *error);
+/* Appends the strings of one task. `count`, the number of all tasks, may be NULL.
+ * CAIRN_E_NOT_FOUND: there is no such file. */
+cairn_status cairn_task_read(const char *path, uint32_t index, cairn_task *task, uint32_t *count, cairn_error *error);
+
+/* Sets the soft limit that a TASK_LIMIT describes, as far as the hard one allows. It is
+ * async-signal-safe. */
+void cairn_task_set_limit(const char *limit);
+
+#endif
