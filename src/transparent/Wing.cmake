@@ -58,6 +58,13 @@ cairn_without_sanitizers(cairn_serial_mpi)
 target_link_libraries(cairn_serial_mpi PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_serial_mpi cairn-serial)
 
+# The agent preloads itself into it.
+file(GLOB standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
+add_executable(cairn_standin ${standin_files})
+target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
+target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_standin cairn-standin)
+
 add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)

@@ -95,11 +95,12 @@ typedef struct hold {
 typedef struct companion {
     cairn_process *process;
     uint32_t rank, count;
-    uint32_t incarnation;   /* in which the program was last started or restored */
-    bool has_run;           /* a program was started or restored here */
-    bool is_replacement;    /* it has taken over a rank, and not yet restored its program */
-    bool has_signal_filter; /* the batch system's signals reach every process of the job */
-    bool is_script;         /* the program is a job script (script.h) */
+    uint32_t incarnation;              /* in which the program was last started or restored */
+    bool has_run;                      /* a program was started or restored here */
+    bool is_replacement;               /* it has taken over a rank, and not yet restored its program */
+    bool has_signal_filter;            /* the batch system's signals reach every process of the job */
+    bool is_script;                    /* the program is a job script (script.h) */
+    char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */
     unsigned long timer_slack;      /* likewise */

@@ -1,6 +1,7 @@
 /* The companion from its start to its exit. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
@@ -43,6 +44,9 @@ static cairn_status find_directories(companion *c, char journal[CAIRN_PATH_BYTES
         return cairn_fail(error, CAIRN_E_IO, "the path of cairn-companion is unknown: is /proc mounted?");
     }
     (void)cairn_path_parent(c->tools, self);
+    if (c->is_script && realpath(p->dir, c->script_dir) == NULL) {
+        return cairn_fail_errno(error, errno, p->dir, "find its path");
+    }
     const cairn_status status = cairn_rundir_of_run(c->mapped, p->dir, p->run, RUNDIR_MAPPED, error);
     return status == CAIRN_OK ? cairn_rundir_of_run(journal, p->dir, p->run, RUNDIR_JOURNAL, error) : status;
 }
@@ -81,6 +85,14 @@ static bool is_of_job(void *context, pid_t process)
 static bool is_restored(void *context, const char *path)
 {
     return cairn_journal_restores(((companion *)context)->journal, path);
+}
+
+/* The stand-ins for launchers work in DIR, and their steps do not roll back with the script. */
+static bool is_exempt(void *context, const char *path)
+{
+    const companion *const c = context;
+
+    return c->is_script && cairn_rundir_owns(c->script_dir, path);
 }
 
 static cairn_status open_parts(companion *c, cairn_error *error)
@@ -122,6 +134,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .clock = cairn_relay_clock(c->relay),
         .maximum = maximum,
         .warn = warn,
+        .is_exempt = is_exempt,
         .is_of_job = is_of_job,
         .saves_temporary = true,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),

@@ -80,6 +80,8 @@ static cairn_tree_options options_of(companion *c)
     return (cairn_tree_options){.tools = c->tools,
                                 .files = c->mapped,
                                 .has_signal_filter = c->has_signal_filter,
+                                .script_dir = c->is_script ? c->script_dir : NULL,
+                                .is_step = cairn_config_is_set(CONFIG_STEP),
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
@@ -291,7 +293,7 @@ static bool may_have_obeyed(const companion *c)
 
 static program_state refused(program *own)
 {
-    own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE};
+    own->failure = (cairn_ending){.status = cairn_tree_refusal_status(own->tree)};
     (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
     return PROGRAM_FAILED;
 }

@@ -175,6 +175,11 @@ typedef struct cairn_tree_control {
         char text[500];
     } refusal; /* cairn_agent_note_refusal */
     cairn_tree_control_residency residency;
+    int32_t refusal_status; /* cairn_agent_end_run; 0: CAIRN_EXIT_USAGE */
+    struct {
+        char dir[4096]; /* "": the program is none */
+        int32_t is_step;
+    } script; /* as in cairn_tree_options */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -78,6 +78,9 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     tree->control->owner = getpid();
     tree->control->has_signal_filter = options->has_signal_filter;
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
+    (void)snprintf(tree->control->script.dir, sizeof tree->control->script.dir, "%s",
+                   options->script_dir != NULL ? options->script_dir : "");
+    tree->control->script.is_step = options->is_step;
     for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
         tree->control->externals[i].id = options->externals.items[i].id;
         tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
@@ -341,6 +344,11 @@ bool cairn_tree_has_library_failed(const cairn_tree *tree)
 const char *cairn_tree_refusal(const cairn_tree *tree)
 {
     return tree->control->refusal.is_complete ? tree->control->refusal.text : NULL;
+}
+
+int cairn_tree_refusal_status(const cairn_tree *tree)
+{
+    return tree->control->refusal_status != 0 ? tree->control->refusal_status : CAIRN_EXIT_USAGE;
 }
 
 pid_t cairn_tree_pid(const cairn_tree *tree)

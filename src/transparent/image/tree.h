@@ -51,6 +51,10 @@ typedef struct cairn_tree_options {
     /* The processes drop SIGTERM, SIGUSR1 and SIGUSR2 unless the tree or its owner has sent them. A
      * batch system sends these to every process of a job, and the owner is to answer them. */
     bool has_signal_filter;
+    /* The real path of DIR if the program is a job script, whose launchers become steps. With NULL
+     * they are refused, and `is_step` chooses the message. */
+    const char *script_dir;
+    bool is_step;
 
     /* These are for a restore. */
     bool translates_ids; /* it gets no PID namespace, even if the host allows one */
@@ -125,6 +129,8 @@ bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
 bool cairn_tree_has_library_failed(const cairn_tree *tree);
 /* The text that one has given to cairn_agent_note_refusal, or NULL. */
 const char *cairn_tree_refusal(const cairn_tree *tree);
+/* The exit status that goes with that text. */
+int cairn_tree_refusal_status(const cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

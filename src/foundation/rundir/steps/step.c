@@ -9,10 +9,15 @@
 #include "foundation/rundir/requests/command_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define MARK_PREFIX   "cairn-step-"
 #define RESULT_PREFIX "cairn-result "
 #define RESULT_FORMAT 1
 #define RESULT_BYTES  64
@@ -125,6 +130,62 @@ void cairn_step_request_free(cairn_step_request *request)
 {
     cairn_command_file_free(&layout, request);
     *request = (cairn_step_request){0};
+}
+
+/* ---------------------------------------------------------------- while it runs */
+
+cairn_status cairn_step_mark(uint64_t number, cairn_error *error)
+{
+    char name[CAIRN_RUNDIR_NAME_BYTES];
+
+    (void)snprintf(name, sizeof name, MARK_PREFIX "%" PRIu64, number);
+    return memfd_create(name, MFD_CLOEXEC) >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, name, "create a memfd");
+}
+
+bool cairn_step_mark_match(const char *link, uint64_t *number)
+{
+    return cairn_take_text(&link, "/memfd:" MARK_PREFIX) && cairn_take_u64(&link, number);
+}
+
+cairn_status cairn_step_signal_write(const char *step, uint64_t index, int signal, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[16];
+    const int length = snprintf(line, sizeof line, "%d\n", signal);
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_SIGNAL, index, NULL);
+    return cairn_replace_file(path, line, (size_t)length, error);
+}
+
+cairn_status cairn_step_signal_read(const char *step, uint64_t index, int *signal, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[16];
+    uint32_t value = 0;
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_SIGNAL, index, NULL);
+    if (!cairn_file_read_line(path, line, sizeof line)) {
+        return cairn_fail_errno(error, errno, path, "read");
+    }
+    if (!cairn_parse_u32(line, 1, NSIG - 1, &value)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not the number of a signal", path);
+    }
+    *signal = (int)value;
+    return CAIRN_OK;
+}
+
+cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_INPUT_WANTED, 0, NULL);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "create");
+    }
+    const cairn_status status = taken > 0 ? cairn_write_at(fd, "", 1, taken - 1, path, error) : CAIRN_OK;
+    cairn_close(&fd);
+    return status;
 }
 
 /* ---------------------------------------------------------------- the result */

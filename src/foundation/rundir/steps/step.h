@@ -35,6 +35,20 @@ cairn_status cairn_step_request_write(const char *step, const cairn_step_request
 cairn_status cairn_step_request_read(const char *step, cairn_step_request *request, cairn_error *error);
 void cairn_step_request_free(cairn_step_request *request);
 
+/* Marks this process as the step's stand-in, by a descriptor that restores keep. */
+cairn_status cairn_step_mark(uint64_t number, cairn_error *error);
+/* Whether a link in /proc/PID/fd is such a mark, and then of which step. */
+bool cairn_step_mark_match(const char *link, uint64_t *number);
+
+/* The script's signals to the launcher. `index` counts from 1. A signal is durable. */
+cairn_status cairn_step_signal_write(const char *step, uint64_t index, int signal, cairn_error *error);
+/* CAIRN_E_NOT_FOUND: there are not so many yet. */
+cairn_status cairn_step_signal_read(const char *step, uint64_t index, int *signal, cairn_error *error);
+
+/* The step reads standard input, and has taken that many bytes. Before the first call the stand-in
+ * consumes none, and then it stays a few MiB ahead. */
+cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error *error);
+
 /* The result is the launcher's exit status. Before it is written, the step's files and output must
  * be complete and durable; afterwards the step is never run again. */
 cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error);

@@ -6,6 +6,8 @@
 #ifndef CAIRN_IMAGE_AGENT_AGENT_H
 #define CAIRN_IMAGE_AGENT_AGENT_H
 
+#include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -29,6 +31,12 @@ int cairn_agent_open_external(uint64_t id);
 void cairn_agent_note_failure(void);
 /* Tells the owner why the program must not run under Cairn. The first text counts. */
 void cairn_agent_note_refusal(const char *text);
+/* The same with an exit status. It then waits to be killed, since a script might ignore a failure. */
+_Noreturn void cairn_agent_end_run(int exit_status, const char *text);
+/* DIR if the tree is a job script, or NULL. A restore may change the text. */
+const char *cairn_agent_script_dir(void);
+/* Whether a process has sent this signal that is neither in the tree nor its owner. */
+bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */
 pid_t cairn_agent_pid(void);
 

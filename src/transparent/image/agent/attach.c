@@ -220,14 +220,35 @@ void cairn_agent_note_failure(void)
     }
 }
 
-void cairn_agent_note_refusal(const char *text)
+static void note_refusal(int exit_status, const char *text)
 {
     cairn_tree_control *control = cairn_agent_attach();
 
     if (control != NULL && !atomic_exchange(&control->refusal.is_begun, true)) {
         (void)strncpy(control->refusal.text, text, sizeof control->refusal.text - 1);
+        control->refusal_status = exit_status;
         control->refusal.is_complete = true;
     }
+}
+
+void cairn_agent_note_refusal(const char *text)
+{
+    note_refusal(0, text);
+}
+
+void cairn_agent_end_run(int exit_status, const char *text)
+{
+    note_refusal(exit_status, text);
+    for (;;) {
+        (void)CAIRN_SYSTEM_CALL(SYS_pause);
+    }
+}
+
+const char *cairn_agent_script_dir(void)
+{
+    const cairn_tree_control *control = cairn_agent_attach();
+
+    return control != NULL && control->script.dir[0] != '\0' ? control->script.dir : NULL;
 }
 
 pid_t cairn_agent_pid(void)

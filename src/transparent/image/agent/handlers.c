@@ -32,12 +32,17 @@ static bool is_filtered(int signal)
     return cairn_self.control->has_signal_filter && is_of_batch_system(signal);
 }
 
-bool cairn_signal_filter_drops(const siginfo_t *info)
+bool cairn_agent_is_from_outside(const siginfo_t *info)
 {
     const cairn_tree_control *control = cairn_self.control;
 
-    return is_filtered(info->si_signo) && info->si_code == SI_USER && info->si_pid != control->owner &&
+    return info->si_code == SI_USER && info->si_pid != control->owner &&
            !cairn_ring_has(&control->senders, info->si_pid, info->si_signo);
+}
+
+bool cairn_signal_filter_drops(const siginfo_t *info)
+{
+    return is_filtered(info->si_signo) && cairn_agent_is_from_outside(info);
 }
 
 /* ---------------------------------------------------------------- delivery */

@@ -1,0 +1,133 @@
+/* Replaces a launcher by the stand-in (transparent/standin), or refuses it outside a job script.
+ * The new process examines its own executable, so it does not matter how that was found and
+ * started. A wrapper of the same name runs until it reaches the real launcher. */
+#include "foundation/base/array.h"
+#include "transparent/image/agent/parts.h"
+#include "transparent/image/standin.h"
+
+#include <cairn/status.h>
+#include <limits.h>
+#include <link.h>
+#include <stdio.h>
+#include <unistd.h>
+
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, OTHER_MPI } launcher_kind;
+
+static const struct launcher {
+    const char *name;    /* a part of the executable's name, or all of it if there is no library */
+    const char *library; /* a part of the name of one that it has loaded */
+    launcher_kind kind;
+} launchers[] = {
+    {"orterun", NULL, LAUNCHER},        {"prterun", NULL, LAUNCHER},
+    {"prte", NULL, LAUNCHER},           {"orterun", "libopen-", LAUNCHER},
+    {"mpirun", "libopen-", LAUNCHER},   {"mpiexec", "libopen-", LAUNCHER},
+    {"srun", NULL, LAUNCHER},           {"srun", "libslurm", LAUNCHER},
+    {"mpiexec.hydra", NULL, OTHER_MPI}, {"mpiexec.gforker", NULL, OTHER_MPI},
+    {"mpirun_rsh", NULL, OTHER_MPI},
+};
+
+static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
+{
+    (void)bytes;
+    return strstr(basename(object->dlpi_name), part) != NULL;
+}
+
+static launcher_kind kind_of(const char *name)
+{
+    for (const struct launcher *row = launchers; row < launchers + CAIRN_COUNT_OF(launchers); row++) {
+        if (row->library == NULL
+                ? strcmp(name, row->name) == 0
+                : strstr(name, row->name) != NULL && dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0) {
+            return row->kind;
+        }
+    }
+    return NO_LAUNCHER;
+}
+
+/* Only the options before the first word that may be the program are examined. */
+static bool starts_nothing(int argc, char **argv)
+{
+    static const char *const queries[] = {"--version", "-version", "-V",    "--help",     "-help",      "-h",
+                                          "--usage",   "--info",   "-info", "--mpi=list", "--test-only"};
+
+    for (int i = 1; i < argc && strchr("-0123456789", argv[i][0]) != NULL && strcmp(argv[i], "--") != 0; i++) {
+        for (size_t k = 0; k < CAIRN_COUNT_OF(queries); k++) {
+            if (strcmp(argv[i], queries[k]) == 0) {
+                return true;
+            }
+        }
+        if (strcmp(argv[i], "--mpi") == 0 && i + 1 < argc && strcmp(argv[i + 1], "list") == 0) {
+            return true;
+        }
+    }
+    return argc < 2;
+}
+
+/* It waits for the owner to end the run: a script might ignore an exit status, and continue. */
+static _Noreturn void refuse(int exit_status, const char *name, const char *reason)
+{
+    char text[sizeof cairn_self.control->refusal.text];
+
+    (void)snprintf(text, sizeof text, "%.100s %s", name, reason);
+    cairn_agent_end_run(exit_status, text);
+}
+
+/* Returns only after a failure. */
+static void start_standin(const char *launcher, char **argv)
+{
+    const char *const tools = cairn_self.control->tools;
+    char path[sizeof cairn_self.control->tools + sizeof CAIRN_STANDIN_NAME];
+    size_t count = 0;
+
+    while (environ != NULL && environ[count] != NULL) {
+        count++;
+    }
+    char **const variables = (char **)calloc(count + 3, sizeof *variables);
+    bool is_complete = variables != NULL && asprintf(&variables[count], "LD_PRELOAD=%s/" CAIRN_AGENT_NAME, tools) > 0 &&
+                       asprintf(&variables[count + 1], CAIRN_STANDIN_LAUNCHER "=%s", launcher) > 0;
+
+    for (size_t i = 0; is_complete && i < count; i++) {
+        variables[i] = environ[i];
+        is_complete = strncmp(environ[i], "LD_", strlen("LD_")) != 0 ||
+                      asprintf(&variables[i], CAIRN_STANDIN_HIDDEN "%s", environ[i]) > 0;
+    }
+    if (is_complete) {
+        (void)snprintf(path, sizeof path, "%s/" CAIRN_STANDIN_NAME, tools);
+        (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)variables});
+    }
+    free((void *)variables);
+}
+
+/* This is the agent's first constructor, so no snapshot has a launcher that is yet to be replaced. */
+__attribute__((constructor(101))) static void replace_launcher(int argc, char **argv)
+{
+    const cairn_tree_control *const control = cairn_agent_attach();
+    char path[PATH_MAX];
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlink, "/proc/self/exe", path, sizeof path - 1);
+
+    path[length > 0 ? length : 0] = '\0';
+    const launcher_kind kind = control != NULL ? kind_of(basename(path)) : NO_LAUNCHER;
+    if (kind == NO_LAUNCHER || starts_nothing(argc, argv)) {
+        return;
+    }
+    const char *const name = basename(argv[0]);
+    if (kind == OTHER_MPI) {
+        refuse(CAIRN_EXIT_USAGE, path,
+               "is the launcher of another MPI: only Open MPI's mpirun and Slurm's srun can start the steps of a "
+               "job script. Build the program with Open MPI");
+    }
+    if (control->script.is_step) {
+        refuse(CAIRN_EXIT_USAGE, name,
+               "was called by a rank of a step: only the job script itself can start steps. Call it there, and "
+               "not through another launcher");
+    }
+    if (control->script.dir[0] == '\0') {
+        refuse(CAIRN_EXIT_USAGE, name,
+               "was called by a rank of a transparent run: to run a job script, whose launchers become steps, use "
+               "`cairn run --transparent --script`");
+    }
+    start_standin(path, argv);
+    char reason[200];
+    (void)snprintf(reason, sizeof reason, "cannot be replaced by " CAIRN_STANDIN_NAME ": %s", strerror(errno));
+    refuse(CAIRN_EXIT_FAILURE, name, reason);
+}

@@ -1,0 +1,141 @@
+#include "transparent/standin/standin.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/requests/snapshot_request.h"
+#include "foundation/rundir/steps/floor.h"
+#include "transparent/image/agent/agent.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <math.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PAUSE_MIN_SECONDS 0.002
+#define PAUSE_MAX_SECONDS 0.25
+#define PAUSE_SHARE       0.05 /* of the time that has been waited */
+
+void section_begin(section *s, uint64_t number)
+{
+    cairn_agent_defer();
+    s->dir = cairn_agent_script_dir();
+    s->error.status = CAIRN_OK;
+    (void)cairn_rundir_numbered(s->step, s->dir, RUNDIR_STEP, number, &s->error);
+}
+
+const char *section_path(const section *s, cairn_rundir_entry entry, char path[CAIRN_PATH_BYTES])
+{
+    (void)cairn_rundir_child(path, s->step, entry, 0, NULL);
+    return path;
+}
+
+int64_t section_size(section *s, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (stat(section_path(s, entry, path), &file) == 0) {
+        return file.st_size;
+    }
+    if (errno != ENOENT) {
+        (void)cairn_fail_errno(&s->error, errno, path, "examine");
+    }
+    return -1;
+}
+
+void section_end(section *s)
+{
+    char text[sizeof s->error.text + NAME_MAX];
+
+    if (s->error.status != CAIRN_OK) { /* still deferred, so that no snapshot keeps the failure */
+        (void)snprintf(text, sizeof text, "the job script's %.100s cannot continue: %s", program_invocation_short_name,
+                       s->error.text);
+        cairn_agent_end_run(cairn_exit_code(s->error.status), text);
+    }
+    cairn_agent_allow();
+}
+
+double pause_after(double since)
+{
+    return fmin(fmax(PAUSE_SHARE * (cairn_monotonic() - since), PAUSE_MIN_SECONDS), PAUSE_MAX_SECONDS);
+}
+
+/* ---------------------------------------------------------------- snapshots of the script */
+
+/* The reply stays pending if the script is restored meanwhile, or no supervisor takes requests. */
+static cairn_snapshot_reply request_snapshot(uint64_t number)
+{
+    const double began = cairn_monotonic();
+    cairn_snapshot_reply reply = {0};
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    section_begin(&s, number);
+    const uint32_t restores = cairn_agent_restores();
+    bool is_over = cairn_snapshot_request_make(s.dir, path, &s.error) == CAIRN_E_NOT_FOUND;
+    if (is_over) {
+        s.error.status = CAIRN_OK;
+    }
+    section_end(&s);
+    while (!is_over) {
+        cairn_sleep(pause_after(began));
+        section_begin(&s, number);
+        is_over = restores != cairn_agent_restores() ||
+                  (cairn_snapshot_reply_read(path, &reply) && reply.result != CAIRN_REPLY_PENDING);
+        if (is_over && cairn_path_is_within(path, s.dir)) {
+            (void)unlink(path);
+        }
+        section_end(&s);
+    }
+    return reply;
+}
+
+/* Returns whether this is the first failure since the script was last saved. */
+static bool note_saved(const section *s, bool is_saved)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, s->dir, RUNDIR_SCRIPT_UNSAVED, NULL);
+    if (is_saved) {
+        (void)unlink(path);
+        return false;
+    }
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    const bool is_first = fd >= 0 || errno != EEXIST;
+    cairn_close(&fd);
+    return is_first;
+}
+
+/* An attempt that has failed has a number too. Every later snapshot has a higher one, so that
+ * number as the floor excludes just those that lack this call. */
+void make_permanent(uint64_t number)
+{
+    const double began = cairn_monotonic();
+    cairn_snapshot_reply reply = request_snapshot(number);
+    section s;
+
+    while (reply.result != CAIRN_REPLY_COMMITTED && reply.result != CAIRN_REPLY_REFUSED &&
+           reply.result != CAIRN_REPLY_FAILED) {
+        cairn_sleep(pause_after(began));
+        reply = request_snapshot(number);
+    }
+    section_begin(&s, number);
+    if (reply.snapshot == 0) {
+        (void)cairn_fail(&s.error, CAIRN_E_FULL, "the script cannot be saved: %s", reply.text);
+    } else {
+        (void)cairn_floor_raise(s.dir, reply.snapshot, &s.error);
+    }
+    const bool warns = note_saved(&s, reply.result == CAIRN_REPLY_COMMITTED);
+    section_end(&s);
+    if (warns) {
+        (void)fprintf(stderr,
+                      "cairn: the job script cannot be saved%s%s, but its %s runs. Until the script is saved again, "
+                      "the run cannot be resumed\n",
+                      reply.result == CAIRN_REPLY_FAILED ? ": " : "",
+                      reply.result == CAIRN_REPLY_FAILED ? reply.text : "", program_invocation_short_name);
+    }
+}

@@ -1,0 +1,242 @@
+/* The stand-in from its start to its exit. */
+#include "transparent/standin/standin.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "transparent/image/agent/agent.h"
+#include "transparent/image/standin.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#define SIGNALS_KEPT   64
+#define LOST_LINES_MAX 10 /* mpirun ends its job after as many writes to a pipe without a reader */
+
+typedef struct standin {
+    uint64_t number; /* of the step */
+    input input;
+    output outputs[2];
+    bool has_result, has_lost_reader;
+    int status;
+} standin;
+
+/* ---------------------------------------------------------------- signals */
+
+static struct {
+    _Atomic uint32_t received, delivered;
+    _Atomic int numbers[SIGNALS_KEPT];
+} signals;
+
+static void queue_signal(int number)
+{
+    if (signals.received - signals.delivered < SIGNALS_KEPT) {
+        signals.numbers[signals.received++ % SIGNALS_KEPT] = number;
+    }
+}
+
+/* A batch system signals all processes of a job, which the supervisor answers by a stop. */
+static void on_signal(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (!cairn_agent_is_from_outside(info)) {
+        queue_signal(number);
+    }
+}
+
+/* As in a launcher, SIGINT is caught although a shell has it ignored for a command with &. */
+static void catch_signals(void)
+{
+    static const int caught[] = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGALRM};
+    const struct sigaction action = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_RESTART};
+    struct sigaction old;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(caught); i++) {
+        if (caught[i] != SIGHUP || (sigaction(SIGHUP, NULL, &old) == 0 && old.sa_handler != SIG_IGN)) {
+            (void)sigaction(caught[i], &action, NULL);
+        }
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGXFSZ, SIG_IGN);
+}
+
+static void deliver_signals(const standin *self)
+{
+    const uint32_t received = signals.received;
+    section s;
+
+    if (received == signals.delivered) {
+        return;
+    }
+    make_permanent(self->number);
+    section_begin(&s, self->number);
+    for (; signals.delivered != received && s.error.status == CAIRN_OK; signals.delivered++) {
+        (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
+                                      &s.error);
+    }
+    section_end(&s);
+}
+
+/* ---------------------------------------------------------------- the start */
+
+/* No file of the step may get the number of a standard stream. */
+static void fill_closed_streams(void)
+{
+    int fd = STDIN_FILENO;
+
+    while (fd >= 0 && fd <= STDERR_FILENO) {
+        fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+    }
+    cairn_close(&fd);
+}
+
+static void create_step(standin *self)
+{
+    section s;
+
+    section_begin(&s, 0);
+    if (cairn_step_create(s.dir, &self->number, &s.error) == CAIRN_OK) {
+        (void)cairn_step_mark(self->number, &s.error);
+    }
+    section_end(&s);
+}
+
+/* The request may be there from before a rollback, and the step may even have ended. */
+static void publish(standin *self, const cairn_step_request *request)
+{
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    section_begin(&s, self->number);
+    const bool is_new = section_size(&s, RUNDIR_STEP_REQUEST) < 0;
+    for (size_t i = 0; is_new && i < CAIRN_COUNT_OF(self->outputs); i++) {
+        int fd = open(section_path(&s, self->outputs[i].entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+
+        if (fd < 0) {
+            (void)cairn_fail_errno(&s.error, errno, path, "create");
+        }
+        cairn_close(&fd);
+    }
+    input_begin(&self->input, &s);
+    if (is_new && s.error.status == CAIRN_OK) {
+        (void)cairn_step_request_write(s.step, request, &s.error);
+    }
+    section_end(&s);
+}
+
+/* ---------------------------------------------------------------- the wait */
+
+/* The result is read first, so that the sizes which follow it are final. */
+static void review(standin *self)
+{
+    section s;
+
+    section_begin(&s, self->number);
+    if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
+        self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
+    }
+    input_review(&self->input, &s);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
+        output_fetch(&self->outputs[i], &s, self->has_result);
+    }
+    section_end(&s);
+}
+
+/* Returns whether any byte has moved. */
+static bool move_bytes(standin *self)
+{
+    bool has_moved = input_pass(&self->input, self->number, self->has_result);
+    const bool expects_reply = has_moved;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
+        output *const o = &self->outputs[i];
+
+        o->next_sync = expects_reply ? 0 : o->next_sync;
+        has_moved |= output_write(o, self->number);
+        if (o->lost_lines > LOST_LINES_MAX && !self->has_lost_reader) {
+            self->has_lost_reader = true;
+            queue_signal(SIGTERM);
+        }
+    }
+    return has_moved;
+}
+
+static void await_streams(const standin *self, double seconds)
+{
+    struct pollfd events[3] = {{.fd = input_is_wanted(&self->input) ? STDIN_FILENO : -1, .events = POLLIN}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
+        const output *const o = &self->outputs[i];
+
+        events[1 + i] = (struct pollfd){.fd = o->start < o->end ? o->fd : -1, .events = POLLOUT};
+    }
+    (void)poll(events, CAIRN_COUNT_OF(events), (int)(seconds * 1000));
+}
+
+/* After a rollback, the input that the step got is consumed again, or the script would read it. */
+static bool is_finished(const standin *self)
+{
+    return self->has_result && output_is_drained(&self->outputs[0]) && output_is_drained(&self->outputs[1]) &&
+           self->input.offset >= self->input.stored;
+}
+
+static int await_step(standin *self)
+{
+    double moved_at = cairn_monotonic();
+
+    for (;;) {
+        review(self);
+        const bool has_moved = move_bytes(self);
+        if (is_finished(self)) {
+            return self->status;
+        }
+        if (!self->has_result) {
+            deliver_signals(self);
+        } else if (signals.received != signals.delivered && !self->has_lost_reader) {
+            const int number = signals.numbers[signals.delivered++ % SIGNALS_KEPT];
+
+            if (number != SIGUSR1 && number != SIGUSR2) { /* nothing reads the rest of the output */
+                return 128 + number;
+            }
+        }
+        if (has_moved) {
+            moved_at = cairn_monotonic();
+        } else {
+            await_streams(self, pause_after(moved_at));
+        }
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static standin self;
+    cairn_step_request request;
+    cairn_error error;
+
+    if (argc < 1 || getenv(CAIRN_STANDIN_LAUNCHER) == NULL || cairn_agent_script_dir() == NULL) {
+        (void)fputs("cairn: " CAIRN_STANDIN_NAME " is started by `cairn run --transparent --script`\n", stderr);
+        return CAIRN_EXIT_USAGE;
+    }
+    catch_signals();
+    (void)prctl(PR_SET_NAME, program_invocation_short_name); /* for pgrep and pkill */
+    fill_closed_streams();
+    self.outputs[0].fd = STDOUT_FILENO;
+    self.outputs[0].entry = RUNDIR_STEP_OUTPUT;
+    self.outputs[1].fd = STDERR_FILENO;
+    self.outputs[1].entry = RUNDIR_STEP_ERRORS;
+    if (request_describe(&request, argv, &error) != CAIRN_OK) {
+        (void)fprintf(stderr, "cairn: %s: %s\n", program_invocation_short_name, error.text);
+        cairn_step_request_free(&request);
+        return CAIRN_EXIT_FAILURE;
+    }
+    create_step(&self);
+    make_permanent(self.number);
+    publish(&self, &request);
+    cairn_step_request_free(&request);
+    return await_step(&self);
+}

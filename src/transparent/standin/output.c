@@ -1,0 +1,119 @@
+/* Copies one of the step's two files to a descriptor. A snapshot of the script counts on the bytes
+ * that were read, so they are synced first: after a power cut the step might print others. */
+#include "transparent/standin/standin.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <math.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Between two syncs: at least that time, and that multiple of the last one's duration. */
+#define SYNC_GAP_SECONDS 0.1
+#define SYNC_GAP_FACTOR  20.0
+
+static void sync_file(output *o, section *s, int fd, const char *path, uint64_t size)
+{
+    const double began = cairn_monotonic();
+    const int failure = cairn_sync_descriptor(fd);
+    const double now = cairn_monotonic();
+
+    if (failure != 0) {
+        (void)cairn_fail_errno(&s->error, failure, path, "sync");
+    }
+    o->durable = size;
+    o->next_sync = now + fmax(SYNC_GAP_SECONDS, SYNC_GAP_FACTOR * (now - began));
+}
+
+void output_fetch(output *o, section *s, bool is_final)
+{
+    char path[CAIRN_PATH_BYTES];
+    const int64_t size = section_size(s, o->entry);
+
+    if (size < (int64_t)o->offset) {
+        if (is_final && s->error.status == CAIRN_OK) { /* until then the step may supply the rest */
+            (void)cairn_fail(&s->error, CAIRN_E_CORRUPT, "%s: missing, or shorter than what the script has read",
+                             section_path(s, o->entry, path));
+        }
+        return;
+    }
+    o->durable = is_final ? (uint64_t)size : o->durable;
+    o->has_more = (uint64_t)size > o->offset;
+    if (!o->has_more || o->start < o->end || (o->offset == o->durable && cairn_monotonic() < o->next_sync)) {
+        return;
+    }
+    int fd = open(section_path(s, o->entry, path), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        (void)cairn_fail_errno(&s->error, errno, path, "open");
+        return;
+    }
+    if (o->offset == o->durable) {
+        sync_file(o, s, fd, path, (uint64_t)size);
+    }
+    o->start = 0;
+    o->end = o->durable - o->offset < OUTPUT_BYTES ? (size_t)(o->durable - o->offset) : OUTPUT_BYTES;
+    (void)cairn_read_at(fd, o->buffer, o->end, o->offset, path, &s->error);
+    o->offset += o->end;
+    o->has_more = (uint64_t)size > o->offset;
+    cairn_close(&fd);
+}
+
+/* Other processes share the descriptor, so it cannot be made non-blocking. But a pipe that polls as
+ * writable takes PIPE_BUF bytes at once. Whole lines keep those of several steps apart. */
+static size_t next_piece(const output *o, bool is_file)
+{
+    const size_t left = o->end - o->start;
+
+    if (is_file || left <= PIPE_BUF) {
+        return left;
+    }
+    const char *const newline = memrchr(o->buffer + o->start, '\n', PIPE_BUF);
+    return newline != NULL ? (size_t)(newline + 1 - (o->buffer + o->start)) : PIPE_BUF;
+}
+
+static void discard(output *o, uint64_t number, int cause)
+{
+    section s;
+
+    if (cause == EPIPE || cause == ECONNRESET) {
+        o->lost_lines += (o->end - o->start) / PIPE_BUF; /* output need not have lines */
+        for (size_t i = o->start; i < o->end; i++) {
+            o->lost_lines += o->buffer[i] == '\n';
+        }
+    } else if (cause != EBADF) {
+        section_begin(&s, number);
+        (void)cairn_fail_errno(&s.error, cause, o->fd == STDOUT_FILENO ? "standard output" : "standard error", "write");
+        section_end(&s);
+    }
+    o->start = o->end;
+}
+
+bool output_write(output *o, uint64_t number)
+{
+    const size_t before = o->start;
+    struct stat file;
+    const bool is_file = o->start < o->end && fstat(o->fd, &file) == 0 && S_ISREG(file.st_mode);
+
+    while (o->start < o->end && poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, 0) > 0) {
+        const ssize_t written = write(o->fd, o->buffer + o->start, next_piece(o, is_file));
+
+        if (written >= 0) {
+            o->start += (size_t)written;
+        } else if (errno != EAGAIN && errno != EINTR) {
+            discard(o, number, errno);
+        }
+    }
+    return o->start != before;
+}
+
+bool output_is_drained(const output *o)
+{
+    return o->start == o->end && !o->has_more;
+}

@@ -1,0 +1,89 @@
+/* cairn-standin takes the place of a launcher in a job script (image/agent/launchers.c). It asks
+ * the supervisor for a step, and connects the step's files to its own streams, signals and exit
+ * status. docs/internals/steps.md has the protocol.
+ *
+ *     main.c     the start, the wait and signals      request.c  describes the call
+ *     dir.c      sections; snapshots of the script    output.c   standard output and error
+ *     input.c    standard input
+ *
+ * It is saved and rolled back with the script, and the files of the step are not. So whatever it
+ * does to them can be repeated, and its positions in them are in its memory. */
+#ifndef CAIRN_STANDIN_STANDIN_H
+#define CAIRN_STANDIN_STANDIN_H
+
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+
+#include <poll.h>
+
+/* ---------------------------------------------------------------- dir.c */
+
+/* All work in DIR is done in sections, which no snapshot interrupts. So an image has neither an
+ * open file of DIR nor a path that is still to be used, and DIR may be moved. */
+typedef struct section {
+    const char *dir;
+    char step[CAIRN_PATH_BYTES];
+    cairn_error error;
+} section;
+
+void section_begin(section *s, uint64_t number);
+/* Writes the path of one of the step's files, and returns `path`. */
+const char *section_path(const section *s, cairn_rundir_entry entry, char path[CAIRN_PATH_BYTES]);
+/* The size of one of them, or -1 if it does not exist. Other failures are left in s->error. */
+int64_t section_size(section *s, cairn_rundir_entry entry);
+/* If s->error is set, this ends the run, which can be resumed: the script must not take a failure
+ * of Cairn's for one of its program. */
+void section_end(section *s);
+
+/* Returns when the script can no longer be rolled back to before this call. */
+void make_permanent(uint64_t number);
+/* The pause between two looks at DIR, when nothing has happened since then (cairn_monotonic). */
+double pause_after(double since);
+
+/* ---------------------------------------------------------------- request.c */
+
+/* Free the request after a failure too. */
+cairn_status request_describe(cairn_step_request *request, char **argv, cairn_error *error);
+
+/* ---------------------------------------------------------------- output.c */
+
+#define OUTPUT_BYTES (256 << 10)
+
+typedef struct output {
+    int fd;
+    cairn_rundir_entry entry;
+    uint64_t offset, durable; /* in the step's file: read so far, and synced */
+    double next_sync;
+    bool has_more;       /* the file had more than was read */
+    uint64_t lost_lines; /* to a pipe without a reader */
+    size_t start, end;   /* what is yet to be written */
+    char buffer[OUTPUT_BYTES];
+} output;
+
+/* Fills an empty buffer. `is_final`: the step has a result, so its files are durable. */
+void output_fetch(output *o, section *s, bool is_final);
+/* Writes what the descriptor takes without a wait. Returns whether it took anything. */
+bool output_write(output *o, uint64_t number);
+bool output_is_drained(const output *o);
+
+/* ---------------------------------------------------------------- input.c */
+
+#define INPUT_BYTES (1 << 20)
+
+typedef struct input {
+    uint64_t offset; /* bytes that were consumed */
+    uint64_t limit;  /* how far it may be consumed now */
+    uint64_t stored; /* the size of the step's file; more than `offset` after a rollback */
+    bool has_ended;
+    char buffer[INPUT_BYTES];
+} input;
+
+/* Before the request: ends input that is known to be empty. */
+void input_begin(input *in, section *s);
+/* Learns how much the step wants. */
+void input_review(input *in, section *s);
+bool input_is_wanted(const input *in);
+/* Passes on what can be read without a wait. Returns whether there was anything. */
+bool input_pass(input *in, uint64_t number, bool has_result);
+
+#endif
