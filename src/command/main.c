@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/modules.h"
+#include "command/supervisor/steps/child.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
@@ -173,6 +174,9 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], CAIRN_NO_SIGTERM_OPTION) == 0) {
         return cairn_no_sigterm_run(argv);
+    }
+    if (strcmp(argv[1], CAIRN_STEP_COMMAND) == 0) {
+        return cairn_cli_run_step(argc - 1, argv + 1);
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
         printf("cairn %s\n", cairn_version());

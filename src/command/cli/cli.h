@@ -6,6 +6,7 @@
 #include "foundation/usage/usage.h"
 
 int cairn_cli_run(int argc, char **argv);
+int cairn_cli_run_step(int argc, char **argv); /* not in the help */
 int cairn_cli_resume(int argc, char **argv);
 int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);

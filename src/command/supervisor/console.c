@@ -1,10 +1,14 @@
 #include "command/supervisor/console.h"
 
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -62,7 +66,7 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
     return cairn_write_all(console->out, data, bytes);
 }
 
-void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes)
+static void write_err(cairn_console *console, const char *data, size_t bytes)
 {
     char stamp[CAIRN_TIMESTAMP_BYTES];
 
@@ -80,14 +84,106 @@ void cairn_console_write_err(cairn_console *console, const char *data, size_t by
     console->err_mid_line = data[bytes - 1] != '\n';
 }
 
+static void end_open_line(cairn_console *console)
+{
+    if (console->out_mid_line || console->err_mid_line) {
+        write_err(console, "\n", 1);
+        console->out_mid_line = false;
+    }
+}
+
+/* ---------------------------------------------------------------- scripts and steps */
+
+/* The pipe from a step is shared with the others, and takes so much in one piece. */
+static void tell_line(cairn_console *console, const char *line, size_t bytes)
+{
+    const char *text = line;
+    char named[PIPE_BUF];
+
+    if (console->diversion.step == 0) {
+        end_open_line(console);
+        write_err(console, line, bytes);
+        return;
+    }
+    (void)(cairn_take_text(&text, OWN_PREFIX) || cairn_take_text(&text, CAIRN_PREFIX));
+    const size_t length = bytes - (size_t)(text - line) - (line[bytes - 1] == '\n');
+    (void)snprintf(named, sizeof named, CAIRN_PREFIX "step %u: %.*s\n", console->diversion.step,
+                   (int)(length < sizeof named - 32 ? length : sizeof named - 32), text);
+    (void)cairn_write_all(console->diversion.user, named, strlen(named));
+}
+
+void cairn_console_tell_user(cairn_console *console, const char *data, size_t bytes)
+{
+    for (size_t length; bytes > 0; data += length, bytes -= length) {
+        const char *const newline = memchr(data, '\n', bytes);
+
+        length = newline != NULL ? (size_t)(newline + 1 - data) : bytes;
+        tell_line(console, data, length);
+    }
+}
+
+/* Whether a line says that results may be wrong, or that work may be lost. */
+static bool is_warning(const char *line, size_t bytes)
+{
+    static const char *const marks[] = {"warning: ",   "WARNING: ",     " cannot be saved",    " may be lost",
+                                        " not used: ", "No space left", " has changed since ", " without snapshots"};
+    bool found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(marks); i++) {
+        found = found || memmem(line, bytes, marks[i], strlen(marks[i])) != NULL;
+    }
+    return found;
+}
+
+static void divert(cairn_console *console, const char *line, size_t bytes)
+{
+    char *const held = console->diversion.held;
+
+    if (is_warning(line, bytes)) {
+        cairn_console_tell_user(console, line, bytes);
+        return;
+    }
+    cairn_output_copy_add(&console->copy, line, bytes);
+    while (strlen(held) + bytes >= sizeof console->diversion.held && held[0] != '\0') {
+        const char *const rest = held + strcspn(held, "\n") + (strchr(held, '\n') != NULL);
+
+        memmove(held, rest, strlen(rest) + 1);
+    }
+    (void)cairn_text_append(held, sizeof console->diversion.held, "%.*s", (int)bytes, line);
+}
+
+void cairn_console_release(cairn_console *console, bool is_for_user)
+{
+    char *const held = console->diversion.held;
+
+    (is_for_user ? cairn_console_tell_user : write_err)(console, held, strlen(held));
+    cairn_console_forget(console);
+}
+
+void cairn_console_forget(cairn_console *console)
+{
+    console->diversion.held[0] = '\0';
+}
+
+/* ---------------------------------------------------------------- lines */
+
+void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes)
+{
+    if (console->diversion.is_on && bytes > strlen(CAIRN_PREFIX) &&
+        memcmp(data, CAIRN_PREFIX, strlen(CAIRN_PREFIX)) == 0) {
+        divert(console, data, bytes);
+    } else {
+        write_err(console, data, bytes);
+    }
+}
+
 static void print_line(cairn_console *console, const char *text, bool is_logged)
 {
     char line[LINE_BYTES + sizeof OWN_PREFIX];
 
     (void)snprintf(line, sizeof line, OWN_PREFIX "%s\n", text);
-    if (console->out_mid_line || console->err_mid_line) {
-        cairn_console_write_err(console, "\n", 1);
-        console->out_mid_line = false;
+    if (!console->diversion.is_on) {
+        end_open_line(console);
     }
     cairn_console_write_err(console, line, strlen(line));
     if (is_logged) {

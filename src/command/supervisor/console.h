@@ -10,6 +10,15 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+/* The streams of a job script and of its steps are those of a job without Cairn. So Cairn's lines go
+ * only to the log, except for warnings, and for those that explain why the run cannot continue. */
+typedef struct cairn_diversion {
+    bool is_on;
+    uint32_t step;   /* 0: it is the script's */
+    int user;        /* a step's descriptor for the exceptions */
+    char held[4096]; /* the latest other lines */
+} cairn_diversion;
+
 typedef struct cairn_console {
     int out, err;    /* descriptors */
     FILE *log;       /* DIR/log/mpirun.log; NULL until it is open */
@@ -19,6 +28,7 @@ typedef struct cairn_console {
     cairn_output_copy copy;          /* of both streams, without the bar */
     cairn_event_log record;          /* of the run's events */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
+    cairn_diversion diversion;
 } cairn_console;
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error);
@@ -39,6 +49,14 @@ void cairn_console_print_unlogged(cairn_console *console, const char *text);
 bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes);
 /* Writes to standard error. A failure is ignored, since it cannot be reported anywhere. */
 void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes);
+
+/* Writes whole lines of Cairn's for the user, in spite of a diversion. */
+void cairn_console_tell_user(cairn_console *console, const char *data, size_t bytes);
+/* Writes the lines that a diversion holds: for the user, or else as the job's own standard error. */
+void cairn_console_release(cairn_console *console, bool is_for_user);
+
+/* Drops them, since they explain nothing that follows. */
+void cairn_console_forget(cairn_console *console);
 
 /* Shows `text` in place of the previous bar. All other output erases the bar first. */
 void cairn_console_show_bar(cairn_console *console, const char *text);

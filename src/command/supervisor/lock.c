@@ -210,10 +210,10 @@ static void end_at_once(void *context)
         (void)kill(job[i], SIGKILL);
     }
     if (other.process.pid == 0 || (other.process.is_local && other.process.pid == getpid())) {
-        (void)dprintf(STDERR_FILENO, "cairn: run: the lease of %s was removed or taken over: the job is killed\n",
+        (void)dprintf(lock->messages, "cairn: run: the lease of %s was removed or taken over: the job is killed\n",
                       lock->path);
     } else {
-        (void)dprintf(STDERR_FILENO,
+        (void)dprintf(lock->messages,
                       "cairn: run: another `cairn run` (%s) has taken over %s while this one seemed dead: "
                       "the job is killed here, and continues there\n",
                       other.text, lock->path);
@@ -230,6 +230,7 @@ cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *
     if (status != CAIRN_OK) {
         return status;
     }
+    lock->messages = options->step > 0 ? console->diversion.user : STDERR_FILENO;
     lock->file = cairn_lock_file(lock->lease);
     cairn_run_record_fence(lock->lease);
     return cairn_lock_guard(lock->lease, end_at_once, lock, error);

@@ -177,7 +177,8 @@ static void describe_loss(char *text, size_t capacity, const cairn_run *run, uin
     append_cost(text, capacity, run, snapshot);
 }
 
-void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure)
+void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,
+                           const char *of_steps)
 {
     const cairn_run_options *const options = run->options;
     const uint64_t snapshot = cairn_restart_point_of(options->dir, run->record->run).snapshot;
@@ -200,6 +201,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
         end.warning = loss;
         cairn_console_print(run->console, "WARNING: %s", loss);
     }
+    end.warning = of_steps[0] != '\0' ? of_steps : end.warning;
     print_account(run, snapshot);
     if (snapshot > 0) {
         cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",

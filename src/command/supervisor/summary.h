@@ -14,8 +14,10 @@ void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, u
 cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char *cause, cairn_run_recovery recovery);
 
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts);
-/* `failure` is what has happened instead of a last snapshot, or NULL. */
-void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure);
+/* `failure` is what has happened instead of a last snapshot, or NULL. `of_steps` is what
+ * the steps of a script have lost, or "". */
+void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,
+                           const char *of_steps);
 void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, const char *failure);
 /* Lists the last `count` launches that have failed. */
 void cairn_summary_gave_up(const cairn_run *run, uint32_t count);

@@ -12,6 +12,10 @@
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/policy.h"
 #include "command/supervisor/site.h"
+#include "command/supervisor/steps/child.h"
+#include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/files.h"
+#include "command/supervisor/steps/signals.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
@@ -19,10 +23,11 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/signals.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <math.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define CONTINUE             (-1) /* instead of an exit status */
@@ -31,6 +36,7 @@
 
 typedef struct supervisor {
     cairn_run_options options; /* with the defaults that depend on the program */
+    const cairn_run_options *given;
     double started;
     cairn_console console;
     cairn_program program;
@@ -50,6 +56,8 @@ typedef struct supervisor {
     cairn_verdict failure; /* the last one */
     bool is_failure_unannounced;
     bool is_refused; /* the ranks cannot use the snapshot, and have rolled no file back */
+    bool has_result; /* the exit status is the job's own, and that of a step is final */
+    bool has_launched;
     unsigned spurious_crashes;
     double backoff; /* seconds waited before the current launch */
 } supervisor;
@@ -187,6 +195,19 @@ static void remember_invocation(supervisor *s)
     }
 }
 
+static cairn_status prepare_steps(supervisor *s, cairn_error *error)
+{
+    const cairn_run_options *const options = &s->options;
+    cairn_status status = cairn_steps_discard_earlier(&s->run, error);
+
+    if (status == CAIRN_OK && (options->script || options->step > 0)) {
+        status = cairn_part_signals_prepare(options->dir, error);
+    }
+    return status == CAIRN_OK && options->script
+               ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)
+               : status;
+}
+
 static int set_up(supervisor *s)
 {
     const cairn_run_options *const options = &s->options;
@@ -194,6 +215,9 @@ static int set_up(supervisor *s)
     cairn_error error;
     cairn_status status = claim_directory(s, &identity, &error);
 
+    if (status == CAIRN_OK && options->step > 0 && cairn_step_has_ended(options->dir)) {
+        return CAIRN_EXIT_OK;
+    }
     if (status == CAIRN_OK && cairn_monitor_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
@@ -210,6 +234,7 @@ static int set_up(supervisor *s)
                      : cairn_undo_files_check_absent(&s->run, &error);
     }
     s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    status = status == CAIRN_OK ? prepare_steps(s, &error) : status;
     status = status == CAIRN_OK ? cairn_monitor_control_open(&s->control, &error) : status;
     if (status != CAIRN_OK) {
         const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
@@ -217,7 +242,9 @@ static int set_up(supervisor *s)
         return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
     }
     cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
-    remember_invocation(s);
+    if (options->step == 0) {
+        remember_invocation(s);
+    }
     if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
         cairn_console_print(&s->console, "%s; nothing is recorded for `cairn status`", error.text);
     }
@@ -318,9 +345,11 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
     }
-    if (cairn_run_finish(&s->run) && s->options.transparent) {
+    s->has_result = true;
+    if (s->options.step == 0 && cairn_run_finish(&s->run) && s->options.transparent) {
         cairn_transparent_finish(&s->run);
     }
+    cairn_monitor_control_await_steps(&s->control, true);
     if (s->options.undo_files) { /* its journal stays, for `cairn resume --from` */
         cairn_undo_files_check_used(&s->run);
     }
@@ -334,8 +363,37 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
 
 static int stop(supervisor *s, const char *failure)
 {
-    cairn_summary_stopped(&s->run, &s->control.shutdown, failure);
+    cairn_monitor_control_await_steps(&s->control, false);
+    const cairn_steps_outcome steps = cairn_steps_get_outcome(s->control.steps);
+
+    if (steps.failed > 0) {
+        cairn_console_forget(&s->console);
+        cairn_console_print(&s->console, "step %llu cannot continue, so the run has stopped. To resume: %s",
+                            (unsigned long long)steps.failed, s->options.resume_command);
+        return steps.exit_status;
+    }
+    cairn_summary_stopped(&s->run, &s->control.shutdown, failure, steps.loss);
     return CAIRN_EXIT_STOPPED;
+}
+
+/* The program has failed by itself. A step's failure is final, unless a stop may have caused it. */
+static int fail_by_itself(supervisor *s, const cairn_verdict *verdict)
+{
+    if (s->options.step == 0) {
+        s->has_result = true;
+        cairn_transparent_fail(&s->run, s->output);
+        return verdict->exit_status;
+    }
+    if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE && !verdict->is_requested) {
+        return stop(s, verdict->text);
+    }
+    const int exit_status = sync_output(s, CAIRN_EXIT_OK);
+
+    s->has_result = exit_status == CAIRN_EXIT_OK;
+    if (s->has_result && !verdict->is_requested) {
+        cairn_step_report(&s->run, verdict->text);
+    }
+    return s->has_result ? verdict->exit_status : exit_status;
 }
 
 /* Waits, longer each time, if no rank got as far as running the job. The file system takes a while
@@ -407,6 +465,8 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     blame_cluster(s, evidence, &verdict);
+    verdict.is_own =
+        verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, evidence, &verdict));
     if (s->output != NULL) {
         verdict.is_own = verdict.is_own || (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED);
         verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
@@ -416,9 +476,12 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
 
         cairn_console_event(&s->console, &failure, "%s", failure.text);
         if (verdict.is_own) {
-            cairn_transparent_fail(&s->run, s->output);
-            cairn_restarts_suggest(&s->run, verdict.exit_status);
-        } else if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
+            const int exit_status = fail_by_itself(s, &verdict);
+
+            cairn_restarts_suggest(&s->run, exit_status);
+            return exit_status;
+        }
+        if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
             cairn_back_revoke(&s->run);
             s->is_refused = true;
         }
@@ -432,7 +495,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
         cairn_summary_failed(&s->run, evidence, verdict.text);
         if (verdict.is_own) {
-            cairn_transparent_fail(&s->run, s->output);
+            verdict.exit_status = fail_by_itself(s, &verdict);
         }
         if (deadlock != NULL) {
             cairn_deadlock_report(deadlock, evidence->plan, s->run.newest_snapshot, &s->console);
@@ -442,7 +505,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
             cairn_back_revoke(&s->run);
             s->is_refused = !s->options.undo_files;
         }
-        return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
+        return shutdown->nothing_to_save && s->options.step == 0 ? stop(s, NULL) : verdict.exit_status;
     }
     if (shutdown->nothing_to_save) { /* however the ranks have ended, they were told to */
         return stop(s, NULL);
@@ -518,10 +581,12 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     } else {
         cairn_summary_launch(&s->run, evidence->plan, s->run.newest_snapshot, NULL);
     }
+    s->has_launched = true;
+    cairn_console_forget(&s->console);
     const cairn_verdict verdict = cairn_monitor_watch(monitor, launch);
     if (verdict.outcome != CAIRN_OUTCOME_DONE || evidence->wait_status != 0) {
         cairn_processes_kill(cairn_run_key_of(evidence->plan));
-        while (waitpid(-1, NULL, WNOHANG) > 0) {
+        while (cairn_monitor_control_reap(&s->control, &(int){0}) > 0) {
         }
     }
     cairn_launch_close(launch);
@@ -537,6 +602,12 @@ static int launch_once(supervisor *s)
     cairn_launch launch;
     cairn_error error;
 
+    const int signal = s->options.step > 0 ? cairn_step_pass_signals(s->options.dir, 0) : 0;
+    if (signal != 0) {
+        const cairn_verdict verdict = cairn_step_verdict_on_signal(s->options.dir, signal);
+
+        return fail_by_itself(s, &verdict);
+    }
     plan_launch(s, &plan);
     if (s->options.undo_files) { /* a relaunch repeats what the ranks print before they join */
         cairn_output_pass_others(s->output, plan.number == 0);
@@ -554,14 +625,32 @@ static int launch_once(supervisor *s)
     return exit_status;
 }
 
+/* Returns the exit status of this process. That of a step is 0 once its result is written. */
+static int conclude_part(supervisor *s, int exit_status)
+{
+    const bool is_routine = exit_status == CAIRN_EXIT_STOPPED && s->has_launched;
+
+    if (!s->has_result && !is_routine) {
+        cairn_console_release(&s->console, true);
+    }
+    return s->options.step > 0 && s->has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
+}
+
 int cairn_supervise(const cairn_run_options *options)
 {
     const bool in_allocation = options->allocation.nodes.count > 0;
     const bool is_terminal = isatty(STDERR_FILENO);
+    const bool is_step = options->step > 0;
     supervisor s = {
         .options = *options,
+        .given = options,
         .started = cairn_monotonic(),
-        .console = {.out = STDOUT_FILENO, .err = STDERR_FILENO, .timestamps = in_allocation && !is_terminal},
+        .console = {.out = STDOUT_FILENO,
+                    .err = STDERR_FILENO,
+                    .timestamps = in_allocation && !is_terminal && !is_step,
+                    .diversion = {.is_on = is_step || (options->script && !is_terminal),
+                                  .step = options->step,
+                                  .user = CAIRN_STEP_NOTICES}},
         .input = {.file = -1},
         .run = {.options = &s.options, .console = &s.console},
     };
@@ -569,22 +658,29 @@ int cairn_supervise(const cairn_run_options *options)
     s.progress = (cairn_progress_display){.console = &s.console,
                                           .is_terminal = is_terminal,
                                           .is_quiet = options->quiet,
-                                          .publish = in_allocation ? cairn_slurm_set_comment : NULL,
+                                          .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
+    s.options.kill_count = options->script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();
 
     int exit_status = examine(&s);
     if (exit_status == CONTINUE) {
         exit_status = set_up(&s);
+    } else if (is_step && !cairn_rundir_has(options->dir, RUNDIR_RECORD)) {
+        s.has_result = true;
+        cairn_console_release(&s.console, false);
     }
     while (exit_status == CONTINUE) {
         exit_status = launch_once(&s);
     }
 
-    if (exit_status != CAIRN_EXIT_OK && s.run.has_started) {
+    cairn_monitor_control_await_steps(&s.control, false);
+    if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.has_result)) {
         exit_status = sync_output(&s, exit_status);
     }
     cairn_summary_exit(&s.run, exit_status);
+    exit_status = conclude_part(&s, exit_status);
+    cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);
     cairn_output_copy_end(&s.console.copy);
     if (s.is_refused) {
@@ -592,6 +688,9 @@ int cairn_supervise(const cairn_run_options *options)
     }
     cairn_job_input_release(&s.input);
     cairn_monitor_control_close(options->dir, s.lock.lease);
+    if (is_step && exit_status == CAIRN_EXIT_OK) {
+        cairn_step_discard_state(options->dir);
+    }
     cairn_dir_lock_release(&s.lock);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);

@@ -4,6 +4,7 @@
  *   supervisor.c   the setup and the launch loop, with the policy for restarts
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
  *   monitor/       watches one launch, and gives a verdict on it
+ *   steps/       runs the steps of a job script, each by a supervisor of its own
  *   the others     own the lock, the record, the console, the final messages and --transparent */
 #ifndef CAIRN_SUPERVISOR_SUPERVISOR_H
 #define CAIRN_SUPERVISOR_SUPERVISOR_H

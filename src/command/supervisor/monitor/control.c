@@ -1,18 +1,22 @@
 #include "command/supervisor/monitor/control.h"
 
+#include "command/supervisor/steps/child.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stacks_request.h"
 #include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/steps/signals.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define REQUESTER_BYTES 128
@@ -24,6 +28,7 @@ void cairn_monitor_control_prepare(void)
 
     (void)sigemptyset(&held);
     (void)sigaddset(&held, SIGUSR2);
+    (void)sigaddset(&held, SIGRTMIN);
     (void)sigprocmask(SIG_BLOCK, &held, NULL);
     /* If the parent has left it ignored, no child's end can be observed. */
     (void)signal(SIGCHLD, SIG_DFL);
@@ -65,6 +70,9 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     (void)sigaddset(&handled, SIGTERM);
     (void)sigaddset(&handled, SIGUSR1);
     (void)sigaddset(&handled, SIGUSR2);
+    if (control->options->step > 0 || control->options->script) {
+        (void)sigaddset(&handled, control->options->script ? SIGRTMIN : CAIRN_STEP_FORCE);
+    }
     if (sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN) { /* unless under nohup */
         (void)sigaddset(&handled, SIGHUP);
     }
@@ -102,27 +110,70 @@ static void request_shutdown(cairn_monitor_control *control, double now)
     control->shutdown.phase = CAIRN_SHUTDOWN_REQUESTED;
     control->shutdown.requested_at = now;
     control->shutdown.grace = cairn_time_limit_grace(&control->time_limit, &facts);
+    cairn_steps_stop(control->steps, false);
+}
+
+static void pass_signal(const cairn_monitor_control *control, int value)
+{
+    const cairn_part_signal signal = {CAIRN_SIGNAL_FROM_OUTSIDE, value % CAIRN_SIGNAL_FOR_STEPS};
+    cairn_error error;
+
+    if (value >= CAIRN_SIGNAL_FOR_STEPS) {
+        cairn_steps_signal(control->steps, signal.number);
+    } else if (cairn_part_signals_append(control->options->dir, signal, &error) != CAIRN_OK) {
+        cairn_console_print(control->console, "warning: signal %d is lost: %s", signal.number, error.text);
+    }
+}
+
+/* Whether a signal during a stop ends it at once. A script's run is stopped by its batch script, and
+ * Slurm's own signal may follow at any time. */
+static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, double now)
+{
+    const cairn_shutdown *const shutdown = &control->shutdown;
+    const bool is_expected = control->options->script ? (shutdown->received & UINT64_C(1) << signal) == 0
+                                                      : shutdown->by_time_limit && !shutdown->by_signal;
+
+    if (control->options->step > 0) {
+        return signal == CAIRN_STEP_FORCE;
+    }
+    return !is_expected && signal != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS;
+}
+
+/* Returns whether that has begun a stop. */
+static bool take_stop_signal(cairn_monitor_control *control, const struct signalfd_siginfo *info, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+    const bool is_new = shutdown->phase == CAIRN_SHUTDOWN_NONE;
+    const bool is_from_step = cairn_steps_has_child(control->steps, (pid_t)info->ssi_pid);
+
+    if (is_new) {
+        request_shutdown(control, now);
+        shutdown->by_time_limit = is_from_step;
+        (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s",
+                       is_from_step ? "a step needs the rest of the allocation for its last snapshot; " : "");
+    }
+    if (is_forcing(control, info->ssi_signo, now)) {
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+        cairn_steps_stop(control->steps, true);
+    }
+    shutdown->by_signal = shutdown->by_signal || !is_from_step;
+    shutdown->received |= UINT64_C(1) << info->ssi_signo;
+    return is_new;
 }
 
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now)
 {
-    cairn_shutdown *const shutdown = &control->shutdown;
     struct signalfd_siginfo info;
     bool is_new = false;
 
     while (read(control->signals, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGUSR1) {
             control->snapshot_requested = true;
+            cairn_steps_snapshot(control->steps);
+        } else if ((int)info.ssi_signo == SIGRTMIN) {
+            pass_signal(control, info.ssi_int);
         } else if (info.ssi_signo != SIGCHLD) {
-            const bool is_expected = shutdown->by_time_limit && !shutdown->by_signal; /* Slurm's --signal */
-
-            shutdown->by_signal = true;
-            if (shutdown->phase == CAIRN_SHUTDOWN_NONE) {
-                request_shutdown(control, now);
-                is_new = true;
-            } else if (!is_expected && info.ssi_signo != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS) {
-                shutdown->phase = CAIRN_SHUTDOWN_FORCED;
-            }
+            is_new = take_stop_signal(control, &info, now) || is_new;
         }
     }
     return is_new;
@@ -135,6 +186,14 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
 
     if (shutdown->phase != CAIRN_SHUTDOWN_NONE) {
         return false;
+    }
+    const cairn_steps_outcome steps = cairn_steps_get_outcome(control->steps);
+    if (steps.stopper > 0) {
+        request_shutdown(control, now);
+        shutdown->by_step = true;
+        (void)snprintf(shutdown->requester, sizeof shutdown->requester, "step %" PRIu64 " %s; ", steps.stopper,
+                       steps.failed > 0 ? "cannot continue" : "has stopped");
+        return true;
     }
     const cairn_stop_kind kind = cairn_stop_read(control->options->dir, by, sizeof by);
     if (kind == CAIRN_STOP_NONE) {
@@ -181,6 +240,9 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_pe
     case CAIRN_TIME_LIMIT_STOP:
         request_shutdown(control, now);
         shutdown->by_time_limit = true;
+        if (control->options->step > 0) {
+            (void)kill(getppid(), SIGUSR2);
+        }
         (void)snprintf(shutdown->requester, sizeof shutdown->requester,
                        "the allocation ends in %s, and a snapshot has taken %s; ",
                        cairn_format_duration(times[0], fmax(control->time_limit.end - now, 0)),
@@ -195,6 +257,9 @@ const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
     if (shutdown->by_time_limit) {
         return "the time limit was near";
     }
+    if (shutdown->by_step) {
+        return "a step has stopped";
+    }
     if (shutdown->requester[0] != '\0') {
         return shutdown->by_command ? "requested by `cairn stop`" : "another `cairn run` has taken over";
     }
@@ -208,6 +273,35 @@ void cairn_monitor_control_announce(const cairn_monitor_control *control, const 
 
     cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->shutdown.grace,
                         requester[0] == '\0' ? "; a second signal kills the job" : "");
+}
+
+pid_t cairn_monitor_control_reap(cairn_monitor_control *control, int *wait_status)
+{
+    const pid_t pid = waitpid(-1, wait_status, WNOHANG);
+
+    if (pid > 0) {
+        cairn_steps_reaped(control->steps, pid, *wait_status);
+    }
+    return pid > 0 ? pid : 0;
+}
+
+/* Each step enforces its own grace period. */
+void cairn_monitor_control_await_steps(cairn_monitor_control *control, bool is_finished)
+{
+    if (is_finished) {
+        cairn_steps_end(control->steps);
+    } else {
+        cairn_steps_stop(control->steps, false);
+    }
+    while (cairn_steps_are_running(control->steps)) {
+        struct pollfd fds[] = {{.fd = control->signals, .events = POLLIN}, cairn_steps_poll(control->steps)};
+
+        (void)poll(fds, sizeof fds / sizeof fds[0], (int)(CAIRN_TICK_SECONDS * 1000));
+        (void)cairn_monitor_control_read_signals(control, cairn_monotonic());
+        cairn_steps_serve(control->steps);
+        while (cairn_monitor_control_reap(control, &(int){0}) > 0) {
+        }
+    }
 }
 
 void cairn_monitor_control_pause(cairn_monitor_control *control, double seconds)

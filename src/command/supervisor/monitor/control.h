@@ -5,10 +5,15 @@
 
 #include "command/supervisor/monitor/stop/time_limit.h"
 #include "command/supervisor/options.h"
+#include "command/supervisor/steps/set.h"
 #include "foundation/os/lock.h"
 
 /* Files in DIR are polled at this interval. */
 #define CAIRN_TICK_SECONDS 0.2
+
+/* A signal for the programs of a script's run comes as SIGRTMIN, with its number as the value. That
+ * is for the script, and with this added, for the ranks of the steps that run. */
+#define CAIRN_SIGNAL_FOR_STEPS 256
 
 typedef enum cairn_shutdown_phase {
     CAIRN_SHUTDOWN_NONE,
@@ -26,6 +31,8 @@ typedef struct cairn_shutdown {
     bool by_signal;       /* which the ranks may have received too */
     bool by_command;      /* `cairn stop`: a batch script does not requeue the job */
     bool by_time_limit;   /* the end of the allocation is near */
+    bool by_step;         /* a step of the script has stopped, or cannot continue */
+    uint64_t received;    /* a bit for each signal that has asked for it */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
 } cairn_shutdown;
 
@@ -35,8 +42,9 @@ const char *cairn_shutdown_cause(const cairn_shutdown *shutdown);
 typedef struct cairn_monitor_control {
     const cairn_run_options *options;
     cairn_console *console;
-    cairn_lock *lease; /* on DIR */
-    int signals;       /* readable when a signal is pending, SIGCHLD included */
+    cairn_lock *lease;  /* on DIR */
+    cairn_steps *steps; /* of a script; otherwise NULL */
+    int signals;        /* readable when a signal is pending, SIGCHLD included */
     bool snapshot_requested;
     cairn_shutdown shutdown;
     cairn_time_limit time_limit;
@@ -47,7 +55,7 @@ void cairn_monitor_control_prepare(void);
 /* With the lock on DIR, before the first launch: returns whether an existing DIR/stop forbids this
  * start. Otherwise removes that file. */
 bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn_console *console);
-/* Takes over the signals. Set the first three fields before. */
+/* Takes over the signals. Set the first four fields before. */
 cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_error *error);
 /* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
 void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
@@ -60,6 +68,11 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
 bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
+
+/* Reaps a child that has ended, and returns it, or 0 if there is none. */
+pid_t cairn_monitor_control_reap(cairn_monitor_control *control, int *wait_status);
+/* Waits until no step of a script runs. Unless the run is finished, they are stopped. */
+void cairn_monitor_control_await_steps(cairn_monitor_control *control, bool is_finished);
 
 /* Waits between two launches. Returns early if a shutdown is requested. */
 void cairn_monitor_control_pause(cairn_monitor_control *control, double seconds);

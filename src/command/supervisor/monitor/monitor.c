@@ -12,6 +12,8 @@
 #include "command/supervisor/monitor/startup.h"
 #include "command/supervisor/output.h"
 #include "command/supervisor/restart/crashes.h"
+#include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/signals.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/memory/available.h"
@@ -23,7 +25,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define KILL_SECONDS   2.0  /* from asking the launcher to end until SIGKILL */
@@ -31,6 +32,7 @@
 #define REPORT_SECONDS 10.0 /* the same while the end of a wrapper has not been reported */
 #define SCRIPT_SECONDS 10.0 /* until a script whose ranks do not join counts as computing */
 #define GUARD_SECONDS  1.0  /* between two reads of its refusal */
+#define SIGNAL_SECONDS 10.0 /* for the companions to end a step, before it is killed */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -53,6 +55,8 @@ struct cairn_monitor {
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
     double guard_read_at;
+    int ending_signal; /* by which the script ends this step; 0: none */
+    double signalled_at;
     uint64_t memory_kills; /* on this host, before the launch */
     bool output_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
@@ -339,6 +343,20 @@ static bool is_out_of_time(cairn_monitor *m, double now)
            cairn_monitor_control_check_time(m->control, m->evidence.ranks.published.history.period > 0, now);
 }
 
+/* Ranks that compute end the step themselves, and sync its files. */
+static void pass_signals(cairn_monitor *m, double now)
+{
+    const bool has_companions = m->evidence.plan->options->transparent;
+
+    if (m->ending_signal == 0) {
+        m->ending_signal = cairn_step_pass_signals(m->requests.dir, has_companions ? 0 : m->launch->pid);
+        m->signalled_at = now;
+    }
+    if (m->ending_signal != 0 && (m->evidence.ranks.joined == 0 || now - m->signalled_at > SIGNAL_SECONDS)) {
+        abort_launch(m, now);
+    }
+}
+
 static void tick(cairn_monitor *m, double now)
 {
     cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
@@ -347,7 +365,11 @@ static void tick(cairn_monitor *m, double now)
         announce_shutdown(m);
     }
     forward_requests(m);
-    cairn_requests_serve(&m->requests, &m->evidence);
+    cairn_steps_serve(m->control->steps);
+    cairn_requests_serve(&m->requests, &m->evidence, false);
+    if (m->evidence.plan->options->step > 0) {
+        pass_signals(m, now);
+    }
     if (m->aborted_at <= 0) {
         m->verdict = run_watchdogs(m, now);
         if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
@@ -421,10 +443,11 @@ static void reap_children(cairn_monitor *m)
 {
     int status;
 
-    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+    for (pid_t pid; (pid = cairn_monitor_control_reap(m->control, &status)) > 0;) {
         if (pid == m->launch->pid) {
             m->has_ended = true;
             m->evidence.wait_status = status;
+            cairn_steps_set_script(m->control->steps, 0);
         } else if (pid == m->module_child) {
             m->module_child = 0;
         }
@@ -440,6 +463,7 @@ static void handle_events(cairn_monitor *m, double deadline)
     struct pollfd fds[] = {{.fd = m->control->signals, .events = POLLIN},
                            {.fd = m->launch->err, .events = POLLIN},
                            {.fd = m->launch->out, .events = POLLIN},
+                           cairn_steps_poll(m->control->steps),
                            {.fd = has_output ? m->console->out : -1, .events = POLLOUT}};
     cairn_error error;
 
@@ -448,7 +472,7 @@ static void handle_events(cairn_monitor *m, double deadline)
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);
     }
-    if (fds[3].revents != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
+    if (fds[4].revents != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
         fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {
@@ -456,6 +480,12 @@ static void handle_events(cairn_monitor *m, double deadline)
             announce_shutdown(m);
         }
         reap_children(m);
+    }
+    if (fds[3].revents != 0) {
+        cairn_steps_serve(m->control->steps);
+    }
+    if (fds[3].revents != 0 && !m->has_ended) {
+        cairn_requests_serve(&m->requests, &m->evidence, true);
     }
 }
 
@@ -531,6 +561,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     monitor->launch = launch;
     monitor->evidence.launcher = launch->pid;
     monitor->evidence.started = launch->started;
+    cairn_steps_set_script(monitor->control->steps, launch->pid);
     while (!monitor->has_ended) {
         handle_events(monitor, next_tick);
         const double now = cairn_monotonic();
@@ -547,6 +578,9 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     drain(monitor);
 
     cairn_verdict verdict = final_verdict(monitor);
+    if (monitor->ending_signal != 0 && verdict.outcome != CAIRN_OUTCOME_DONE) {
+        verdict = cairn_step_verdict_on_signal(monitor->requests.dir, monitor->ending_signal);
+    }
     report_memory_kill(monitor, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
     cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);

@@ -135,10 +135,10 @@ static void forward(cairn_requests *requests)
     }
 }
 
-void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence)
+void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, bool is_prompted)
 {
     check_reply(requests);
-    if (requests->ticks++ % LISTING_TICKS == 0) {
+    if (is_prompted || requests->ticks++ % LISTING_TICKS == 0) {
         take_requests(requests, evidence);
     }
     if (requests->waiting_count == 0) {

@@ -1,0 +1,145 @@
+/* `cairn step STEPDIR OPTIONS`: supervises one step of a script. Only the script's supervisor starts
+ * it (supervisor/steps/child.h). OPTIONS are those of the run. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/run/settings.h"
+#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/steps/child.h"
+#include "command/supervisor/supervisor.h"
+#include "command/supervisor/translation/translation.h"
+#include "foundation/os/file.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+static int fail(const cairn_run_options *options, const cairn_error *error)
+{
+    (void)dprintf(CAIRN_STEP_NOTICES, "cairn: step %u: %s\n", options->step, error->text);
+    return error->status == CAIRN_E_CORRUPT ? CAIRN_EXIT_NO_SNAPSHOT : CAIRN_EXIT_CANNOT_WRITE;
+}
+
+static cairn_status redirect(int target, const char *step, cairn_rundir_entry entry, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, step, entry, 0, NULL);
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    const cairn_status status =
+        fd >= 0 && dup2(fd, target) >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
+
+    cairn_close(&fd);
+    return status;
+}
+
+static cairn_status open_streams(const char *step, const cairn_step_request *request, cairn_error *error)
+{
+    const cairn_status status = redirect(STDOUT_FILENO, step, RUNDIR_STEP_OUTPUT, error);
+
+    return status == CAIRN_OK ? redirect(STDERR_FILENO, step,
+                                         request->merges_errors != 0 ? RUNDIR_STEP_OUTPUT : RUNDIR_STEP_ERRORS, error)
+                              : status;
+}
+
+static void inherit(run_settings *settings)
+{
+    cairn_run_options *const options = &settings->run;
+    const bool uses_srun = strcmp(settings->launcher, cairn_srun.name) == 0;
+
+    options->script = false;
+    options->undo_files = false;
+    options->ranks = 0;
+    options->launcher = uses_srun ? &cairn_srun : &cairn_mpirun;
+    options->launcher_arguments = uses_srun ? settings->srun_args : settings->mpirun_args;
+    options->in_place = options->spares != NO_SPARES;
+    options->spares = options->in_place ? options->spares : 0;
+}
+
+/* The run's options are meant for its large steps. */
+static void fit_to_ranks(cairn_run_options *options)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        options->kills[kept] = options->kills[i];
+        kept += options->kills[i].rank < options->ranks;
+    }
+    options->kill_count = kept;
+    options->copies = options->ranks > 1 ? options->copies : NULL;
+}
+
+/* The launcher has refused the request, or had nothing to launch. */
+static int end_unstarted(const cairn_run_options *options, int result)
+{
+    cairn_error error;
+
+    (void)fflush(NULL);
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        const int failure = cairn_sync_descriptor(fd);
+
+        if (failure != 0) {
+            (void)cairn_fail_errno(&error, failure, "its output", "sync");
+            return fail(options, &error);
+        }
+    }
+    return cairn_step_result_write(options->dir, result, &error) == CAIRN_OK ? CAIRN_EXIT_OK : fail(options, &error);
+}
+
+/* A step that has begun must not be skipped because this allocation does not suit it. So the reason
+ * goes to the user, and the script sees nothing. */
+static int supervise(cairn_run_options *options, const cairn_step_request *request)
+{
+    const bool has_begun = cairn_rundir_has(options->dir, RUNDIR_RECORD);
+    cairn_translation *translation = NULL;
+    cairn_error error;
+
+    if (!has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
+        return fail(options, &error);
+    }
+    int status = cairn_translate(request, options, &translation);
+
+    if (status == CAIRN_TRANSLATED) {
+        fit_to_ranks(options);
+        status = !has_begun || open_streams(options->dir, request, &error) == CAIRN_OK ? cairn_supervise(options)
+                                                                                       : fail(options, &error);
+    } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP) {
+        status = has_begun ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status);
+    }
+    cairn_translation_free(translation);
+    return status;
+}
+
+int cairn_cli_run_step(int argc, char **argv)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    cairn_run_options *const options = &settings.run;
+    cairn_step_request request = {0};
+    char dir[CAIRN_PATH_BYTES];
+    char quoted[CAIRN_PATH_BYTES];
+    char resume_command[2 * CAIRN_PATH_BYTES];
+    const char *step = NULL;
+    uint64_t number = 0;
+    cairn_error error;
+    int status = run_read_options(&settings, argc, argv, &step);
+
+    if (status == RUN_CONTINUE && (step == NULL || !cairn_step_locate(step, dir, &number) ||
+                                   fcntl(CAIRN_STEP_NOTICES, F_SETFD, FD_CLOEXEC) != 0)) {
+        (void)fputs("cairn: step: only the supervisor of a job script starts this command\n", stderr);
+        status = CAIRN_EXIT_USAGE;
+    }
+    if (status == RUN_CONTINUE) {
+        (void)cairn_shell_quote(quoted, sizeof quoted, dir);
+        (void)snprintf(resume_command, sizeof resume_command, "%s resume %s", cairn_program_name(), quoted);
+        options->resume_command = resume_command;
+        options->dir = step;
+        options->step = (uint32_t)number;
+        inherit(&settings);
+        status = cairn_step_request_read(step, &request, &error) == CAIRN_OK ? supervise(options, &request)
+                                                                             : fail(options, &error);
+    }
+    cairn_step_request_free(&request);
+    cairn_strings_free(&settings.given);
+    return status;
+}

@@ -1,0 +1,57 @@
+#include "command/supervisor/steps/child.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/child.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/shell.h"
+
+#include <unistd.h>
+
+static void add_options(cairn_strings *words, const cairn_run_options *options, double elapsed)
+{
+    const cairn_strings *const remembered = &options->invocation->options;
+
+    for (size_t i = 0; i < remembered->count; i++) {
+        cairn_strings_add(words, "--%s", remembered->items[i]);
+    }
+    if (options->ignore_cpu_features) {
+        cairn_strings_add(words, "--ignore-cpu-features");
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        if (options->kills[i].at > elapsed) {
+            cairn_strings_add(words, "--kill=%u@%.3f", options->kills[i].rank, options->kills[i].at - elapsed);
+        }
+    }
+}
+
+cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,
+                              pid_t *pid, cairn_error *error)
+{
+    char self[CAIRN_PATH_BYTES];
+    cairn_strings words = {0};
+    sigset_t blocked;
+
+    (void)sigemptyset(&blocked);
+    for (const int *number = (const int[]){SIGUSR1, SIGUSR2, SIGTERM, CAIRN_STEP_FORCE, 0}; *number != 0; number++) {
+        (void)sigaddset(&blocked, *number); /* until the child can act on them */
+    }
+    cairn_strings_add(&words, "%s", cairn_program_name());
+    cairn_strings_add(&words, CAIRN_STEP_COMMAND);
+    cairn_strings_add(&words, "%s", step);
+    add_options(&words, options, elapsed);
+    const cairn_child child = {
+        .argv = (const char *const *)words.items,
+        .program = cairn_proc_path(self, getpid(), "exe"), /* even if Cairn was installed anew */
+        .fds = {{STDIN_FILENO, CAIRN_CHILD_NULL},
+                {STDOUT_FILENO, notices},
+                {STDERR_FILENO, notices},
+                {CAIRN_STEP_NOTICES, notices}},
+        .new_group = true,
+        .blocked = &blocked,
+        .death_signal = SIGKILL,
+    };
+    const cairn_status status = words.has_failed ? cairn_fail(error, CAIRN_E_NOMEM, "the command line of a step")
+                                                 : cairn_child_start(&child, pid, error);
+    cairn_strings_free(&words);
+    return status;
+}

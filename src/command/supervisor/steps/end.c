@@ -1,0 +1,91 @@
+#include "command/supervisor/steps/end.h"
+
+#include "foundation/rundir/steps/step.h"
+#include "protocols/snapshot/store/files.h"
+#include "protocols/snapshot/store/store.h"
+
+#include <signal.h>
+#include <string.h>
+
+#define SIGNAL_STATUS  128
+#define NOT_EXECUTABLE 126 /* as in a shell */
+#define NOT_FOUND      127
+#define NAME_BYTES     64
+
+/* The name by which the script has called the launcher. Cairn may use the other one. */
+static const char *launcher_name(char name[NAME_BYTES], const char *step)
+{
+    cairn_step_request request;
+    const bool is_known = cairn_step_request_read(step, &request, NULL) == CAIRN_OK;
+
+    (void)snprintf(name, NAME_BYTES, "%s", is_known ? cairn_path_base(request.arguments.items[0]) : "mpirun");
+    cairn_step_request_free(&request);
+    return name;
+}
+
+bool cairn_step_has_ended(const char *step)
+{
+    return cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK;
+}
+
+bool cairn_step_is_failure_final(const cairn_run *run, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    const cairn_report *const report = &evidence->report;
+
+    if (verdict->outcome == CAIRN_OUTCOME_ENDED) {
+        return run->newest_snapshot == 0 &&
+               (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
+    }
+    if (verdict->outcome != CAIRN_OUTCOME_FAILED || report->start_failed) {
+        return false;
+    }
+    /* A rank that has failed is a companion, unless the program cannot be saved. */
+    return !run->options->transparent ||
+           (evidence->ranks.joined == 0 && report->exit_status <= 0 && report->signal <= 0 &&
+            cairn_run_events_last(&run->console->record.events, RUN_EVENT_COMPUTING) == NULL &&
+            run->newest_snapshot == 0);
+}
+
+cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal)
+{
+    char name[NAME_BYTES];
+    const bool is_caught = signal == SIGTERM || signal == SIGINT || signal == SIGHUP;
+    const bool is_mpirun = strcmp(launcher_name(name, step), "srun") != 0;
+    cairn_verdict verdict = cairn_verdict_failed(is_caught && is_mpirun ? CAIRN_EXIT_FAILURE : SIGNAL_STATUS + signal,
+                                                 "ended by the script (signal %d)", signal);
+
+    verdict.outcome = CAIRN_OUTCOME_ENDED;
+    verdict.is_own = true;
+    verdict.is_requested = true;
+    return verdict;
+}
+
+void cairn_step_report(const cairn_run *run, const char *failure)
+{
+    const char *const advice = strstr(failure, ": the program's own failure");
+    char name[NAME_BYTES];
+    char line[1024];
+
+    (void)snprintf(line, sizeof line, "%s: error: %.*s\n", launcher_name(name, run->options->dir),
+                   (int)(advice != NULL ? (size_t)(advice - failure) : strlen(failure)), failure);
+    cairn_console_write_err(run->console, line, strlen(line));
+}
+
+int cairn_step_end(cairn_run *run, int result)
+{
+    const char *const step = run->options->dir;
+    cairn_error error;
+
+    if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
+        cairn_console_print(run->console, "its end cannot be recorded: %s", error.text);
+        return CAIRN_EXIT_CANNOT_WRITE;
+    }
+    if (run->record != NULL && run->record->launches > 0) {
+        (void)cairn_run_record_finish(step, run->record, NULL); /* only the result counts */
+        if (run->record->local != NULL) {
+            (void)cairn_store_prune_local(run->record->local, run->record->run, UINT64_MAX, &(cairn_local_freed){0},
+                                          NULL);
+        }
+    }
+    return CAIRN_EXIT_OK;
+}

@@ -1,0 +1,21 @@
+/* The end of a step, in its own supervisor. */
+#ifndef CAIRN_SUPERVISOR_STEPS_END_H
+#define CAIRN_SUPERVISOR_STEPS_END_H
+
+#include "command/supervisor/monitor/evidence.h"
+#include "command/supervisor/monitor/verdict.h"
+#include "command/supervisor/record.h"
+
+bool cairn_step_has_ended(const char *step);
+/* Whether a failure that is not the program's own goes to the script nevertheless, as it would without
+ * Cairn: the program or the launcher has refused to start. */
+bool cairn_step_is_failure_final(const cairn_run *run, const cairn_evidence *evidence, const cairn_verdict *verdict);
+/* The script has ended the step with this signal. */
+cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal);
+/* Tells the script of the program's failure, on the step's standard error. */
+void cairn_step_report(const cairn_run *run, const char *failure);
+/* Writes the result. The files and the output of the step must be durable. Returns
+ * the exit status of `cairn step`. */
+int cairn_step_end(cairn_run *run, int result);
+
+#endif

@@ -1,0 +1,56 @@
+/* The steps of a script, as its supervisor keeps them (rundir/steps/step.h). It finds their requests,
+ * and runs a child `cairn step` for each, until that has written the step's result.
+ *
+ *   set.c      which step runs when, and what follows from a child's end
+ *   child.c    starting a child
+ *   standin.c  whether the script still waits for a step
+ *   files.c    removing what is no longer needed
+ *   signals.c  in the child: what the script sends to the launcher
+ *   end.c      in the child: the result
+ *
+ * All functions accept NULL, which is the set of a run that is no script. */
+#ifndef CAIRN_SUPERVISOR_STEPS_SET_H
+#define CAIRN_SUPERVISOR_STEPS_SET_H
+
+#include "command/supervisor/console.h"
+#include "command/supervisor/options.h"
+
+#include <poll.h>
+#include <sys/types.h>
+
+typedef struct cairn_steps cairn_steps;
+
+/* What the steps mean for the end of the run. */
+typedef struct cairn_steps_outcome {
+    uint64_t stopper; /* the first step that has stopped by itself, or cannot continue; 0: none */
+    uint64_t failed;  /* the first that cannot continue */
+    int exit_status;  /* of the run then */
+    char loss[512];   /* work that a stop has lost, or "" */
+} cairn_steps_outcome;
+
+/* Hold DIR's lock. `options` are borrowed, and their times count from `started`. */
+cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *options, double started,
+                              cairn_console *console, cairn_error *error);
+void cairn_steps_close(cairn_steps *steps);
+
+/* The script was launched by this process, or with 0, is gone. */
+void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);
+/* Becomes readable when a step or the script's snapshots may need service, without a tick's delay. */
+struct pollfd cairn_steps_poll(const cairn_steps *steps);
+/* Call it then, and on every tick. */
+void cairn_steps_serve(cairn_steps *steps);
+/* Takes any child that was reaped. */
+void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status);
+bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid);
+bool cairn_steps_are_running(const cairn_steps *steps);
+
+void cairn_steps_snapshot(const cairn_steps *steps);
+/* Sends a signal to the programs of all steps that run. */
+void cairn_steps_signal(const cairn_steps *steps, int signal);
+/* No step starts any more, and those that run take a last snapshot, or with `is_forced` none. */
+void cairn_steps_stop(cairn_steps *steps, bool is_forced);
+/* The script's run is finished: ends the steps that it has not waited for. */
+void cairn_steps_end(cairn_steps *steps);
+cairn_steps_outcome cairn_steps_get_outcome(const cairn_steps *steps);
+
+#endif

@@ -1,0 +1,12 @@
+/* In a step's supervisor: passes the script's signals to the launcher (RUNDIR_STEP_SIGNAL) on to the
+ * ranks (rundir/steps/signals.h). */
+#ifndef CAIRN_SUPERVISOR_STEPS_SIGNALS_H
+#define CAIRN_SUPERVISOR_STEPS_SIGNALS_H
+
+#include <sys/types.h>
+
+/* Returns the signal that ends the step, or 0. A program without snapshots has no companion, and gets
+ * the others through its `launcher`; otherwise that is 0. */
+int cairn_step_pass_signals(const char *step, pid_t launcher);
+
+#endif

@@ -1,0 +1,14 @@
+/* Finds the stand-in of a step among the script's processes, by its mark (rundir/steps/step.h).
+ * Its process id would not do, since that changes with each restore. */
+#ifndef CAIRN_SUPERVISOR_STEPS_STANDIN_H
+#define CAIRN_SUPERVISOR_STEPS_STANDIN_H
+
+#include "foundation/os/pid_handle.h"
+
+#include <sys/types.h>
+
+/* *last is the process that was found before, or all zeros. While the script is being restored or
+ * killed, false means nothing. */
+bool cairn_standin_exists(uint64_t step, pid_t launcher, cairn_pid_handle *last);
+
+#endif
