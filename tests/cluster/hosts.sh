@@ -43,6 +43,7 @@ on() {
 first_process='
     shared=() name=$1 room=$2
     hostname "$name" && mount -t tmpfs tmpfs /dev/shm && mount -t tmpfs tmpfs "$room/local" && mount --bind "$room/hosts" /etc/hosts || exit
+    [ ! -f "$room/passwd" ] || mount --bind "$room/passwd" /etc/passwd || exit
     shift
     for folder; do
         exec {fd}<"$folder"
@@ -180,7 +181,9 @@ PartitionName=main Nodes=$(IFS=, && echo "${names[*]}") Default=YES PriorityTier
 PartitionName=urgent Nodes=$(IFS=, && echo "${names[*]}") PriorityTier=2 PreemptMode=OFF MaxTime=INFINITE State=UP
 PartitionName=rough Nodes=$(IFS=, && echo "${rough[*]}") PriorityTier=1 MaxTime=INFINITE State=UP
 CONF
-    export SLURM_CONF=$room/slurm.conf
+    export SLURM_CONF=$room/slurm.conf XDG_STATE_HOME=$room/index
+    mkdir -m 1777 "$XDG_STATE_HOME"
+    add_user
     number=1
     make_host head 1
     for name in "$@"; do
@@ -195,6 +198,30 @@ CONF
         start_daemon "$name"
     done
     until_true 30 all_idle || { on head sinfo; fail "the cluster is not ready"; return 1; }
+}
+
+# The hosts know the user "ada", who has the ids of nobody, a login shell and the home $room/home.
+add_user() {
+    { grep -v '^[^:]*:[^:]*:65534:' /etc/passwd && echo "ada:*:65534:65534::$room/home:/bin/bash"; } >"$room/passwd"
+    chmod 755 "$room" && chmod 644 "$room/passwd" "$room/slurm.conf"
+    user_directory "$room/home"
+    user_cairn=$cairn
+    if ! setpriv --reuid=65534 --regid=65534 --clear-groups test -x "$cairn"; then
+        mkdir -p "$room/user-tree/bin" && cp "$cairn" "$room/user-tree/bin/"
+        cp -R "$build/libexec" "$room/user-tree/" && chmod -R a+rX "$room/user-tree"
+        user_cairn=$room/user-tree/bin/cairn
+    fi
+}
+
+# user_directory PATH: creates it if necessary, and gives it to the user with all that it holds.
+user_directory() {
+    mkdir -p "$1" && chown -R 65534:65534 "$1"
+}
+
+# as_cluster_user DIRECTORY COMMAND...: the user types it there on the login node, with `cairn` in PATH.
+as_cluster_user() {
+    on head setpriv --reuid=65534 --regid=65534 --clear-groups env -C "$1" -u XDG_STATE_HOME HOME="$room/home" \
+        USER=ada LOGNAME=ada PATH="${user_cairn%/*}:$PATH" "${@:2}"
 }
 
 start_controller() {
