@@ -15,8 +15,8 @@ after_snapshot() {
     rm "$gates/2"
     on_host "${appending[@]}" "${job[@]}"
     expect_text "$err" "restarted from snapshot $snapshot\b" "$what"
-    expect_text "$err" 'printed was not synced' "$what"
     expect_exact
+    cmp -s "$wanted/output" "$mnt/printed" || show=$mnt/printed fail "$what: standard output differs"
 }
 
 after_stop() {
@@ -28,7 +28,6 @@ after_stop() {
     power_cut
     rm "$gates/2"
     on_host "${appending[@]}" "${job[@]}"
-    expect_no_text "$err" 'was not synced' "$what"
     expect_exact
     cmp -s "$wanted/output" "$mnt/printed" || show=$mnt/printed fail "$what: standard output differs"
 }

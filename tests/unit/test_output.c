@@ -21,16 +21,18 @@ static cairn_console console;
 static cairn_output *output;
 static cairn_output_position written[RANKS];
 static double now;
+static cairn_run_options options;
 
 static void open_output(void)
 {
-    CU_ASSERT_EQUAL_FATAL(cairn_output_open(&output, directory, RANKS, &console, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_output_open(&output, directory, &options, &console, NULL), CAIRN_OK);
 }
 
 static void begin_on(int out)
 {
     sample_folder(directory);
     console = (cairn_console){.out = out, .err = memfd_create("err", 0)};
+    options = (cairn_run_options){.ranks = RANKS};
     memset(written, 0, sizeof written);
     open_output();
 }
@@ -91,10 +93,18 @@ static void roll_back(uint32_t rank, cairn_output_position to)
     cairn_close(&fd);
 }
 
+static bool is_pending(void)
+{
+    struct pollfd events[CAIRN_OUTPUT_STREAMS];
+
+    return cairn_output_watch(output, now, events);
+}
+
 static void show(void)
 {
-    while (cairn_output_is_pending(output, now)) {
+    while (is_pending()) {
         CU_ASSERT_EQUAL_FATAL(cairn_output_show(output, now, NULL), CAIRN_OK);
+        CU_ASSERT_EQUAL_FATAL(cairn_output_wait(output, NULL), CAIRN_OK);
     }
 }
 
@@ -250,6 +260,7 @@ static void damaged_records_lose_nothing(void)
     damage(RUNDIR_ROLLBACK);
     print(0, "b\nc\n");
     CU_ASSERT(shows("c\n"));
+    CU_ASSERT_EQUAL(cairn_output_sync(output, &console, NULL), CAIRN_OK);
     damage(RUNDIR_SHOWN);
     replace_supervisor();
     print(0, "d\n");
@@ -285,7 +296,7 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     }
     print(0, cairn_pack_string(&all));
     CU_ASSERT_EQUAL(cairn_output_show(output, now, NULL), CAIRN_OK); /* it returns although the pipe is full */
-    CU_ASSERT_TRUE(cairn_output_is_pending(output, now));
+    CU_ASSERT_TRUE(is_pending());
 
     char *const first = malloc(all.bytes);
     const size_t bytes = (size_t)read(ends[0], first, all.bytes);

@@ -7,6 +7,7 @@
 
 #include "command/supervisor/launcher/slurm.h"
 #include "foundation/rundir/invocation.h"
+#include "foundation/rundir/steps/streams.h"
 
 #define CAIRN_KILLS_MAX 64
 
@@ -24,6 +25,16 @@ typedef enum cairn_preload_mode {
     CAIRN_PRELOAD_YES,
     CAIRN_PRELOAD_NO
 } cairn_preload_mode;
+
+/* What a step's launcher was told about the streams. Index 0 is standard output, 1 standard error.
+ * In labels and paths "%t" is the rank, "%3t" pads it, and "%%" is "%". */
+typedef struct cairn_stream_options {
+    cairn_input_mode input;
+    uint32_t input_rank;  /* with CAIRN_INPUT_ONE */
+    const char *label[2]; /* precedes each line; NULL: nothing does */
+    const char *file[2];  /* absolute; NULL: the supervisor's own stream */
+    bool appends;         /* to those files. Neither this nor a label applies to files with "%t" */
+} cairn_stream_options;
 
 /* A string is NULL if its option was not given. */
 typedef struct cairn_run_options {
@@ -81,6 +92,7 @@ typedef struct cairn_run_options {
     uint32_t cores;              /* of this host */
 
     /* Output. */
+    cairn_stream_options streams;
     bool quiet, costs, json;
 } cairn_run_options;
 

@@ -1,24 +1,27 @@
-/* Shows the standard output with --transparent or --undo-files: each line of the ranks' files once,
- * through rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a
- * slow reader delays neither the job nor the supervisor.
+/* Shows the output with --transparent or --undo-files: each line of the ranks' files once, through
+ * rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a slow
+ * reader delays neither the job nor the supervisor.
  *
- * RUNDIR_SHOWN is updated after each write. A supervisor that is killed in between repeats that one
- * write when the run is resumed, and loses nothing. Neither it nor standard output is synced before
- * the supervisor ends, since that would delay the supervision. If standard output is a file, a
- * failure of the host may so cost lines there, or repeat them. RUNDIR_SHOWN.unsynced has the host's
- * id and that file's path meanwhile, so that the resumed run can tell the user. */
+ * That is standard output, and for a script or a step standard error too. If the two have one
+ * destination when the run begins, they are one stream for good.
+ *
+ *   output/stream.c       reads the ranks' files, and leaves out what they repeat
+ *   output/recent.c       finds new lines among the repeats
+ *   output/destination.c  writes, and records what was shown
+ *   output/batch.c        lets a file get everything exactly once */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_H
 #define CAIRN_SUPERVISOR_OUTPUT_H
 
-#include "command/supervisor/console.h"
+#include "command/supervisor/options.h"
+#include "command/supervisor/output/stream.h"
 
-#include <stdint.h>
+#define CAIRN_OUTPUT_STREAMS 2
 
 typedef struct cairn_output cairn_output;
 
 /* `directory` is the run's RUNDIR_OUTPUT, which exists. */
-cairn_status cairn_output_open(cairn_output **out, const char *directory, uint32_t ranks, cairn_console *console,
-                               cairn_error *error);
+cairn_status cairn_output_open(cairn_output **out, const char *directory, const cairn_run_options *options,
+                               cairn_console *console, cairn_error *error);
 /* Accepts NULL. */
 void cairn_output_close(cairn_output *output);
 /* Whether any output has been shown, by this supervisor or an earlier one. */
@@ -29,22 +32,18 @@ bool cairn_output_has_shown(const cairn_output *output);
 void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes);
 void cairn_output_pass_others(cairn_output *output, bool passes_others);
 
-typedef enum cairn_output_phase {
-    CAIRN_OUTPUT_RUNNING,
-    CAIRN_OUTPUT_PAUSED, /* no rank runs, so nothing is waited for; incomplete lines are kept back */
-    CAIRN_OUTPUT_ENDED   /* incomplete lines are shown too */
-} cairn_output_phase;
-
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */
 cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, cairn_error *error);
 
-/* Whether there is output to show as soon as standard output is writable. */
-bool cairn_output_is_pending(const cairn_output *output, double now);
-/* Shows a limited amount of it, without waiting for standard output. */
+/* Returns whether there is output to show, and for poll(2) the events that allow it. Accepts NULL. */
+bool cairn_output_watch(const cairn_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS]);
+/* Shows a limited amount of it, without waiting for a destination. */
 cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *error);
+/* Waits until files have got what was shown. */
+cairn_status cairn_output_wait(cairn_output *output, cairn_error *error);
 
-/* Makes standard output durable if it is a file, and then the record of what was shown. `output` is
- * NULL in a run that has none. After a failure the resumed run shows all output again. */
+/* Makes the destinations durable if they are files, and then the record of what was shown. `output`
+ * is NULL in a run that has none. */
 cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error);
 
 /* After the run has ended, warns if repeated lines that were not shown may have been new. */

@@ -137,7 +137,7 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identit
 
     status = status == CAIRN_OK && run->options->transparent ? keep_input(run, identity, input, error) : status;
     if (status == CAIRN_OK) {
-        status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options->ranks, run->console, error);
+        status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options, run->console, error);
     }
     if (status == CAIRN_OK && inherits) {
         cairn_output_allow_repeats(*output);
@@ -204,15 +204,17 @@ static cairn_status show_all(cairn_output *output, cairn_monitor_control *contro
                              cairn_error *error)
 {
     const cairn_shutdown_phase before = control->shutdown.phase;
+    struct pollfd fds[1 + CAIRN_OUTPUT_STREAMS] = {{.fd = control->signals, .events = POLLIN}};
     cairn_status status = cairn_output_enter(output, phase, error);
 
-    while (status == CAIRN_OK && cairn_output_is_pending(output, 0)) {
-        struct pollfd fds[] = {{.fd = control->console->out, .events = POLLOUT},
-                               {.fd = control->signals, .events = POLLIN}};
-
+    while (status == CAIRN_OK && cairn_output_watch(output, 0, &fds[1])) {
         (void)poll(fds, CAIRN_COUNT_OF(fds), waits ? (int)(CAIRN_TICK_SECONDS * 1000) : 0);
         (void)cairn_monitor_control_read_signals(control, cairn_monotonic());
-        if (fds[0].revents == 0 && (control->shutdown.phase != before || before == CAIRN_SHUTDOWN_FORCED)) {
+        /* POLLIN awaits a disk, and not a reader. */
+        const bool is_unread =
+            (fds[1].revents | fds[2].revents) == 0 && ((fds[1].events | fds[2].events) & POLLIN) == 0;
+
+        if (is_unread && (control->shutdown.phase != before || before == CAIRN_SHUTDOWN_FORCED)) {
             return CAIRN_E_STOPPED;
         }
         status = cairn_output_show(output, 0, error);

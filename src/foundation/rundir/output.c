@@ -20,6 +20,13 @@
 #define NOTICE_SECONDS_PER_RANK 0.001
 #define NOTICE_SECONDS_MAX      2.0
 
+/* The state of a position's hash. Every byte counts for a while after a binary one, so a stray NUL
+ * in a log does not turn all later times into differences. */
+#define STATE_SHIFT   56
+#define BINARY_BYTES  0x7fU /* the mask, and the highest value, of the number that is left */
+#define AFTER_DIGIT   0x80U
+#define BINARY_FACTOR 0x100000001b3U
+
 const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
                                      const char *served)
 {
@@ -39,25 +46,56 @@ double cairn_output_notice_interval(uint32_t ranks)
     return seconds < NOTICE_SECONDS_MAX ? seconds : NOTICE_SECONDS_MAX;
 }
 
+/* Control characters that no terminal's text has, and bytes that are never part of UTF-8. */
+static bool is_binary(unsigned char byte)
+{
+    return byte < '\a' || (byte > '\r' && byte < ' ' && byte != '\033') || byte > 0xf4;
+}
+
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes)
 {
-    cairn_output_position at = *position;
+    uint64_t lines = cairn_output_lines(position);
+    uint64_t letters = position->letters;
+    unsigned state = (unsigned)(position->lines >> STATE_SHIFT);
+    const char *const newline = bytes > 0 ? memrchr(data, '\n', bytes) : NULL;
 
     for (size_t i = 0; i < bytes; i++) {
         const unsigned char byte = (unsigned char)data[i];
-        const bool is_letter = (unsigned)((byte | 0x20) - 'a') <= 'z' - 'a';
 
-        at.letters = is_letter ? (at.letters * 33) + byte : at.letters;
-        at.lines += byte == '\n';
-        at.column = byte == '\n' ? 0 : at.column + 1;
+        lines += byte == '\n';
+        if (is_binary(byte) || (state & BINARY_BYTES) != 0) {
+            letters = (letters ^ byte) * BINARY_FACTOR;
+            state = is_binary(byte) ? BINARY_BYTES : state - 1;
+        } else {
+            const unsigned small = byte | 0x20U;
+            const bool is_letter = small - 'a' <= 'z' - 'a';
+            const bool is_exponent = small == 'e' && state == AFTER_DIGIT;
+
+            letters = is_letter && !is_exponent ? (letters * 33) + byte : letters;
+            state = (unsigned)(byte - '0') <= 9 ? AFTER_DIGIT : 0;
+        }
     }
-    at.bytes += bytes;
-    *position = at;
+    position->bytes += bytes;
+    position->lines = lines | (uint64_t)state << STATE_SHIFT;
+    position->column = newline != NULL ? (uint64_t)(data + bytes - newline - 1) : position->column + bytes;
+    position->letters = letters;
+}
+
+uint64_t cairn_output_lines(const cairn_output_position *position)
+{
+    return position->lines & (((uint64_t)1 << STATE_SHIFT) - 1);
+}
+
+bool cairn_output_is_binary(const cairn_output_position *position)
+{
+    return (position->lines >> STATE_SHIFT & BINARY_BYTES) != 0;
 }
 
 bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other)
 {
-    return position->lines != other->lines ? position->lines < other->lines : position->column < other->column;
+    const uint64_t lines = cairn_output_lines(position);
+
+    return lines != cairn_output_lines(other) ? lines < cairn_output_lines(other) : position->column < other->column;
 }
 
 size_t cairn_output_skip(cairn_output_position *position, cairn_output_position *shown, const char *data, size_t bytes)
@@ -68,7 +106,7 @@ size_t cairn_output_skip(cairn_output_position *position, cairn_output_position 
         const char *const newline = memchr(data + skipped, '\n', bytes - skipped);
         size_t length = newline != NULL ? (size_t)(newline - data) - skipped : bytes - skipped;
 
-        if (position->lines < shown->lines) {
+        if (cairn_output_lines(position) < cairn_output_lines(shown)) {
             length += newline != NULL;
         } else if (length >= shown->column - position->column) {
             length = (size_t)(shown->column - position->column);
@@ -162,11 +200,21 @@ cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, c
 
 /* ---------------------------------------------------------------- the writer */
 
+static void name(cairn_output_file *file, const char *dir, const char *run, cairn_rundir_entry entry, uint32_t rank)
+{
+    *file = (cairn_output_file){.rank = rank, .is_errors = entry == RUNDIR_ERRORS, .fd = -1};
+    (void)cairn_rundir_of_run(file->directory, dir, run, entry, NULL);
+    (void)cairn_rundir_child(file->path, file->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+}
+
 void cairn_output_name(cairn_output_file *file, const char *dir, const char *run, uint32_t rank)
 {
-    *file = (cairn_output_file){.rank = rank, .fd = -1};
-    (void)cairn_rundir_of_run(file->directory, dir, run, RUNDIR_OUTPUT, NULL);
-    (void)cairn_rundir_child(file->path, file->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    name(file, dir, run, RUNDIR_OUTPUT, rank);
+}
+
+void cairn_output_name_errors(cairn_output_file *file, const char *dir, const char *run, uint32_t rank)
+{
+    name(file, dir, run, RUNDIR_ERRORS, rank);
 }
 
 cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error)
@@ -195,8 +243,9 @@ bool cairn_output_flush(const cairn_output_file *file)
 
 bool cairn_output_notify(const cairn_output_file *file, int launcher)
 {
-    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16];
-    const int length = snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u\n", file->rank);
+    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16 + sizeof CAIRN_OUTPUT_OF_ERRORS];
+    const int length = snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u%s\n", file->rank,
+                                file->is_errors ? CAIRN_OUTPUT_OF_ERRORS : "");
 
     if (poll(&(struct pollfd){.fd = launcher, .events = POLLOUT}, 1, 0) <= 0) {
         return false;

@@ -7,8 +7,9 @@
  * same epoch belong to that epoch.
  *
  * Repeated output is recognised by its line numbers, because its bytes may differ: programs print
- * times. The records are little-endian, and the file `format` of the directory has their
- * version. */
+ * times. The records are little-endian, and the file `format` of the directory has their version.
+ *
+ * The standard error of a script or a step goes the same way (steps/streams.h). */
 #ifndef CAIRN_RUNDIR_OUTPUT_H
 #define CAIRN_RUNDIR_OUTPUT_H
 
@@ -18,8 +19,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define CAIRN_OUTPUT_FORMAT ((cairn_directory_format){"output", 1})
-#define CAIRN_OUTPUT_NOTICE "cairn-output " /* followed by the rank and a newline */
+#define CAIRN_OUTPUT_FORMAT    ((cairn_directory_format){"output", 1})
+#define CAIRN_OUTPUT_NOTICE    "cairn-output " /* followed by the rank and a newline; */
+#define CAIRN_OUTPUT_OF_ERRORS " errors"       /* this comes between them if it is about RUNDIR_ERRORS */
 
 /* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
  * that this journal and output continue those of `served`, and holds that run's working directory.
@@ -33,12 +35,15 @@ double cairn_output_notice_interval(uint32_t ranks);
 /* All zeros is the beginning. */
 typedef struct cairn_output_position {
     uint64_t bytes;
-    uint64_t lines;   /* that are complete */
+    uint64_t lines;   /* that are complete; the highest byte is the state of the hash */
     uint64_t column;  /* bytes after them */
-    uint64_t letters; /* a hash of the letters alone, so that numbers and their padding may differ */
+    uint64_t letters; /* a hash of the letters, so that numbers may differ, and of all binary data */
 } cairn_output_position;
 
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes);
+uint64_t cairn_output_lines(const cairn_output_position *position);
+/* Whether the last bytes were no text. */
+bool cairn_output_is_binary(const cairn_output_position *position);
 /* Compares lines and columns. */
 bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other);
 /* Advances over the bytes that repeat what has been shown, and returns their number. If a line that
@@ -63,12 +68,14 @@ cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, c
 typedef struct cairn_output_file {
     char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
     uint32_t rank;
+    bool is_errors;
     int fd;         /* the writer opens and closes it */
     uint64_t epoch; /* of its last rollback */
 } cairn_output_file;
 
 /* A path that is too long fails when it is opened. */
 void cairn_output_name(cairn_output_file *file, const char *dir, const char *run, uint32_t rank);
+void cairn_output_name_errors(cairn_output_file *file, const char *dir, const char *run, uint32_t rank);
 /* Truncates the file, sets its position to the end, and records the rollback. */
 cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error);
 /* Makes what was written visible to other hosts, as a notice requires. False sets errno. */

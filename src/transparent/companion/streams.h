@@ -1,7 +1,8 @@
 /* The standard streams of a companion's program. Standard output goes to a file in DIR that rolls
  * back with the snapshots, and that `cairn run` shows (rundir/output.h). Standard input of rank 0
- * is a pipe that is filled from the run's copy in DIR, and keeps its position. Standard error is
- * passed on, and does not roll back.
+ * is a pipe that is filled from the run's copy in DIR, or from a step's growing input, and keeps
+ * its position. Standard error of a script or a step is treated like standard output
+ * (rundir/steps/streams.h). That of other runs is passed on, and does not roll back.
  *
  * A thread moves the data, so that the relay never waits for a file system. The companion's own
  * standard output carries notices for the supervisor, and nothing else may be printed there. */

@@ -458,21 +458,19 @@ static void reap_children(cairn_monitor *m)
 static void handle_events(cairn_monitor *m, double deadline)
 {
     cairn_output *const output = m->evidence.plan->output;
-    const bool has_output =
-        output != NULL && !m->output_has_failed && cairn_output_is_pending(output, cairn_monotonic());
-    struct pollfd fds[] = {{.fd = m->control->signals, .events = POLLIN},
-                           {.fd = m->launch->err, .events = POLLIN},
-                           {.fd = m->launch->out, .events = POLLIN},
-                           cairn_steps_poll(m->control->steps),
-                           {.fd = has_output ? m->console->out : -1, .events = POLLOUT}};
+    struct pollfd fds[4 + CAIRN_OUTPUT_STREAMS] = {{.fd = m->control->signals, .events = POLLIN},
+                                                   {.fd = m->launch->err, .events = POLLIN},
+                                                   {.fd = m->launch->out, .events = POLLIN},
+                                                   cairn_steps_poll(m->control->steps)};
     cairn_error error;
 
+    (void)cairn_output_watch(m->output_has_failed ? NULL : output, cairn_monotonic(), &fds[4]);
     (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(deadline));
     const double now = cairn_monotonic();
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);
     }
-    if (fds[4].revents != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
+    if ((fds[4].revents | fds[5].revents) != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
         fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {

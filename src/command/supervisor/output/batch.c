@@ -1,0 +1,291 @@
+#include "command/supervisor/output/batch.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/base/format.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/proc.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The log has a block for each of two alternating headers, one for the mark, and then the bodies. A
+ * batch overwrites nothing of its predecessor, so one of the two is always whole. */
+#define FORMAT      1
+#define BLOCK_BYTES ((uint64_t)4096)
+#define MARK_AT     (2 * BLOCK_BYTES)
+#define BODIES_AT   (3 * BLOCK_BYTES)
+
+/* What others may have appended between the record of a batch and its write. */
+#define FOREIGN_BYTES ((size_t)1 << 20)
+/* A match of this length is no accident, and ends the search. */
+#define CERTAIN_BYTES 4096
+
+/* The body is the file's path with its NUL, the state and the text. */
+typedef struct header {
+    uint64_t format, sequence;
+    uint64_t body_start, path_bytes, state_bytes, text_bytes;
+    uint64_t offset; /* in the file; the text begins there or later */
+    uint64_t body_checksum, checksum;
+} header;
+
+typedef struct mark {
+    uint64_t sequence, progress, host;
+} mark;
+
+static uint64_t checksum_of(const header *h)
+{
+    return cairn_digest_of(h, offsetof(header, checksum)).low;
+}
+
+static uint64_t body_bytes(const header *h)
+{
+    return h->path_bytes + h->state_bytes + h->text_bytes;
+}
+
+static uint64_t body_checksum(const header *h, const void *path, const void *state, const void *text)
+{
+    const cairn_digest parts[] = {cairn_digest_of(path, h->path_bytes), cairn_digest_of(state, h->state_bytes),
+                                  cairn_digest_of(text, h->text_bytes)};
+
+    return cairn_digest_of(parts, sizeof parts).low;
+}
+
+static void adopt(cairn_batch_log *log, const header *h)
+{
+    log->sequence = h->sequence;
+    log->body_start = h->body_start;
+    log->body_end = h->body_start + body_bytes(h);
+}
+
+static cairn_status sync_name(const cairn_batch_log *log, cairn_error *error)
+{
+    char directory[CAIRN_PATH_BYTES];
+
+    return cairn_sync_directory(cairn_path_parent(directory, log->path), error);
+}
+
+/* ---------------------------------------------------------------- recording */
+
+static uint64_t next_offset(int fd)
+{
+    struct stat file;
+    const off_t offset =
+        (fcntl(fd, F_GETFL) & O_APPEND) != 0 && fstat(fd, &file) == 0 ? file.st_size : lseek(fd, 0, SEEK_CUR);
+
+    return offset > 0 ? (uint64_t)offset : 0;
+}
+
+cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *state, const cairn_pack *text,
+                                cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_proc_fd_path(fd, path)) {
+        path[0] = '\0';
+    }
+    header h = {.format = FORMAT,
+                .sequence = log->sequence + 1,
+                .path_bytes = strlen(path) + 1,
+                .state_bytes = state->bytes,
+                .text_bytes = text->bytes,
+                .offset = next_offset(fd)};
+    h.body_start = log->sequence == 0 || BODIES_AT + body_bytes(&h) <= log->body_start ? BODIES_AT : log->body_end;
+    h.body_checksum = body_checksum(&h, path, state->data, text->data);
+    h.checksum = checksum_of(&h);
+
+    const struct {
+        const void *data;
+        size_t bytes;
+        uint64_t at;
+    } pieces[] = {{path, h.path_bytes, h.body_start},
+                  {state->data, h.state_bytes, h.body_start + h.path_bytes},
+                  {text->data, h.text_bytes, h.body_start + h.path_bytes + h.state_bytes},
+                  {&h, sizeof h, h.sequence % 2 * BLOCK_BYTES}};
+    int out = open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
+    cairn_status status = out < 0 ? cairn_fail_errno(error, errno, log->path, "open") : CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < sizeof pieces / sizeof pieces[0]; i++) {
+        status = cairn_write_at(out, pieces[i].data, pieces[i].bytes, pieces[i].at, log->path, error);
+    }
+    if (status == CAIRN_OK && fdatasync(out) != 0 && errno != EINVAL) {
+        status = cairn_fail_errno(error, errno, log->path, "sync");
+    }
+    cairn_close(&out);
+    status = status == CAIRN_OK && log->sequence == 0 ? sync_name(log, error) : status;
+    if (status == CAIRN_OK) {
+        adopt(log, &h);
+    }
+    return status;
+}
+
+void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress)
+{
+    const mark m = {.sequence = log->sequence, .progress = progress, .host = cairn_place_host()};
+    int fd = log->sequence > 0 ? open(log->path, O_WRONLY | O_CLOEXEC) : -1;
+
+    if (fd >= 0) {
+        (void)cairn_write_at(fd, &m, sizeof m, MARK_AT, log->path, NULL);
+    }
+    cairn_close(&fd);
+}
+
+void cairn_batch_remove(cairn_batch_log *log)
+{
+    log->sequence = 0;
+    if (unlink(log->path) == 0) {
+        (void)sync_name(log, NULL);
+    }
+}
+
+/* ---------------------------------------------------------------- what has arrived */
+
+typedef struct match {
+    size_t at, bytes;
+} match;
+
+/* A block that was lost with its host may read as zeros. If the text breaks off before another's
+ * line, its own last line is to be written again as a whole. */
+static size_t common_bytes(const uint8_t *found, size_t found_bytes, const uint8_t *text, size_t text_bytes)
+{
+    const size_t most = found_bytes < text_bytes ? found_bytes : text_bytes;
+    size_t same = 0;
+
+    while (same < most && (found[same] == text[same] || found[same] == 0)) {
+        same++;
+    }
+    while (same < most && same > 0 && text[same - 1] != '\n') {
+        same--;
+    }
+    return same;
+}
+
+/* Others append whole lines, so the text begins where a line does. */
+static match find_text(const uint8_t *found, size_t found_bytes, const uint8_t *text, size_t text_bytes)
+{
+    match best = {0};
+
+    for (size_t at = 0; at < found_bytes && at <= FOREIGN_BYTES && best.bytes < CERTAIN_BYTES; at++) {
+        const size_t bytes =
+            at == 0 || found[at - 1] == '\n' ? common_bytes(found + at, found_bytes - at, text, text_bytes) : 0;
+
+        best = bytes > best.bytes ? (match){at, bytes} : best;
+    }
+    return best;
+}
+
+/* What is found gets written over itself. That fills blocks of zeros, and stores pages that a
+ * failed sync has left in memory only. */
+static cairn_status examine_file(int fd, const char *path, const header *h, const uint8_t *text, size_t *arrived,
+                                 cairn_error *error)
+{
+    uint8_t *const found = malloc(FOREIGN_BYTES + h->text_bytes);
+    const ssize_t got = found == NULL ? -1 : cairn_pread_all(fd, found, FOREIGN_BYTES + h->text_bytes, h->offset);
+
+    if (got < 0) {
+        const int failure = errno;
+
+        free(found);
+        return cairn_fail_errno(error, failure, path, "read");
+    }
+    const match m = find_text(found, (size_t)got, text, h->text_bytes);
+
+    free(found);
+    *arrived = m.bytes;
+    if (m.bytes == 0 || (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = cairn_write_at(fd, text, m.bytes, h->offset + m.at, path, error);
+    const int failure = status == CAIRN_OK ? cairn_sync_descriptor(fd) : 0;
+
+    return failure == 0 ? status : cairn_fail_errno(error, failure, path, "sync");
+}
+
+static int open_regular(const char *path)
+{
+    struct stat file;
+
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode)) {
+        return -1;
+    }
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+
+    return fd >= 0 ? fd : open(path, O_RDONLY | O_CLOEXEC);
+}
+
+static cairn_status count_arrived(const header *h, const mark *m, const char *path, const uint8_t *text,
+                                  size_t *arrived, cairn_error *error)
+{
+    const bool is_marked = m->sequence == h->sequence;
+
+    if (m->sequence > h->sequence || (is_marked && m->progress == CAIRN_BATCH_SYNCED)) {
+        *arrived = h->text_bytes;
+        return CAIRN_OK;
+    }
+    int fd = open_regular(path);
+    const cairn_status status = fd >= 0 ? examine_file(fd, path, h, text, arrived, error) : CAIRN_OK;
+
+    cairn_close(&fd);
+    /* A host that is still up has lost nothing, so the user has moved or emptied the file. */
+    if (is_marked && m->progress == CAIRN_BATCH_WRITTEN && m->host == cairn_place_host()) {
+        *arrived = h->text_bytes;
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- recovering */
+
+/* *h stays as it is unless the slot has a whole batch that is newer. */
+static cairn_status read_slot(const cairn_batch_log *log, const uint8_t *data, size_t bytes, uint64_t slot, header *h,
+                              cairn_error *error)
+{
+    header found;
+
+    if (bytes < BODIES_AT) {
+        return CAIRN_OK;
+    }
+    memcpy(&found, data + (slot * BLOCK_BYTES), sizeof found);
+    if (found.checksum != checksum_of(&found)) {
+        return CAIRN_OK;
+    }
+    if (found.format == FORMAT && found.sequence > h->sequence && found.body_start + body_bytes(&found) <= bytes) {
+        const uint8_t *const path = data + found.body_start;
+        const uint8_t *const state = path + found.path_bytes;
+
+        *h = found.body_checksum == body_checksum(&found, path, state, state + found.state_bytes) ? found : *h;
+    }
+    return cairn_format_check(log->path, found.format, FORMAT, error);
+}
+
+cairn_status cairn_batch_recover(cairn_batch_log *log, cairn_pack *state, cairn_pack *missing, cairn_error *error)
+{
+    char *contents = NULL;
+    size_t bytes = 0;
+    header h = {0};
+    cairn_status status = cairn_file_read(log->path, SIZE_MAX, &contents, &bytes, error);
+    const uint8_t *const data = (const uint8_t *)contents;
+
+    for (uint64_t slot = 0; status == CAIRN_OK && slot < 2; slot++) {
+        status = read_slot(log, data, bytes, slot, &h, error);
+    }
+    if (status != CAIRN_OK || h.sequence == 0) {
+        free(contents);
+        return status != CAIRN_OK ? status : CAIRN_E_NOT_FOUND;
+    }
+    const uint8_t *const text = data + h.body_start + h.path_bytes + h.state_bytes;
+    size_t arrived = 0;
+    mark m;
+
+    memcpy(&m, data + MARK_AT, sizeof m);
+    status = count_arrived(&h, &m, contents + h.body_start, text, &arrived, error);
+    if (status == CAIRN_OK) {
+        adopt(log, &h);
+        cairn_pack_bytes(state, text - h.state_bytes, h.state_bytes);
+        cairn_pack_bytes(missing, text + arrived, h.text_bytes - arrived);
+    }
+    free(contents);
+    return cairn_pack_ok(state) && cairn_pack_ok(missing) ? status : cairn_fail_errno(error, ENOMEM, log->path, "read");
+}

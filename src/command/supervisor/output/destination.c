@@ -1,0 +1,323 @@
+#include "command/supervisor/output/destination.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/thread.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <math.h>
+#include <sys/stat.h>
+#include <sys/timerfd.h>
+
+#define BATCH_BYTES ((size_t)4 << 20)
+/* A pause follows a small batch, so that a program that prints all the time does not keep the disk
+ * busy with syncs. It grows with the time that the batch has taken. */
+#define SMALL_BATCH_BYTES ((size_t)1 << 18)
+#define PAUSE_FACTOR      2
+#define PAUSE_SECONDS_MIN 0.04
+#define PAUSE_SECONDS_MAX 0.5
+#define AT_ONCE           1e-9 /* 0 would disarm a timer */
+
+/* RUNDIR_SHOWN is an array of these. A missing or damaged one means that nothing was shown. */
+typedef struct stored_reader {
+    cairn_output_reader reader;
+    uint64_t checksum;
+} stored_reader;
+
+static bool is_file(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+}
+
+/* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
+cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!is_file(fd)) {
+        return CAIRN_OK;
+    }
+    const int failure = cairn_sync_descriptor(fd);
+
+    if (failure == 0 && cairn_proc_fd_path(fd, path) && path[0] == '/') {
+        (void)cairn_sync_directory(cairn_path_parent(path, path), NULL);
+    }
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, name, "sync");
+}
+
+/* ---------------------------------------------------------------- the record of what was shown */
+
+static stored_reader stored_form(const cairn_output_reader *reader)
+{
+    return (stored_reader){*reader, cairn_digest_of(reader, sizeof *reader).low};
+}
+
+static void take_readers(cairn_destination *d, const void *data, size_t bytes)
+{
+    for (size_t i = 0; i < d->count && i < bytes / sizeof(stored_reader); i++) {
+        stored_reader stored;
+
+        memcpy(&stored, (const char *)data + (i * sizeof stored), sizeof stored);
+        if (stored.checksum == stored_form(&stored.reader).checksum) {
+            d->readers[i] = stored.reader;
+        }
+    }
+}
+
+/* In most jobs only the first ranks print. */
+static void pack_readers(cairn_destination *d)
+{
+    uint32_t count = d->count;
+
+    while (count > 0 && d->readers[count - 1].shown.bytes == 0 && d->readers[count - 1].epoch == 0) {
+        count--;
+    }
+    d->state.bytes = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const stored_reader stored = stored_form(&d->readers[i]);
+
+        cairn_pack_bytes(&d->state, &stored, sizeof stored);
+    }
+}
+
+static bool write_shown(cairn_destination *d, const void *data, size_t bytes, uint64_t offset)
+{
+    if (d->shown_file < 0 && (d->shown_file = open(d->shown_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+        (void)cairn_fail_errno(&d->record_failure, errno, d->shown_path, "open");
+        return false;
+    }
+    return cairn_write_at(d->shown_file, data, bytes, offset, d->shown_path, &d->record_failure) == CAIRN_OK;
+}
+
+/* A failure of the record is no reason to hold output back, which may explain it. */
+static void warn_of_record(cairn_destination *d)
+{
+    if (d->record_failure.status != CAIRN_OK && !d->has_warned_of_record) {
+        d->has_warned_of_record = true;
+        cairn_console_print(d->console, "warning: %s; a resumed run may repeat output", d->record_failure.text);
+    }
+}
+
+/* ---------------------------------------------------------------- writing */
+
+static void tell_console(const cairn_destination *d)
+{
+    cairn_console *const console = d->console;
+    const bool is_mid_line = d->text.data[d->text.bytes - 1] != '\n';
+
+    if (d->fd == console->out || d->fd == console->err) {
+        cairn_console_erase_bar(console);
+        cairn_output_copy_add(&console->copy, (const char *)d->text.data, d->text.bytes);
+        *(d->fd == console->out ? &console->out_mid_line : &console->err_mid_line) = is_mid_line;
+    }
+}
+
+static bool write_text(cairn_destination *d)
+{
+    if (!cairn_write_all(d->fd, d->text.data, d->text.bytes)) {
+        (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name, strerror(errno));
+    }
+    return d->failure.status == CAIRN_OK;
+}
+
+static bool sync_text(cairn_destination *d)
+{
+    if (!d->is_name_durable) {
+        d->is_name_durable = true;
+        (void)cairn_destination_sync_file(d->fd, d->name, &d->failure);
+    } else if (fdatasync(d->fd) != 0 && errno != EINVAL) {
+        (void)cairn_fail_errno(&d->failure, errno, d->name, "sync");
+    }
+    return d->failure.status == CAIRN_OK;
+}
+
+static void write_batch(cairn_destination *d)
+{
+    const bool is_recorded = cairn_batch_record(&d->log, d->fd, &d->state, &d->text, &d->record_failure) == CAIRN_OK;
+
+    if (!write_text(d)) {
+        return;
+    }
+    if (is_recorded) {
+        cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN);
+        cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT);
+    } else if (sync_text(d) && write_shown(d, d->state.data, d->state.bytes, 0)) {
+        cairn_batch_remove(&d->log);
+    }
+    cairn_close(&d->shown_file);
+}
+
+static void set_timer(const cairn_destination *d, double seconds)
+{
+    (void)timerfd_settime(d->timer, 0, &(struct itimerspec){.it_value = cairn_timespec(seconds)}, NULL);
+}
+
+static void *serve_batch(void *context)
+{
+    cairn_destination *const d = context;
+    const double began = cairn_monotonic();
+
+    write_batch(d);
+    const double pause = fmin(fmax(PAUSE_FACTOR * (cairn_monotonic() - began), PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX);
+
+    set_timer(d, d->is_urgent || d->text.bytes > SMALL_BATCH_BYTES ? AT_ONCE : pause);
+    return NULL;
+}
+
+static cairn_status status_of(cairn_destination *d, cairn_error *error)
+{
+    if (!cairn_pack_ok(&d->text) || !cairn_pack_ok(&d->state)) {
+        (void)cairn_fail_errno(&d->failure, ENOMEM, d->name, "write");
+    }
+    warn_of_record(d);
+    return d->failure.status == CAIRN_OK ? CAIRN_OK : cairn_fail(error, d->failure.status, "%s", d->failure.text);
+}
+
+cairn_status cairn_destination_wait(cairn_destination *d, cairn_error *error)
+{
+    if (d->is_busy) {
+        (void)pthread_join(d->thread, NULL);
+        set_timer(d, 0);
+        d->is_busy = false;
+        d->text.bytes = 0;
+    }
+    return status_of(d, error);
+}
+
+struct pollfd cairn_destination_event(const cairn_destination *d)
+{
+    return d->is_busy ? (struct pollfd){.fd = d->timer, .events = POLLIN}
+                      : (struct pollfd){.fd = d->fd, .events = POLLOUT};
+}
+
+cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cairn_error *error)
+{
+    struct pollfd event = cairn_destination_event(d);
+
+    *bytes = 0;
+    if (poll(&event, 1, 0) <= 0) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = cairn_destination_wait(d, error);
+
+    if (status == CAIRN_OK && d->text.bytes < BATCH_BYTES) {
+        *bytes = d->is_file ? BATCH_BYTES : PIPE_BUF;
+    }
+    return status;
+}
+
+cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_error *error)
+{
+    if (!d->is_file && cairn_pack_ok(&d->text)) {
+        const stored_reader stored = stored_form(&d->readers[rank]);
+
+        tell_console(d);
+        if (write_text(d)) {
+            (void)write_shown(d, &stored, sizeof stored, rank * sizeof stored);
+        }
+        d->text.bytes = 0;
+    }
+    return status_of(d, error);
+}
+
+cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error)
+{
+    if (d->is_busy) {
+        return CAIRN_OK;
+    }
+    cairn_close(&d->shown_file);
+    if (d->text.bytes > 0) {
+        pack_readers(d);
+    }
+    if (status_of(d, NULL) == CAIRN_OK && d->text.bytes > 0) {
+        tell_console(d);
+        d->is_busy = cairn_thread_start(&d->thread, serve_batch, d) == 0;
+        if (d->is_busy) {
+            return CAIRN_OK;
+        }
+        write_batch(d);
+        d->text.bytes = 0;
+    }
+    return status_of(d, error);
+}
+
+void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent)
+{
+    struct itimerspec left = {0};
+
+    d->is_urgent = is_urgent;
+    if (is_urgent && d->is_busy && timerfd_gettime(d->timer, &left) == 0 && left.it_value.tv_nsec > 0) {
+        set_timer(d, AT_ONCE);
+    }
+}
+
+cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
+{
+    if (cairn_destination_wait(d, NULL) == CAIRN_OK) {
+        pack_readers(d);
+    }
+    if (status_of(d, NULL) == CAIRN_OK && d->state.bytes > 0 && write_shown(d, d->state.data, d->state.bytes, 0) &&
+        cairn_sync_descriptor(d->shown_file) == 0 && cairn_sync_directory(d->directory, NULL) == CAIRN_OK) {
+        cairn_batch_remove(&d->log);
+    }
+    cairn_close(&d->shown_file);
+    return status_of(d, error);
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+static cairn_status recover(cairn_destination *d, cairn_error *error)
+{
+    const cairn_status status = cairn_batch_recover(&d->log, &d->state, &d->text, error);
+
+    if (status != CAIRN_OK) {
+        return d->log.sequence == 0 && status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+    }
+    take_readers(d, d->state.data, d->state.bytes);
+    if (d->text.bytes > 0 && d->is_file) {
+        write_batch(d);
+    } else if (d->text.bytes > 0) {
+        (void)write_text(d);
+    }
+    d->text.bytes = 0;
+    return cairn_destination_settle(d, error);
+}
+
+cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
+{
+    char *data = NULL;
+    size_t bytes = 0;
+
+    d->shown_file = -1;
+    d->is_terminal = isatty(d->fd);
+    d->is_file = is_file(d->fd);
+    (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
+    (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
+    d->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    d->readers = calloc(d->count, sizeof *d->readers);
+    if (d->timer < 0 || d->readers == NULL) {
+        return cairn_fail_errno(error, errno, d->name, "prepare");
+    }
+    const cairn_status status = cairn_file_read(d->shown_path, SIZE_MAX, &data, &bytes, error);
+
+    take_readers(d, data, status == CAIRN_OK ? bytes : 0);
+    free(data);
+    return status == CAIRN_OK || status == CAIRN_E_NOT_FOUND ? recover(d, error) : status;
+}
+
+void cairn_destination_close(cairn_destination *d)
+{
+    (void)cairn_destination_wait(d, NULL);
+    cairn_close(&d->timer);
+    free(d->readers);
+    free(d->text.data);
+    free(d->state.data);
+}

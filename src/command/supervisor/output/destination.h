@@ -1,0 +1,69 @@
+/* Where one stream of a run is shown, and the record of how much of each rank's output is there.
+ *
+ * A regular file gets its output in batches (batch.h). A thread writes and syncs them, so that the
+ * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived: RUNDIR_SHOWN
+ * is updated after each write, and a supervisor that is killed in between repeats that write. */
+#ifndef CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
+#define CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
+
+#include "command/supervisor/console.h"
+#include "command/supervisor/output/batch.h"
+#include "foundation/rundir/output.h"
+
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+typedef struct cairn_destination {
+    /* The caller sets these, and leaves the rest zero. */
+    cairn_console *console;
+    const char *directory; /* of the ranks' files */
+    const char *name;      /* for messages */
+    int fd;
+    uint32_t count; /* of ranks */
+
+    cairn_output_reader *readers; /* the caller advances one, and adds to `text` what that shows */
+    cairn_pack text;
+    bool is_terminal, is_file;
+
+    char shown_path[CAIRN_PATH_BYTES];
+    int shown_file; /* open only while it is written, so that a server of NFS gets it */
+    bool has_warned_of_record;
+
+    /* While `is_busy`, the thread owns `text` and these. */
+    cairn_batch_log log;
+    cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
+    bool is_name_durable;
+    cairn_error failure; /* of the file; it lasts, and a resumed run finds out what has arrived */
+    cairn_error record_failure;
+
+    pthread_t thread;
+    bool is_busy;
+    int timer;             /* readable: the thread has ended, and the next batch may begin */
+    atomic_bool is_urgent; /* there is no pause between batches */
+} cairn_destination;
+
+/* Loads the readers, and writes what an earlier supervisor has left unwritten. Close it after a
+ * failure too. */
+cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error);
+void cairn_destination_close(cairn_destination *d);
+
+/* For poll(2): what to await until cairn_destination_capacity is worth a call. */
+struct pollfd cairn_destination_event(const cairn_destination *d);
+/* How many bytes can be added to `text` now, and be written without blocking. */
+cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cairn_error *error);
+/* Output of this rank has been added to `text`. */
+cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_error *error);
+/* Nothing more is added for now. */
+cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error);
+void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent);
+
+/* Waits for the thread. */
+cairn_status cairn_destination_wait(cairn_destination *d, cairn_error *error);
+/* The same, and then stores the readers durably in RUNDIR_SHOWN. */
+cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error);
+
+/* Makes a regular file durable, with its name. */
+cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error);
+
+#endif

@@ -1,0 +1,44 @@
+/* One stream of a run, standard output or standard error: reads the ranks' files in turn, leaves
+ * out what they repeat, and hands whole lines to the destination. */
+#ifndef CAIRN_SUPERVISOR_OUTPUT_STREAM_H
+#define CAIRN_SUPERVISOR_OUTPUT_STREAM_H
+
+#include "command/supervisor/output/destination.h"
+
+typedef enum cairn_output_phase {
+    CAIRN_OUTPUT_RUNNING,
+    CAIRN_OUTPUT_PAUSED, /* no rank runs, so nothing is waited for; incomplete lines are kept back */
+    CAIRN_OUTPUT_ENDED   /* incomplete lines are shown too */
+} cairn_output_phase;
+
+typedef struct cairn_stream cairn_stream;
+
+/* The strings, but for `directory`, must outlive the stream. */
+typedef struct cairn_stream_setup {
+    cairn_console *console;
+    const char *directory; /* of the ranks' files */
+    const char *name;      /* for messages */
+    int fd;
+    uint32_t ranks;
+    const char *label; /* the pattern of what precedes each line, or NULL */
+    bool is_script;
+    const char *step; /* its directory; NULL: the run is no step */
+} cairn_stream_setup;
+
+cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *setup, cairn_error *error);
+/* Accepts NULL. */
+void cairn_stream_close(cairn_stream *stream);
+cairn_destination *cairn_stream_destination(cairn_stream *stream);
+
+/* A rank's file has grown. */
+void cairn_stream_notice(cairn_stream *stream, uint32_t rank);
+/* output.h describes these. */
+cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error);
+bool cairn_stream_is_pending(const cairn_stream *stream, double now);
+cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *error);
+void cairn_stream_check_end(cairn_stream *stream);
+
+/* Appends a pattern of cairn_stream_options for a rank. Returns whether it has the rank's number. */
+bool cairn_stream_expand(cairn_pack *text, const char *pattern, uint32_t rank, bool pads_with_zeros);
+
+#endif

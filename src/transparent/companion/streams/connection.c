@@ -1,0 +1,54 @@
+#include "transparent/companion/streams/parts.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <termios.h>
+#include <unistd.h>
+
+void stream_fail(cairn_error *error, const char *path, const char *what)
+{
+    if (error->status == CAIRN_OK) {
+        (void)cairn_fail_errno(error, errno, path, what);
+    }
+}
+
+void stream_disconnect(stream_connection *c)
+{
+    cairn_close(&c->ours);
+    cairn_close(&c->theirs);
+}
+
+/* Under mpirun a program prints to a terminal that changes no byte, so stdio flushes each line. */
+bool stream_open_terminal(stream_connection *c)
+{
+    struct termios modes;
+
+    if (tcgetattr(STDOUT_FILENO, &modes) != 0) {
+        return false;
+    }
+    modes.c_oflag &= ~(tcflag_t)OPOST;
+    c->ours = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+    /* If the peer were opened with O_CLOEXEC, /proc would show that flag for the program's copies
+     * too, and a restore would set it. */
+    if (c->ours < 0 || unlockpt(c->ours) != 0 || (c->theirs = ioctl(c->ours, TIOCGPTPEER, O_RDWR | O_NOCTTY)) < 0 ||
+        fcntl(c->theirs, F_SETFD, FD_CLOEXEC) != 0 || tcsetattr(c->theirs, TCSANOW, &modes) != 0) {
+        stream_disconnect(c); /* mpirun also takes a pipe when the terminals run out */
+    }
+    return c->ours >= 0;
+}
+
+void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error)
+{
+    int ends[2] = {-1, -1};
+    const bool is_open = pipe2(ends, O_CLOEXEC) == 0;
+
+    *c = (stream_connection){.ours = ends[program_reads ? 1 : 0], .theirs = ends[program_reads ? 0 : 1]};
+    if (!is_open || fcntl(c->ours, F_SETFL, O_NONBLOCK) != 0) {
+        stream_fail(error, "the program's standard streams", "create a pipe");
+    }
+}

@@ -1,0 +1,97 @@
+#include "transparent/companion/streams/parts.h"
+
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+/* Less than the silence after which a rank is replaced. */
+#define FENCE_SECONDS 0.04
+
+static bool open_file(stream_outlet *o, cairn_error *error)
+{
+    if (o->file.fd < 0 && (o->file.fd = open(o->file.path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+        stream_fail(error, o->file.path, "open");
+    }
+    return o->file.fd >= 0;
+}
+
+/* A companion that was taken for dead, and has been replaced, must not write to the file. */
+static bool owns_file(stream_outlet *o, cairn_error *error)
+{
+    const double now = cairn_monotonic();
+    cairn_output_rollback newest;
+
+    if (now - o->fenced_at > FENCE_SECONDS &&
+        cairn_output_read_rollback(o->file.directory, o->file.rank, &newest, error) == CAIRN_OK) {
+        o->fenced_at = now;
+        if (newest.epoch != o->file.epoch) {
+            (void)cairn_fail(error, CAIRN_E_PEER, "another process has replaced rank %u", o->file.rank);
+        }
+    }
+    return error->status == CAIRN_OK;
+}
+
+void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated, bool may_be_terminal,
+                  cairn_error *error)
+{
+    stream_disconnect(&o->connection);
+    o->written = from;
+    if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
+        (void)cairn_output_roll_back(&o->file, o->written, error);
+        o->owes_notice = o->written.bytes > 0;
+    }
+    if (!may_be_terminal || !stream_open_terminal(&o->connection)) {
+        stream_open_pipe(&o->connection, false, error);
+    }
+}
+
+uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error)
+{
+    const uint64_t start = o->written.bytes;
+    bool has_more = o->connection.ours >= 0;
+
+    while (has_more && error->status == CAIRN_OK && o->written.bytes - start < limit) {
+        size_t bytes = 0;
+        ssize_t got = 0;
+
+        while (bytes < STREAM_CHUNK_BYTES &&
+               (got = read(o->connection.ours, chunk + bytes, STREAM_CHUNK_BYTES - bytes)) > 0) {
+            bytes += (size_t)got;
+        }
+        if (got < 0 && errno != EAGAIN) {
+            stream_fail(error, "the program's output", "read");
+        }
+        has_more = bytes == STREAM_CHUNK_BYTES;
+        if (bytes > 0 && owns_file(o, error) && open_file(o, error) &&
+            cairn_write_at(o->file.fd, chunk, bytes, o->written.bytes, o->file.path, error) == CAIRN_OK) {
+            cairn_output_advance(&o->written, chunk, bytes);
+            o->owes_notice = true;
+            o->needs_sync = true;
+        }
+    }
+    return o->written.bytes - start;
+}
+
+void outlet_flush(stream_outlet *o, cairn_error *error)
+{
+    if (!cairn_output_flush(&o->file)) {
+        stream_fail(error, o->file.path, "write");
+    }
+}
+
+void outlet_notify(stream_outlet *o, cairn_error *error)
+{
+    outlet_flush(o, error);
+    o->notified_at = cairn_monotonic();
+    o->owes_notice = !cairn_output_notify(&o->file, STDOUT_FILENO);
+}
+
+void outlet_close(stream_outlet *o)
+{
+    stream_disconnect(&o->connection);
+    cairn_close(&o->file.fd);
+}

@@ -1,0 +1,62 @@
+/* The two directions of the standard streams. streams.c calls these with its mutex held. They keep
+ * the first error in `*error`, and do nothing after it. */
+#ifndef CAIRN_COMPANION_STREAMS_PARTS_H
+#define CAIRN_COMPANION_STREAMS_PARTS_H
+
+#include "foundation/rundir/output.h"
+
+#define STREAM_CHUNK_BYTES 65536
+
+/* A pipe or a terminal. The program's end stays open here too, so ours never sees a hangup. */
+typedef struct stream_connection {
+    int ours, theirs;
+} stream_connection;
+
+/* --- connection.c --- */
+/* Keeps an error of the system call that has just failed. */
+void stream_fail(cairn_error *error, const char *path, const char *what);
+bool stream_open_terminal(stream_connection *c);
+void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error);
+void stream_disconnect(stream_connection *c);
+
+/* --- outlet.c: from the program to a rank's file --- */
+typedef struct stream_outlet {
+    stream_connection connection;
+    cairn_output_file file; /* not open until there is output, so that a silent rank costs nothing */
+    cairn_output_position written;
+    double fenced_at, notified_at;
+    bool owes_notice, needs_sync, is_name_durable;
+} stream_outlet;
+
+/* Rolls the file back, and makes a new connection. */
+void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated, bool may_be_terminal,
+                  cairn_error *error);
+/* Moves output until there is none, or `limit` bytes have been moved. Returns their number. */
+uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+void outlet_flush(stream_outlet *o, cairn_error *error);
+void outlet_notify(stream_outlet *o, cairn_error *error);
+void outlet_close(stream_outlet *o);
+
+/* --- inlet.c: from a file to the program --- */
+typedef struct stream_inlet {
+    stream_connection connection;
+    char path[CAIRN_PATH_BYTES];
+    const char *step; /* the directory of the step, whose input may grow; or NULL */
+    bool has_input;   /* otherwise the rank reads /dev/null */
+    int file;
+    uint64_t fed, bytes;
+    bool is_complete;
+    uint64_t wanted;                /* what the stand-in was last told; UINT64_MAX: nothing */
+    double looked_at, look_seconds; /* for more input */
+} stream_inlet;
+
+/* Makes a new connection, which begins at this offset. */
+void inlet_begin(stream_inlet *in, uint64_t from, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+/* When inlet_move is to look for more input, by cairn_monotonic; INFINITY: it waits for the pipe. */
+double inlet_due(const stream_inlet *in);
+void inlet_move(stream_inlet *in, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+/* The bytes that the program has read. */
+uint64_t inlet_position(const stream_inlet *in, cairn_error *error);
+void inlet_close(stream_inlet *in);
+
+#endif
