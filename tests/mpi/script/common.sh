@@ -53,3 +53,32 @@ supervisor_of() {
 count_steps() {
     find "$dir/steps" -name request.json | wc -l
 }
+
+# Ranks run `sh -c "$gated" NAME`, which prints a line before and after it waits for open_ranks.
+export gated="echo \"\$0 begins\"; until [ -e '$room/open' ]; do sleep 0.2; done; echo \"\$0 ends\""
+open_ranks() {
+    : >"$room/open"
+}
+
+# Kills the script's shell, and waits until the script is launched again.
+kill_script() {
+    local launches
+    launches=$(step_events 0 computing)
+    kill_program 0
+    await_step 0 $((launches + 1))
+}
+
+# Stops the run, moves its DIR and resumes it. $room/earlier gets the output so far.
+stop_and_resume() {
+    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
+    finish
+    expect_code 85 "a stop"
+    cat "$out" >>"$room/earlier"
+    mv "$dir" "$dir+" && dir+=+
+    begin_transparent "$@" -- "$job"
+}
+
+# expect_lines FILE WHAT LINE...: it has exactly these, in any order.
+expect_lines() {
+    diff <(printf '%s\n' "${@:3}" | sort) <(sort "$1") >"$room/differences" || show=$room/differences fail "$2"
+}

@@ -5,6 +5,7 @@
 #include "command/cli/run/settings.h"
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/steps/child.h"
+#include "command/supervisor/steps/command.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
 #include "foundation/os/file.h"
@@ -87,6 +88,19 @@ static int end_unstarted(const cairn_run_options *options, int result)
     return cairn_step_result_write(options->dir, result, &error) == CAIRN_OK ? CAIRN_EXIT_OK : fail(options, &error);
 }
 
+static int execute(const cairn_run_options *options, const cairn_step_request *request)
+{
+    cairn_error error;
+    int result = 0;
+    cairn_status status = open_streams(options->dir, request, &error);
+
+    status = status == CAIRN_OK ? cairn_step_execute(options->dir, request, &result, &error) : status;
+    if (status == CAIRN_E_STOPPED) {
+        return CAIRN_EXIT_STOPPED;
+    }
+    return status == CAIRN_OK ? end_unstarted(options, result) : fail(options, &error);
+}
+
 /* A step that has begun must not be skipped because this allocation does not suit it. So the reason
  * goes to the user, and the script sees nothing. */
 static int supervise(cairn_run_options *options, const cairn_step_request *request)
@@ -95,6 +109,9 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     cairn_translation *translation = NULL;
     cairn_error error;
 
+    if (cairn_step_request_is_command(request)) {
+        return execute(options, request);
+    }
     if (!has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }

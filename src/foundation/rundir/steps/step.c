@@ -14,6 +14,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -130,6 +131,31 @@ void cairn_step_request_free(cairn_step_request *request)
 {
     cairn_command_file_free(&layout, request);
     *request = (cairn_step_request){0};
+}
+
+bool cairn_step_request_is_command(const cairn_step_request *request)
+{
+    const char *const name = cairn_path_base(request->launcher);
+
+    return strcmp(name, "sbatch") == 0 || strcmp(name, "scancel") == 0 || strcmp(name, "scontrol") == 0;
+}
+
+cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error)
+{
+    for (size_t i = 0; i < request->limits.count; i++) {
+        const char *at = request->limits.items[i];
+        uint32_t resource = 0;
+        uint64_t soft = 0;
+        struct rlimit limit;
+
+        if (cairn_take_u32(&at, &resource) && cairn_take_text(&at, "=") && cairn_take_u64(&at, &soft) &&
+            resource < RLIM_NLIMITS && getrlimit((int)resource, &limit) == 0) {
+            limit.rlim_cur = soft < limit.rlim_max ? soft : limit.rlim_max; /* the host may be another */
+            (void)setrlimit((int)resource, &limit);
+        }
+    }
+    (void)umask((mode_t)request->umask);
+    return chdir(request->workdir) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, request->workdir, "enter");
 }
 
 /* ---------------------------------------------------------------- while it runs */

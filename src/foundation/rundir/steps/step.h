@@ -34,6 +34,10 @@ cairn_status cairn_step_request_write(const char *step, const cairn_step_request
 /* CAIRN_E_NOT_FOUND: there is none. Free it after a failure too. */
 cairn_status cairn_step_request_read(const char *step, cairn_step_request *request, cairn_error *error);
 void cairn_step_request_free(cairn_step_request *request);
+/* Whether it is for sbatch, scancel or scontrol, which start no ranks but must not be repeated. */
+bool cairn_step_request_is_command(const cairn_step_request *request);
+/* Gives this process the request's working directory, umask and limits. */
+cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error);
 
 /* Marks this process as the step's stand-in, by a descriptor that restores keep. */
 cairn_status cairn_step_mark(uint64_t number, cairn_error *error);

@@ -1,6 +1,9 @@
 /* Replaces a launcher by the stand-in (transparent/standin), or refuses it outside a job script.
  * The new process examines its own executable, so it does not matter how that was found and
- * started. A wrapper of the same name runs until it reaches the real launcher. */
+ * started. A wrapper of the same name runs until it reaches the real launcher.
+ *
+ * In a script, the commands that change Slurm's jobs are replaced too, so that no rollback repeats
+ * them (supervisor/steps/command.h). */
 #include "foundation/base/array.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/standin.h"
@@ -11,7 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, OTHER_MPI } launcher_kind;
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, OTHER_MPI, COMMAND, SCONTROL } launcher_kind;
 
 static const struct launcher {
     const char *name;    /* a part of the executable's name, or all of it if there is no library */
@@ -23,7 +26,8 @@ static const struct launcher {
     {"mpirun", "libopen-", LAUNCHER},   {"mpiexec", "libopen-", LAUNCHER},
     {"srun", NULL, LAUNCHER},           {"srun", "libslurm", LAUNCHER},
     {"mpiexec.hydra", NULL, OTHER_MPI}, {"mpiexec.gforker", NULL, OTHER_MPI},
-    {"mpirun_rsh", NULL, OTHER_MPI},
+    {"mpirun_rsh", NULL, OTHER_MPI},    {"sbatch", NULL, COMMAND},
+    {"scancel", NULL, COMMAND},         {"scontrol", NULL, SCONTROL},
 };
 
 static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
@@ -60,7 +64,32 @@ static bool starts_nothing(int argc, char **argv)
             return true;
         }
     }
-    return argc < 2;
+    return false;
+}
+
+/* scontrol takes its subcommands in any case, and abbreviated. */
+static bool changes_jobs(char **argv)
+{
+    static const char *const changes[] = {"update", "requeuehold", "hold",   "uhold",  "release", "suspend",
+                                          "resume", "notify",      "create", "delete", "top"};
+
+    for (argv++; *argv != NULL && strncasecmp(*argv, "show", strlen(*argv)) != 0; argv++) {
+        for (size_t i = 0; i < CAIRN_COUNT_OF(changes); i++) {
+            if (strncasecmp(*argv, changes[i], strlen(*argv)) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_replaced(launcher_kind kind, int argc, char **argv)
+{
+    if (kind == LAUNCHER || kind == OTHER_MPI) {
+        return argc > 1 && !starts_nothing(argc, argv);
+    }
+    return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(argc, argv) &&
+           (kind == COMMAND || changes_jobs(argv));
 }
 
 /* It waits for the owner to end the run: a script might ignore an exit status, and continue. */
@@ -107,7 +136,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
 
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(basename(path)) : NO_LAUNCHER;
-    if (kind == NO_LAUNCHER || starts_nothing(argc, argv)) {
+    if (!is_replaced(kind, argc, argv)) {
         return;
     }
     const char *const name = basename(argv[0]);

@@ -1,0 +1,167 @@
+#include "command/supervisor/steps/command.h"
+
+#include "command/supervisor/steps/child.h"
+#include "command/supervisor/steps/signals.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/child.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define POLL_SECONDS  0.02
+#define SIGNAL_STATUS 128
+#define ERRORS_MAX    ((size_t)64 << 20)
+#define IN_DOUBT      (-1) /* as a result */
+/* Only sbatch knows whether it will read standard input, which must otherwise be left to the script.
+ * So it gets none at first, and says this if it needs some. It has done nothing then. */
+#define NEEDS_INPUT "Batch script is empty"
+
+/* Waits a moment, and returns a signal that has arrived, or -1. */
+static int await_signal(int stop_signal)
+{
+    const struct timespec timeout = cairn_timespec(POLL_SECONDS);
+    sigset_t set;
+
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, CAIRN_STEP_FORCE);
+    (void)sigaddset(&set, stop_signal);
+    return sigtimedwait(&set, NULL, &timeout);
+}
+
+/* A stop waits for the command until it is forced. */
+static cairn_status await_command(const char *step, pid_t pid, int *result)
+{
+    int wait_status = 0;
+
+    while (waitpid(pid, &wait_status, WNOHANG) == 0) {
+        const int ending = cairn_step_pass_signals(step, pid);
+
+        if (ending != 0 || await_signal(CAIRN_STEP_FORCE) > 0) {
+            (void)kill(pid, SIGKILL);
+            (void)cairn_child_wait(pid);
+            *result = SIGNAL_STATUS + ending;
+            return ending != 0 ? CAIRN_OK : CAIRN_E_STOPPED;
+        }
+    }
+    *result = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : IN_DOUBT;
+    return CAIRN_OK;
+}
+
+/* *errors is the command's standard error, which the caller frees. */
+static cairn_status run(const char *step, const cairn_step_request *request, int input, int *result, char **errors,
+                        cairn_error *error)
+{
+    char begun[CAIRN_PATH_BYTES];
+    int errors_fd = memfd_create("cairn-errors", MFD_CLOEXEC);
+    sigset_t blocked;
+    cairn_strings environment = {0};
+    pid_t pid = 0;
+
+    cairn_strings_add(&environment, "*");
+    for (size_t i = 0; i < request->environment.count; i++) {
+        cairn_strings_add(&environment, "%s", request->environment.items[i]);
+    }
+    (void)sigemptyset(&blocked);
+    (void)sigaddset(&blocked, SIGTERM); /* Slurm sends it to every process of a job that it ends */
+    const cairn_child child = {.argv = (const char *const *)request->arguments.items,
+                               .program = request->launcher,
+                               .env = (const char *const *)environment.items,
+                               .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors_fd}},
+                               .close_others = true,
+                               .blocked = &blocked,
+                               .death_signal = SIGKILL};
+    (void)cairn_rundir_child(begun, step, RUNDIR_STEP_BEGUN, 0, NULL);
+    cairn_status status = errors_fd >= 0 && !environment.has_failed
+                              ? cairn_replace_file(begun, "", 0, error)
+                              : cairn_fail(error, CAIRN_E_NOMEM, "no memory to start %s", request->launcher);
+    if (status == CAIRN_OK && (status = cairn_child_start(&child, &pid, error)) != CAIRN_OK) {
+        (void)unlink(begun);
+    }
+    status = status == CAIRN_OK ? await_command(step, pid, result) : status;
+    if (status == CAIRN_OK && lseek(errors_fd, 0, SEEK_SET) == 0) {
+        (void)cairn_file_read_fd(errors_fd, "its standard error", ERRORS_MAX, errors, NULL, NULL);
+    }
+    cairn_close(&errors_fd);
+    cairn_strings_free(&environment);
+    return status;
+}
+
+static bool has_file(const char *step, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_child(path, step, entry, 0, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+}
+
+static cairn_status run_with_input(const char *step, const cairn_step_request *request, int *result, char **errors,
+                                   cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_BEGUN, 0, NULL);
+    cairn_status status =
+        unlink(path) == 0 ? cairn_sync_directory(step, error) : cairn_fail_errno(error, errno, path, "remove");
+    status = status == CAIRN_OK ? cairn_step_input_want(step, 0, error) : status;
+    while (status == CAIRN_OK && !has_file(step, RUNDIR_STEP_INPUT_END)) {
+        const int ending = cairn_step_pass_signals(step, 0);
+
+        if (ending != 0) {
+            *result = SIGNAL_STATUS + ending;
+            return CAIRN_OK;
+        }
+        status = await_signal(SIGUSR2) > 0 ? CAIRN_E_STOPPED : CAIRN_OK;
+    }
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_INPUT, 0, NULL);
+    int input = open(path, O_RDONLY | O_CLOEXEC);
+    if (status == CAIRN_OK && input < 0 && errno != ENOENT) {
+        status = cairn_fail_errno(error, errno, path, "open");
+    }
+    status = status == CAIRN_OK ? run(step, request, input, result, errors, error) : status;
+    cairn_close(&input);
+    return status;
+}
+
+static void warn_of_doubt(const char *step, const cairn_step_request *request)
+{
+    const char *const name = cairn_path_base(request->launcher);
+
+    (void)dprintf(CAIRN_STEP_NOTICES,
+                  "cairn: warning: %s was interrupted, and may or may not have taken effect. It is not repeated, and "
+                  "fails in the script: check with squeue. Its arguments are in %s\n",
+                  name, step);
+    (void)dprintf(STDERR_FILENO, "%s: error: interrupted\n", name);
+}
+
+cairn_status cairn_step_execute(const char *step, const cairn_step_request *request, int *result, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+    char *errors = NULL;
+
+    *result = IN_DOUBT;
+    if (!has_file(step, RUNDIR_STEP_BEGUN)) {
+        status = cairn_step_request_adopt(request, error);
+        status = status == CAIRN_OK ? run(step, request, CAIRN_CHILD_NULL, result, &errors, error) : status;
+    }
+    if (*result > 0 && errors != NULL && strstr(errors, NEEDS_INPUT) != NULL) {
+        free(errors);
+        errors = NULL;
+        status = run_with_input(step, request, result, &errors, error);
+    }
+    if (errors != NULL) {
+        (void)cairn_write_all(STDERR_FILENO, errors, strlen(errors));
+    }
+    free(errors);
+    if (status == CAIRN_OK && *result == IN_DOUBT) {
+        warn_of_doubt(step, request);
+        *result = CAIRN_EXIT_FAILURE;
+    }
+    return status;
+}

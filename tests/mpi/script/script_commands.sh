@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# timeout: 120
+# sbatch, scancel and scontrol take effect at most once, whatever happens to the script.
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+
+# The mocks must be executables of these names. Each appends its arguments to $calls.
+mkdir "$room/slurm"
+cc -xc -o "$room/slurm/sbatch" - <<'EOF' || skip "no C compiler"
+#include <stdlib.h>
+#include <unistd.h>
+int main(int argc, char **argv)
+{
+    setenv("name", argv[0], 1);
+    setenv("first", argc > 1 ? argv[1] : "", 1);
+    return execl("/bin/sh", "sh", "-c", getenv("mock"), NULL);
+}
+EOF
+cp "$room/slurm/sbatch" "$room/slurm/scancel"
+cp "$room/slurm/sbatch" "$room/slurm/scontrol"
+export PATH=$room/slurm:$PATH calls=$room/calls open=$room/open
+install -m 666 /dev/null "$calls"
+# shellcheck disable=SC2016,SC2089,SC2090 # for the mock's shell
+export mock='
+    [ "$first" != show ] || exec echo shown
+    [ -n "$first" ] || first=$(cat)
+    [ -n "$first" ] || { echo "sbatch: error: Batch script is empty!" >&2; exit 1; }
+    echo "$name $first $COLOR ${PWD##*/}" >>"$calls"
+    [ "$first" != hangs ] || exec sleep 900
+    [ "$name" != scancel ] || { echo "no such job" >&2; exit 3; }
+    echo "job $first"'
+
+what="a rollback"
+write_job <<'EOF'
+export COLOR=red
+printf 'a\nb\n' | while read -r name; do sbatch "$name"; done
+scontrol show job
+scontrol Upd
+scancel 1 2>&1; echo "status $?"
+id=$(sbatch <<<piped)
+echo "$id"
+until [ -e "$open" ]; do sleep 0.2; done
+sbatch hangs; echo "status $?"
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" "job piped"
+kill_script
+open_ranks
+await_text "$calls" hangs
+kill_job
+cp "$out" "$room/earlier"
+
+what="a crash during sbatch"
+run_transparent --script --interval off -- "$job"
+expect_code 0 "$what"
+expect_text "$err" 'warning: sbatch was interrupted, and may or may not have taken effect' "$what"
+expect_text "$out" '^status 1$' "$what"
+expect_lines "$room/earlier" "the output" "job a" "job b" shown "job Upd" "no such job" "status 3" "job piped"
+expect_lines "$calls" "the effects" {"sbatch "{a,b,piped,hangs},"scontrol Upd","scancel 1"}" red work"
+report
