@@ -29,16 +29,15 @@ for subject in "${subjects[@]}"; do
     command -v "${needs[$subject]}" >/dev/null || skip "there is no ${needs[$subject]} here"
 done
 export OMP_NUM_THREADS=1
-cluster "${names[@]}" || report
+cluster "${names[@]}" "${rough[@]}" || report
 
-# submit_script KIND SUBJECT ROUNDS COMMAND...: prints the job's id. Both kinds use one path, which
-# the programs write into their files.
+# submit_script SUBJECT ROUNDS COMMAND...: prints the job's id. The plain job gets the same path as
+# the other, since programs write it into their files.
 submit_script() {
-    local home=$room/$2
+    local home=$room/$1
     mkdir -p "$home/work" && cp -r "$top"/tests/sites/job_scripts/* "$home/work" &&
         cp "$top/tests/mpi/transparent/inputs/gmx/water.top" "$home/work/water" && give "$home"
-    on head "${ordinary[@]}" env -C "$home/work" "HOME=$room/home" "CAIRN_DIR=$home/run" \
-        "${@:4}" --parsable "$2.sbatch" "$3" || fail "$1 $2: it was not submitted" >&2
+    as_cluster_user "$home/work" "${@:3}" --parsable "$1.sbatch" "$2"
 }
 
 # for_all COMMAND...: it holds for each job, as $id.
@@ -130,12 +129,12 @@ compare() {
     local home=$room/$subject
     [ "$(state_of "$id")" = COMPLETED ] || fail "$subject: the plain job has ended as $(state_of "$id")"
     mask "$home/work" && mask "$home/disturbed"
-    diff -r "$home/work" "$home/disturbed" >"$room/difference" ||
+    diff -r --exclude=.cairn "$home/work" "$home/disturbed" >"$room/difference" ||
         show=$room/difference fail "$subject: the files differ from those of a plain job"
 }
 
 for subject in "${subjects[@]}"; do
-    job_of[$subject]=$(submit_script disturbed "$subject" 1000 "$cairn" sbatch)
+    job_of[$subject]=$(submit_script "$subject" 1000 cairn sbatch) || give_up "$subject: cairn sbatch"
 done
 for event in $(shuf -e time_limits preemption lost_node); do
     "$event"
@@ -153,7 +152,7 @@ for subject in "${subjects[@]}"; do
     rounds=$(grep -c '^round [0-9]* is done$' "$home/work/job.log") || give_up "$subject: no round is done"
     echo "  $subject: $rounds rounds, $(restarts_of "$id") restarts"
     mv "$home/work" "$home/disturbed" && rm "$home/enough"
-    job_of[$subject]=$(submit_script plain "$subject" "$rounds" sbatch --time=60)
+    job_of[$subject]=$(submit_script "$subject" "$rounds" sbatch --time=60)
 done
 await 300 "the plain jobs" for_all is_over || report
 for_all compare

@@ -35,7 +35,7 @@ small_operations_round() {
 # one.
 write_cavity() {
     cp -r "$top/tests/sites/job_scripts/cavity" "$work/cavity"
-    sed -i 's/writeInterval 10; purgeWrite 4/writeInterval 1; purgeWrite 10/' "$work/cavity/system/controlDict"
+    sed -i 's/writeInterval 2; purgeWrite 4/writeInterval 1; purgeWrite 10/' "$work/cavity/system/controlDict"
     quietly blockMesh -case "$work/cavity"
     quietly decomposePar -case "$work/cavity"
 }
@@ -45,7 +45,7 @@ run_cavity() {
     local begun
     new_case
     cp -r "$work/cavity/." "$work/case"
-    sed -i "s/endTime 0.04/endTime $2/" "$work/case/system/controlDict"
+    sed -i "s/endTime 0.01/endTime $2/" "$work/case/system/controlDict"
     sync --file-system "$work"
     begun=$EPOCHREALTIME
     in_case "$1" 2 icoFoam -parallel
