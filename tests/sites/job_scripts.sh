@@ -87,21 +87,21 @@ preemption() {
     await 60 "a preemption" for_all has_restarted 1 || report
 }
 
+# Only munged is spared, which has no state.
 power_off() {
     local all
     cut_off "$1"
-    mapfile -t all < <(below "${host_of[$1]}")
+    mapfile -t all < <(below "${host_of[$1]}" | grep -vxF "$(pgrep -x -P "${host_of[$1]}" munged)")
     kill -KILL "${all[@]}" 2>/dev/null
 }
 
 power_on() {
-    on "$1" find "$room/local" /dev/shm -mindepth 1 -delete
+    on "$1" find "$room/local/slurmd" /dev/shm -mindepth 1 -delete
     heal "$1"
-    start_munge "$1"
     start_daemon "$1"
 }
 
-# A host of the first job loses its power, and later comes back with empty local disks.
+# A host of the first job loses its power, and later comes back.
 lost_node() {
     local hosts host
     await_random_moment
@@ -114,9 +114,10 @@ lost_node() {
     power_on "$host"
 }
 
-# Leaves out what differs between two undisturbed jobs: times, hosts, process ids, and the lines of
-# Slurm itself.
+# Leaves out what differs between two undisturbed jobs: times, hosts, process ids, the lines of Slurm
+# itself, and grompp's output, which has some random bytes.
 mask() {
+    find "$1" -name '*.tpr' -delete
     find "$1" -type f \( -name '*.log' -o -name 'log.*' -o -name '*.txt' -o -name '*.err' \) -exec sed -i -E '
         /^(slurmstepd[^ ]*|srun): /d
         /^ *(Dynamic load balancing report|R E A L +C Y C L E)/,/^Finished mdrun/d

@@ -194,7 +194,7 @@ static void print_times(const cairn_run_status *s, cairn_pack *out)
         cairn_pack_printf(out, ", not counting %s between jobs", duration(TEXT, a->idle));
     }
     cairn_pack_printf(out, "\n");
-    if (a->availability < 0) {
+    if (a->availability < 0 || s->script.total > 0) { /* each step has its own */
         return;
     }
     cairn_pack_printf(out, LABEL "%s: %s computing, %s of work lost, %s of overhead\n", "availability",

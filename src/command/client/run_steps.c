@@ -6,14 +6,30 @@
 #include "foundation/rundir/steps/step.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <unistd.h>
+
+/* The program's own failure is the step's result, and has undone no work. */
+static void omit_own_failure(cairn_run_account *account)
+{
+    const cairn_run_failure *const last =
+        account->failure_count > 0 ? &account->failures[account->failure_count - 1] : NULL;
+
+    if (last != NULL && last->event->recovery == RUN_RECOVERY_NONE) {
+        account->lost -= fmax(last->lost, 0);
+        account->failure_count--;
+    }
+}
 
 /* The step's own record ends with its supervisor, but the script's result is what counts. */
 static void settle_state(cairn_run_status *step, const cairn_run_status *script, int result)
 {
     step->exit_status = result;
     step->is_resumable = false;
+    if (result > 0) {
+        omit_own_failure(&step->account);
+    }
     if (result >= 0) {
         step->state = result == 0 ? RUN_FINISHED : RUN_FAILED;
         step->phase = RUN_PHASE_NONE;

@@ -1,5 +1,6 @@
-// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR: a user follows a run of `cairn run`
-// in a browser, and then looks at a made-up run of weeks in the empty WEEKS_DIR.
+// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR [SCRIPT_ADDRESS]: a user follows a
+// run of `cairn run` in a browser, looks at a finished job script, and then at a made-up run of
+// weeks in the empty WEEKS_DIR.
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 
@@ -8,7 +9,7 @@ import { checkResponse } from './serve_openapi.mjs';
 import { rankPid } from './serve_ranks.mjs';
 import { Browser } from '../../support/browser.mjs';
 
-const [address, dir, weeksAddress, weeksDir] = process.argv.slice(2);
+const [address, dir, weeksAddress, weeksDir, scriptAddress] = process.argv.slice(2);
 const browser = new Browser('chromium');
 const watchdog = setTimeout(
     async () => {
@@ -203,6 +204,21 @@ async function weeks() {
     await browser.until(`/with 3[4-7] snapshots$/.test(${name})`);
 }
 
+async function steps() {
+    if (!scriptAddress) {
+        return;
+    }
+    await browser.open(scriptAddress);
+    await browser.until(`${one('tbody a')}?.textContent.startsWith('sh -c')`);
+    await browser.value(`${one('tbody a')}.click()`);
+    await awaitText(
+        '.steps',
+        /2 of 2 have ended[^]*1\s+finished\s+mpirun -n 2 --oversubscribe true\s+2\s[^]*2\s+failed status 1\s/,
+    );
+    await look('steps');
+    await fitsSchemas(scriptAddress);
+}
+
 async function errors() {
     assert.deepEqual(browser.errors, []);
     await browser.value(`location.hash = 'jobs/none'`);
@@ -216,7 +232,7 @@ async function errors() {
 }
 
 try {
-    for (const part of [signIn, failure, stopAndResume, weeks, errors]) {
+    for (const part of [signIn, failure, stopAndResume, steps, weeks, errors]) {
         watchdog.refresh();
         await part();
     }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 180
 # wide
-# The web UI in a browser: for a run of `cairn run`, and for the record of a run of weeks.
+# The web UI in a browser: for a run of `cairn run`, for the record of a run of weeks, and for
+# the steps of a job script.
 # PICTURES=DIRECTORY saves screenshots, of which weeks-light-wide.png is docs/extras/page.png.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
@@ -20,13 +21,21 @@ until_true 30 has_committed "$dir" 1 || give_up "no snapshot"
 mkdir cairn-ocean
 serve_for_browser cairn-ocean
 weeks=$address weeks_server=$server
+scripts='' scripts_server=''
+if [ -x "$build/libexec/cairn/cairn-companion" ]; then
+    run "$cairn" run --script --dir cairn-script -- sh -c 'mpirun -n 2 --oversubscribe true; mpirun -n 1 false; true'
+    expect_code 0 "a job script"
+    serve_for_browser cairn-script
+    scripts=$address scripts_server=$server
+fi
 serve_for_browser "$dir"
 web=$build/web # with these tools, responses are checked against the OpenAPI document
 [ -e "$web/node_modules/openapi-fetch" ] || web=
 WEB=$web ONE=${address%/*}/v1 run node "$top/tests/mpi/serve/serve_run_page.mjs" \
-    "$address" "$dir" "$weeks" "$room/cairn-ocean"
+    "$address" "$dir" "$weeks" "$room/cairn-ocean" "$scripts"
 expect_code 0 "the page"
 cat "$out"
 end_server "$server"
 end_server "$weeks_server"
+[ -z "$scripts" ] || end_server "$scripts_server"
 report

@@ -60,7 +60,7 @@ export function show(summary) {
             ),
             timeLeft(summary),
             fact(
-                'Availability',
+                steps.total > 0 ? 'Availability of the script' : 'Availability',
                 availability === null ? null : `${(100 * availability).toFixed(1)} %`,
                 hasTimes && `of ${duration(seconds.total)}`,
             ),
@@ -70,15 +70,14 @@ export function show(summary) {
                 hasTimes ? snapshots.count : null,
                 hasTimes && `paused the job ${duration(snapshots.seconds_paused)}`,
             ),
+            fact('Failures', hasTimes ? failures.length : null, lost > 0 && `${duration(lost)} of work lost`),
             fact(
-                'Failures',
-                hasTimes ? failures.length : null,
-                lost > 0 && `${duration(lost)} of work lost`,
-            ),
-            fact(
-                'Ranks',
-                summary.ranks,
-                [hosts && `on ${counted(hosts, 'host')}`, summary.slurm_job && `Slurm job ${summary.slurm_job}`]
+                steps.total > 0 ? 'Steps' : 'Ranks',
+                steps.total || summary.ranks,
+                [
+                    !steps.total && hosts && `on ${counted(hosts, 'host')}`,
+                    summary.slurm_job && `Slurm job ${summary.slurm_job}`,
+                ]
                     .filter(Boolean)
                     .join(', '),
             ),
