@@ -19,12 +19,13 @@
 
 /* The core's commands, followed by those of the optional parts. */
 static cairn_subcommand commands[COMMANDS_MAX] = {
-    {&cairn_run_usage, cairn_cli_run},           {&cairn_resume_usage, cairn_cli_resume},
-    {&cairn_status_usage, cairn_cli_status},     {&cairn_stop_usage, cairn_cli_stop},
-    {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
-    {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
-    {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
-    {&cairn_rehearse_usage, cairn_cli_rehearse}, {&cairn_check_usage, cairn_cli_check},
+    {&cairn_run_usage, cairn_cli_run},       {&cairn_resume_usage, cairn_cli_resume},
+    {&cairn_sbatch_usage, cairn_cli_sbatch}, {&cairn_status_usage, cairn_cli_status},
+    {&cairn_stop_usage, cairn_cli_stop},     {&cairn_snapshot_usage, cairn_cli_snapshot},
+    {&cairn_list_usage, cairn_cli_list},     {&cairn_show_usage, cairn_cli_show},
+    {&cairn_verify_usage, cairn_cli_verify}, {&cairn_keep_usage, cairn_cli_keep},
+    {&cairn_prune_usage, cairn_cli_prune},   {&cairn_rehearse_usage, cairn_cli_rehearse},
+    {&cairn_check_usage, cairn_cli_check},
 };
 static size_t core_count, command_count;
 
@@ -177,6 +178,9 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], CAIRN_STEP_COMMAND) == 0) {
         return cairn_cli_run_step(argc - 1, argv + 1);
+    }
+    if (strcmp(argv[1], "slurm-job") == 0) {
+        return cairn_cli_slurm_job(argc - 1, argv + 1);
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
         printf("cairn %s\n", cairn_version());

@@ -190,8 +190,7 @@ CONF
         make_host "$name" $((number += 1))
     done
     for name in head "$@"; do
-        on "$name" munged --force --socket="$room/local/munge" --key-file="$room/munge.key" --pid-file="$room/local/munged.pid" \
-            --log-file="$room/local/munged.log" --seed-file="$room/local/munge.seed" || fail "no munged on $name"
+        start_munge "$name"
     done
     start_controller
     for name in "$@"; do
@@ -246,6 +245,29 @@ cut_off() {
 
 heal() {
     on "$1" iptables -F
+}
+
+start_munge() {
+    on "$1" munged --force --socket="$room/local/munge" --key-file="$room/munge.key" \
+        --pid-file="$room/local/munged.pid" --log-file="$room/local/munged.log" --seed-file="$room/local/munge.seed" ||
+        fail "no munged on $1"
+}
+
+# power_off HOST: all of its processes end, and no other host hears of it.
+power_off() {
+    local all
+    cut_off "$1"
+    mapfile -t all < <(ps -eo pid=,ppid= | awk -v root="${host_of[$1]}" '{ parent[$1] = $2 } END {
+        for (pid in parent) for (p = parent[pid]; p in parent; p = parent[p]) if (p == root) print pid }')
+    kill -KILL "${all[@]}" 2>/dev/null
+}
+
+# power_on HOST: it comes back with empty local disks.
+power_on() {
+    on "$1" find "$room/local" /dev/shm -mindepth 1 -delete
+    heal "$1"
+    start_munge "$1"
+    start_daemon "$1"
 }
 
 # start_daemon HOST: its slurmd

@@ -8,6 +8,8 @@
 int cairn_cli_run(int argc, char **argv);
 int cairn_cli_run_step(int argc, char **argv); /* not in the help */
 int cairn_cli_resume(int argc, char **argv);
+int cairn_cli_sbatch(int argc, char **argv);
+int cairn_cli_slurm_job(int argc, char **argv); /* not in the help */
 int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);
 int cairn_cli_rehearse(int argc, char **argv);
@@ -22,6 +24,6 @@ int cairn_cli_stop(int argc, char **argv);
 /* What they take. */
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
-    cairn_rehearse_usage, cairn_check_usage;
+    cairn_rehearse_usage, cairn_check_usage, cairn_sbatch_usage;
 
 #endif

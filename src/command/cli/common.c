@@ -1,5 +1,7 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/index.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -96,6 +98,36 @@ bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
     return count == 1;
 }
 
+char *cairn_cli_job_dir(const char *argument)
+{
+    static cairn_strings found;
+    char dir[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (argument == NULL || (stat(argument, &file) == 0 && S_ISDIR(file.st_mode)) || !index_find(argument, dir)) {
+        return (char *)argument;
+    }
+    cairn_strings_add(&found, "%s", dir);
+    return found.has_failed ? (char *)argument : found.items[found.count - 1];
+}
+
+bool cairn_cli_is_queued(const char *dir, cairn_error *why)
+{
+    char id[SLURM_ID_BYTES];
+    slurm_job job;
+
+    if (is_dir(dir) || !cairn_rundir_has(dir, RUNDIR_SBATCH) || chain_is_array(dir)) {
+        return false;
+    }
+    if (chain_current_job(dir, id) && slurm_read_job(id, &job)) {
+        (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun; Slurm job %s is %s", dir, id,
+                         job.state[0] != '\0' ? job.state : "over");
+    } else {
+        (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun", dir);
+    }
+    return true;
+}
+
 static bool is_snapshots_folder(const char *real)
 {
     return cairn_rundir_match(cairn_path_base(real), RUNDIR_SNAPSHOTS, NULL) && !is_dir(real);
@@ -142,6 +174,8 @@ bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_
     char record[CAIRN_PATH_BYTES];
     char name[CAIRN_RUNDIR_NAME_BYTES];
     uint64_t found = 0;
+
+    argument = cairn_cli_job_dir(argument);
     const bool is_located = locate(argument, dir, &found);
 
     if (found == 0 && !is_dir(argument) &&
@@ -194,7 +228,12 @@ int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, cli_snapsho
     if (argc - optind > 2) {
         return cairn_cli_usage_error(usage->name, "expected a DIR, a snapshot's directory, or a DIR and a number");
     }
-    /* A number alone is a snapshot of the default DIR, unless a file has that name. */
+    /* A number alone is a snapshot of the default DIR. If there is none, it may be a job's id. */
+    cairn_names defaults = cairn_cli_default_dirs();
+    if (argc - optind == 1 && defaults.count != 1) {
+        argv[optind] = cairn_cli_job_dir(argv[optind]);
+    }
+    cairn_names_free(&defaults);
     const bool has_dir = argc - optind == 2 ||
                          (argc - optind == 1 &&
                           (access(argv[optind], F_OK) == 0 || !cairn_cli_number(argv[optind], UINT64_MAX, &number)));

@@ -180,7 +180,7 @@ int cairn_cli_snapshot(int argc, char **argv)
     if (argc == optind && !cairn_cli_default_dir("snapshot", default_dir)) {
         return CAIRN_EXIT_USAGE;
     }
-    const char *const dir = argc == optind ? default_dir : argv[optind];
+    const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
     if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
         return fail(dir, CAIRN_EXIT_FAILURE, "not the directory of a run");
     }

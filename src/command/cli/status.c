@@ -4,6 +4,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/cli/sbatch/chain.h"
 #include "command/client/run_steps.h"
 #include "foundation/os/time.h"
 
@@ -194,6 +195,26 @@ static int show_all(char *const *dirs, size_t count, const status_settings *sett
     return exit_status;
 }
 
+/* The id of an array stands for its tasks that have begun. */
+static int show_named(char *const *names, const status_settings *settings)
+{
+    cairn_strings dirs = {0};
+    cairn_error why;
+
+    for (; *names != NULL; names++) {
+        const char *const dir = cairn_cli_job_dir(*names);
+
+        if (!settings->json && !settings->watch && cairn_cli_is_queued(dir, &why)) {
+            printf("%s\n", why.text);
+        } else if (!chain_list_tasks(dir, &dirs)) {
+            cairn_strings_add(&dirs, "%s", dir);
+        }
+    }
+    const int exit_status = dirs.count > 0 ? show_all(dirs.items, dirs.count, settings) : dirs.has_failed;
+    cairn_strings_free(&dirs);
+    return exit_status;
+}
+
 int cairn_cli_status(int argc, char **argv)
 {
     status_settings settings = {0};
@@ -213,7 +234,7 @@ int cairn_cli_status(int argc, char **argv)
         return cairn_cli_usage_error("status", "--stacks and --watch exclude each other");
     }
     if (optind < argc) {
-        return show_all(argv + optind, (size_t)(argc - optind), &settings);
+        return show_named(argv + optind, &settings);
     }
     cairn_names dirs = cairn_cli_default_dirs();
     if (dirs.count > 0) {

@@ -199,8 +199,9 @@ int cairn_cli_stop(int argc, char **argv)
     if (argc == optind && !cairn_cli_default_dir("stop", default_dir)) {
         return CAIRN_EXIT_USAGE;
     }
-    const char *const dir = argc == optind ? default_dir : argv[optind];
-    if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
+    const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
+    if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK) &&
+        !cairn_cli_is_queued(dir, NULL)) {
         fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
         return CAIRN_EXIT_FAILURE;
     }

@@ -171,3 +171,65 @@ besides=() beside_pids=()
 by_srun() {
     CAIRN_LAUNCHER=srun "$@"
 }
+
+# --- jobs of `cairn sbatch`, which the cluster's user submits in $work ---
+
+begin_case() {
+    what=$1 work=$room/case-$BASHPID
+    echo "- $what"
+    user_directory "$work"
+}
+
+user() {
+    as_cluster_user "$work" env -u CAIRN_RUN_OPTIONS "$@"
+}
+
+# write_gated_script LINE...: job.sh, whose step waits until the gate is opened. The gate is a link,
+# which no rollback of the script's files touches.
+write_gated_script() {
+    printf '%s\n' '#!/bin/bash' "$@" 'echo before' \
+        "mpirun -n 1 sh -c 'echo waiting; until [ -L $work.gate ]; do sleep 0.5; done; echo step done'" \
+        'echo after' >"$work/job.sh"
+}
+
+open_gate() {
+    ln -s open "$work.gate"
+}
+
+submit_script() {
+    id=$(user cairn sbatch --parsable "$@") || fail "$what: cairn sbatch $*"
+    dir=$work/.cairn/$id log=$work/slurm-$id.out show=$dir/log/slurm.log
+}
+
+noted() {
+    grep -Eq -- "$1" "$dir/log/slurm.log"
+}
+
+job_field() {
+    on head scontrol show job "$id" | sed -n "s/^\(.* \|\)$1=\([^ ]*\).*/\2/p"
+}
+
+is_computing() {
+    "$cairn" status --json "$dir" | grep -q '^  "state": "running"' && heartbeats "$dir" | grep -q 'phase running'
+}
+
+# await_start N: the script runs in that start, counted from 0. $id becomes that of its job.
+await_start() {
+    await 90 "$what" noted "start $1 on" || return
+    id=$(sed -n "s/.* job \([0-9_]*\): start $1 on.*/\1/p" "$dir/log/slurm.log" | tail -n 1)
+    await 60 "$what" is_computing
+}
+
+# The job does what it would before its time limit.
+near_time_limit() {
+    on head scancel --batch --signal=TERM "$id"
+}
+
+expect_end() {
+    await 90 "$what" is_over
+    [ "$(state_of "$id")" = "$1" ] || fail "$what: job $id has ended as $(state_of "$id")"
+}
+
+expect_log() {
+    printf '%s\n' "$@" | cmp -s - "$log" || show=$log fail "$what: the log is not: $*"
+}

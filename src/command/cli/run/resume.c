@@ -255,6 +255,12 @@ static int refuse_outside_allocation(const resumption *r)
     char path[CAIRN_PATH_BYTES];
     char script[CAIRN_PATH_BYTES];
 
+    if (cairn_rundir_has(r->dir, RUNDIR_SBATCH_SUBMISSION)) {
+        return report(CAIRN_EXIT_USAGE,
+                      "the run was in a Slurm allocation, and this is none. Give -n 1 to run it here, or submit it: "
+                      "%s sbatch --resume %s",
+                      cairn_program_name(), r->quoted_dir);
+    }
     (void)cairn_shell_quote(script, sizeof script, cairn_find_resume_script(path));
     return report(CAIRN_EXIT_USAGE,
                   "the run was in a Slurm allocation, and this is none. Give -n to run it here, or submit it with "

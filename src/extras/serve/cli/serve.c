@@ -107,7 +107,7 @@ static bool choose_directory(serve_options *options, const char *operand, bool h
     if (options->signs_in && options->listen == NULL) {
         options->listen = "127.0.0.1:0";
     }
-    options->dir = operand != NULL ? operand : options->dir;
+    options->dir = operand != NULL ? cairn_cli_job_dir(operand) : options->dir;
     if (options->dir == NULL && cairn_cli_default_dir("serve", dir)) {
         options->dir = dir;
     } else if (options->dir != NULL && options->dir[0] == '\0') {

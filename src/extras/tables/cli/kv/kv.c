@@ -460,6 +460,7 @@ int cairn_cli_kv(int argc, char **argv)
         }
         k.options.target = dir;
     }
+    k.options.target = cairn_cli_job_dir(k.options.target);
     if ((on_table || (line.command->traits & OFFLINE) == 0) &&
         cairn_client_open(&k.client, k.options.target, k.options.timeout, &k.error) != CAIRN_OK) {
         return kv_fail(&k, "");

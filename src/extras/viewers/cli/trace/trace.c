@@ -176,7 +176,7 @@ int cairn_cli_trace(int argc, char **argv)
     char dir[CAIRN_PATH_BYTES];
 
     if (count == action->operands) {
-        return look(action, operands[0], operands + 1, &options);
+        return look(action, cairn_cli_job_dir(operands[0]), operands + 1, &options);
     }
     /* In `why DIR 0:12`, an event is missing and not DIR. */
     if (count != action->operands - 1 || (count > 0 && strchr(operands[0], ':') == NULL)) {

@@ -1,0 +1,432 @@
+#include "command/cli/sbatch/chain.h"
+
+#include "command/cli/sbatch/dependency.h"
+#include "command/cli/sbatch/index.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/lock.h"
+#include "foundation/os/time.h"
+
+#include <fcntl.h>
+#include <math.h>
+#include <unistd.h>
+
+#define GATE_NAME        "cairn-array-"
+#define LOCK_SECONDS     10.0
+#define POLL_SECONDS_MAX 10.0
+
+static const char *log_of(char path[CAIRN_PATH_BYTES], const char *dir)
+{
+    (void)cairn_rundir_path(path, dir, RUNDIR_SBATCH_LOG, NULL);
+    return path;
+}
+
+/* Lists the user's jobs in the queue, one a line. Returns NULL if Slurm does not answer. */
+static char *list_jobs(const char *format, bool has_each_task)
+{
+    char user[32];
+    char *output = NULL;
+
+    (void)snprintf(user, sizeof user, "--user=%u", (unsigned)getuid());
+    if (!slurm_call(CAIRN_ARGV("squeue", "--noheader", "--all", user, format, has_each_task ? "--array" : NULL),
+                    &output)) {
+        free(output);
+        return NULL;
+    }
+    return output != NULL ? output : strdup("");
+}
+
+bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state)
+{
+    const char *const job = fields_get(state, "job");
+    const char *const task = fields_get(state, "task");
+    char path[CAIRN_PATH_BYTES];
+    char id[SLURM_ID_BYTES];
+    char cluster[SLURM_NAME_BYTES];
+    cairn_strings successor = {.has_failed = submission->has_failed};
+    cairn_strings words = {0};
+    char *output = NULL;
+    int errors = open(log_of(path, dir), O_WRONLY | O_APPEND | O_CLOEXEC);
+
+    for (size_t i = 0; i < submission->count; i++) {
+        cairn_strings_add(&successor, "%s", submission->items[i]);
+    }
+    fields_set(&successor, "dir", "%s", dir);
+    fields_set(&successor, "continues", "1");
+    fields_set(&successor, "follows", "%s", job);
+    cairn_strings_add(&words, "--parsable");
+    cairn_strings_add(&words, "--dependency=afterany:%s", job);
+    submission_add_streams(state, &words);
+    const bool is_submitted = submission_send(&successor, &words, errors, &output) == 0 && output != NULL &&
+                              slurm_parse_submitted(output, id, cluster);
+    if (is_submitted) {
+        fields_set(state, "next", "%s%s%s", id, task != NULL ? "_" : "", task != NULL ? task : "");
+        index_add(fields_get(submission, "index"), fields_get(state, "next"), dir);
+        if (fields_get(submission, "parent") != NULL) {
+            index_link(fields_get(submission, "parent"), fields_get(state, "next"), dir);
+        }
+        slurm_log(path, job, "job %s will continue the run", fields_get(state, "next"));
+    }
+    cairn_close(&errors);
+    free(output);
+    cairn_strings_free(&words);
+    cairn_strings_free(&successor);
+    return is_submitted;
+}
+
+/* ---------------------------------------------------------------- dependent jobs */
+
+typedef struct handover {
+    const char *dir;
+    const cairn_strings *state; /* its links are replaced; NULL: only `from` is */
+    const char *from, *to;
+    const char *log, *job;
+    bool is_same_name, is_own_task; /* of the dependent job at hand */
+    bool has_seen_correlated, has_failed;
+} handover;
+
+static bool is_link(const cairn_strings *state, const char *id)
+{
+    FIELDS_EACH(link, state, "link") {
+        if (strcmp(link, id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool submit_gate(const char *array_dir, const char *array, const char *after, char id[SLURM_ID_BYTES])
+{
+    char name[2 * SLURM_ID_BYTES];
+    cairn_strings gate = {0};
+    cairn_pack option = {0};
+    slurm_job job;
+
+    (void)snprintf(name, sizeof name, GATE_NAME "%s", array);
+    cairn_pack_printf(&option, "--dependency=afterany:%s", after);
+    const bool is_submitted =
+        slurm_read_job(slurm_this_start().id, &job) && cairn_pack_string(&option) != NULL &&
+        slurm_submit_helper(&job, name, (const char *)option.data, CAIRN_ARGV("gate", array_dir, array), id);
+    if (is_submitted) {
+        fields_set(&gate, array, "%s", id);
+        (void)fields_write(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL);
+    }
+    cairn_strings_free(&gate);
+    free(option.data);
+    return is_submitted;
+}
+
+/* Leaves `id` as it is unless the array has a gate in the queue. */
+static bool find_gate(const char *array_dir, char id[SLURM_ID_BYTES])
+{
+    cairn_strings gate = {0};
+    slurm_job job;
+    const bool exists = fields_read(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL) == CAIRN_OK &&
+                        fields_get(&gate, id) != NULL && slurm_read_job(fields_get(&gate, id), &job) &&
+                        job.state[0] != '\0';
+
+    if (exists) {
+        (void)snprintf(id, SLURM_ID_BYTES, "%s", fields_get(&gate, id));
+    }
+    cairn_strings_free(&gate);
+    return exists;
+}
+
+static void change_array_term(dependency *term, handover *h)
+{
+    const char *const array = fields_get(h->state, "array");
+    char array_dir[CAIRN_PATH_BYTES];
+
+    if (strcmp(term->type, "aftercorr") != 0) {
+        (void)cairn_path_parent(array_dir, h->dir);
+        h->has_failed |= !find_gate(array_dir, term->id) && !submit_gate(array_dir, array, array, term->id);
+    } else if (h->is_own_task) {
+        (void)snprintf(term->type, sizeof term->type, "afterok");
+        (void)snprintf(term->id, sizeof term->id, "%s", h->to);
+    } else {
+        h->has_seen_correlated = true;
+    }
+}
+
+static void change_term(dependency *term, void *context)
+{
+    handover *const h = context;
+
+    if (h->state != NULL && term->is_array && fields_equal(h->state, "array", term->id)) {
+        change_array_term(term, h);
+    } else if (h->state == NULL ? strcmp(term->id, h->from) == 0
+                                : is_link(h->state, term->id) || (term->id[0] == '\0' && h->is_same_name)) {
+        (void)snprintf(term->id, sizeof term->id, "%s", h->to);
+    }
+}
+
+static void update_dependent(handover *h, char *line)
+{
+    const char *const name = getenv("SLURM_JOB_NAME");
+    char *const id = strsep(&line, " ");
+    const char *const list = strsep(&line, " ");
+    char *const throttle = strchr(id, '%');
+    const char *const task = strchr(id, '_');
+    cairn_pack changed = {0};
+    cairn_strings words = {0};
+
+    if (line == NULL || strcmp(id, h->to) == 0 || cairn_starts_with(line, GATE_NAME) ||
+        (h->state != NULL && task != NULL && fields_get(h->state, "task") != NULL &&
+         strncmp(id, h->to, (size_t)(task - id) + 1) == 0)) {
+        return;
+    }
+    if (throttle != NULL) {
+        memcpy(throttle, "]", 2);
+    }
+    h->is_same_name = name != NULL && strcmp(line, name) == 0;
+    h->is_own_task = h->state != NULL && task != NULL && fields_equal(h->state, "task", task + 1);
+    if (dependency_rewrite(list, change_term, h, &changed)) {
+        cairn_strings_add(&words, "JobId=%s", id);
+        cairn_strings_add(&words, "Dependency=%s", (const char *)changed.data);
+        const bool is_updated =
+            !words.has_failed && slurm_call(CAIRN_ARGV("scontrol", "update", words.items[0], words.items[1]), NULL);
+
+        slurm_log(h->log, h->job, "job %s %s %s", id, is_updated ? "now waits for" : "could not be made to wait for",
+                  (const char *)changed.data);
+        h->has_failed |= !is_updated;
+    }
+    cairn_strings_free(&words);
+    free(changed.data);
+}
+
+/* Several chains may rewrite the dependencies of one job. Without the lock that is still tried. */
+static cairn_lock *lock_dependencies(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_lock *lock = NULL;
+    cairn_status status = CAIRN_E_BUSY;
+
+    if (!index_root(path) || cairn_path_format(path, NULL, "%s/dependencies", path) != CAIRN_OK) {
+        return NULL;
+    }
+    for (const double end = cairn_monotonic() + (2 * LOCK_SECONDS); cairn_monotonic() < end; cairn_sleep(0.1)) {
+        status = cairn_lock_take(&lock, path, LOCK_SECONDS, &(cairn_error){0});
+        if (status != CAIRN_E_BUSY && status != CAIRN_E_AGAIN) {
+            break;
+        }
+    }
+    return status == CAIRN_OK ? lock : NULL;
+}
+
+/* Only an `aftercorr` needs a line for each task of the dependent arrays. */
+static bool move_dependents(handover h)
+{
+    cairn_lock *const lock = lock_dependencies();
+
+    for (int pass = 0; pass == 0 || (pass == 1 && h.has_seen_correlated); pass++) {
+        char *const jobs = list_jobs("--format=%i %E %j", pass == 1);
+
+        h.has_failed |= jobs == NULL;
+        for (char *rest = jobs, *line; (line = strsep(&rest, "\n")) != NULL;) {
+            update_dependent(&h, line);
+        }
+        free(jobs);
+    }
+    cairn_lock_release(lock);
+    return !h.has_failed;
+}
+
+void chain_hand_over(const char *dir, const cairn_strings *state)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)move_dependents((handover){.dir = dir,
+                                     .state = state,
+                                     .to = fields_get(state, "next"),
+                                     .log = log_of(path, dir),
+                                     .job = fields_get(state, "job")});
+}
+
+/* If the dependents cannot be moved, the successor stays. It only exits with the run's status. */
+void chain_end(const char *dir, const cairn_strings *state)
+{
+    const char *const job = fields_get(state, "job");
+    const char *const next = fields_get(state, "next");
+    char path[CAIRN_PATH_BYTES];
+
+    if (next != NULL && move_dependents((handover){.from = next, .to = job, .log = log_of(path, dir), .job = job})) {
+        (void)slurm_call(CAIRN_ARGV("scancel", next), NULL);
+    }
+}
+
+bool chain_current_job(const char *dir, char id[SLURM_ID_BYTES])
+{
+    cairn_strings state = {0};
+    cairn_strings queued = {0};
+
+    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
+    const bool is_queued = fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL) == CAIRN_OK &&
+                           !fields_equal(&state, "token", fields_get(&queued, "token"));
+    const char *const job = is_queued ? fields_get(&queued, "job")
+                                      : fields_get(&state, fields_get(&state, "continues") != NULL ? "next" : "job");
+
+    (void)snprintf(id, SLURM_ID_BYTES, "%s", job != NULL ? job : "");
+    cairn_strings_free(&state);
+    cairn_strings_free(&queued);
+    return id[0] != '\0';
+}
+
+bool chain_is_array(const char *dir)
+{
+    cairn_strings queued = {0};
+    const bool is = !cairn_rundir_has(dir, RUNDIR_SBATCH_STATE) &&
+                    fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL) == CAIRN_OK &&
+                    fields_get(&queued, "array") != NULL;
+
+    cairn_strings_free(&queued);
+    return is;
+}
+
+bool chain_list_tasks(const char *dir, cairn_strings *tasks)
+{
+    const size_t before = tasks->count;
+    char path[CAIRN_PATH_BYTES];
+    cairn_names names = {0};
+
+    (void)(chain_is_array(dir) && cairn_dir_list(dir, slurm_is_id, &names, NULL));
+    for (size_t i = 0; i < names.count; i++) {
+        if (cairn_rundir_has(cairn_path_join(path, dir, names.names[i]), RUNDIR_RECORD)) {
+            cairn_strings_add(tasks, "%s", path);
+        }
+    }
+    cairn_names_free(&names);
+    return tasks->count > before;
+}
+
+/* A job that waits for the running link is handed over with the others. DIR may have been given to
+ * a new run since. */
+static void translate_term(dependency *term, void *context)
+{
+    char dir[CAIRN_PATH_BYTES];
+    char id[SLURM_ID_BYTES];
+    cairn_strings state = {0};
+    slurm_job job;
+
+    (void)context;
+    if (strcmp(term->type, "aftercorr") == 0 || !index_find(term->id, dir)) {
+        return;
+    }
+    if (chain_is_array(dir)) {
+        (void)find_gate(dir, term->id);
+    } else if (fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
+               (is_link(&state, term->id) || fields_equal(&state, "next", term->id)) && chain_current_job(dir, id)) {
+        const bool was_lost = fields_equal(&state, "job", id) && fields_get(&state, "status") == NULL &&
+                              fields_get(&state, "next") != NULL && slurm_read_job(id, &job) &&
+                              !slurm_job_is(&job, "RUNNING");
+
+        (void)snprintf(term->id, sizeof term->id, "%s",
+                       fields_equal(&state, "status", "0") ? fields_get(&state, "job")
+                       : was_lost                          ? fields_get(&state, "next")
+                                                           : id);
+    }
+    cairn_strings_free(&state);
+}
+
+bool chain_translate(const char *list, cairn_pack *result)
+{
+    return dependency_rewrite(list, translate_term, NULL, result);
+}
+
+/* ---------------------------------------------------------------- the real end */
+
+typedef struct outcome {
+    const char *queue; /* the ids of the user's jobs, one a line */
+    cairn_pack active; /* those that belong to the runs, separated by colons */
+    uint64_t runs, tasks;
+    int status;
+} outcome;
+
+/* The id of an array matches each of its tasks. */
+static void note_if_active(outcome *o, const char *id)
+{
+    for (const char *at = o->queue; id != NULL && *at != '\0'; at += strcspn(at, "\n"), at += *at == '\n') {
+        if (cairn_take_text(&at, id) && strchr("_\n", *at) != NULL) {
+            cairn_pack_printf(&o->active, "%s%s", o->active.bytes > 0 ? ":" : "", id);
+            return;
+        }
+    }
+}
+
+/* A job that was killed, or cancelled in the queue, has left no status. */
+static void note_run(outcome *o, const char *dir, const char *id)
+{
+    cairn_strings state = {0};
+    bool is_own = false;
+
+    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
+    FIELDS_EACH(link, &state, "link") {
+        is_own = is_own || (cairn_take_text(&link, id) && strchr("_", *link) != NULL);
+    }
+    if (is_own) {
+        const int status = (int)cairn_leading_u64(fields_get(&state, "status"), CAIRN_EXIT_FAILURE);
+
+        note_if_active(o, fields_get(&state, "job"));
+        note_if_active(o, fields_get(&state, "next"));
+        o->runs++;
+        o->tasks = fields_equal(&state, "array", id) ? fields_number(&state, "tasks") : 1;
+        o->status = status > o->status ? status : o->status;
+    }
+    cairn_strings_free(&state);
+}
+
+/* The queue is read first. A link that starts after that was in it, as the successor. */
+static bool read_outcome(const char *dir, const char *id, outcome *o)
+{
+    char *const queue = list_jobs("--format=%i", true);
+    char task[CAIRN_PATH_BYTES];
+
+    *o = (outcome){.queue = queue, .tasks = 1};
+    if (queue == NULL) {
+        return false;
+    }
+    note_if_active(o, id);
+    note_run(o, dir, id);
+    CAIRN_DIR_EACH(entry, cairn_rundir_has(dir, RUNDIR_SBATCH_STATE) ? "" : dir) {
+        note_run(o, cairn_path_join(task, dir, entry.name), id);
+    }
+    o->status = o->runs < o->tasks && o->status == 0 ? CAIRN_EXIT_FAILURE : o->status;
+    free(queue);
+    return true;
+}
+
+int chain_wait(const char *dir, const char *id)
+{
+    outcome o;
+
+    for (double pause = 1;; pause = fmin(pause * 1.2, POLL_SECONDS_MAX)) {
+        cairn_sleep(pause);
+        const bool is_over = read_outcome(dir, id, &o) && o.active.bytes == 0 && cairn_pack_ok(&o.active);
+
+        free(o.active.data);
+        if (is_over) {
+            return o.status;
+        }
+    }
+}
+
+/* If the gate cannot be replaced by a later one, it waits itself. */
+int chain_gate(const char *array_dir, const char *array)
+{
+    const slurm_start self = slurm_this_start();
+    char next[SLURM_ID_BYTES];
+    outcome o;
+    const bool is_known = read_outcome(array_dir, array, &o) && cairn_pack_string(&o.active) != NULL;
+    int status = o.status;
+
+    if (!is_known || o.active.bytes > 0) {
+        status = is_known && submit_gate(array_dir, array, (const char *)o.active.data, next) &&
+                         move_dependents((handover){.from = self.id, .to = next, .job = self.id})
+                     ? CAIRN_EXIT_STOPPED
+                     : chain_wait(array_dir, array);
+    }
+    free(o.active.data);
+    return status;
+}

@@ -1,0 +1,468 @@
+/* `cairn sbatch`: makes a submission of the user's script and options, and calls sbatch. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/run/remember.h"
+#include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/contents.h"
+#include "command/cli/sbatch/guard.h"
+#include "command/cli/sbatch/index.h"
+#include "command/cli/sbatch/request.h"
+#include "command/cli/sbatch/warnings.h"
+#include "foundation/base/array.h"
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/shell.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#define CONTINUE         RUN_CONTINUE
+#define SCRIPT_BYTES_MAX ((size_t)16 << 20)
+#define GRACE_DEFAULT    "90"
+#define REFUSE(...)      cairn_cli_usage_error("sbatch", __VA_ARGS__)
+
+typedef struct call {
+    const char *const *operands; /* the script and its arguments */
+    batch_request line, variables, directives;
+    cairn_strings seen; /* of all three, by sbatch's precedence */
+    cairn_strings submission;
+    cairn_strings words; /* for sbatch, in this job only */
+    bool resumes;
+} call;
+
+static int fail(const char *subject, const char *why)
+{
+    fprintf(stderr, "cairn: sbatch: %s%s%s\n", subject, subject[0] != '\0' ? ": " : "", why);
+    return CAIRN_EXIT_FAILURE;
+}
+
+static void add_all(cairn_strings *fields, const char *name, const cairn_strings *values)
+{
+    for (size_t i = 0; i < values->count; i++) {
+        cairn_strings_add(fields, "%s=%s", name, values->items[i]);
+    }
+    fields->has_failed |= values->has_failed;
+}
+
+static const char *variable(cairn_config name)
+{
+    const char *const value = cairn_config_text(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+/* ---------------------------------------------------------------- the script */
+
+static int take_script(call *c, const char *name, const char *text, size_t bytes)
+{
+    const char *const fault = request_check_script(text, bytes);
+    char cwd[CAIRN_PATH_BYTES];
+
+    if (fault != NULL || getcwd(cwd, sizeof cwd) == NULL) {
+        return fault != NULL ? fail(name, fault) : fail("the working directory", strerror(errno));
+    }
+    request_read_script(&c->directives, text);
+    fields_set(&c->submission, "name", "%s", cairn_path_base(name));
+    fields_set(&c->submission, "cwd", "%s", cwd);
+    add_all(&c->submission, "header", &c->directives.passed);
+    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
+        cairn_strings_add(&c->submission, "script=%.*s", (int)strcspn(text, "\n"), text);
+    }
+    for (size_t i = 1; c->operands[0] != NULL && c->operands[i] != NULL; i++) {
+        cairn_strings_add(&c->submission, "argument=%s", c->operands[i]);
+    }
+    return CONTINUE;
+}
+
+/* The names of a wrapped command and of standard input are those that sbatch gives their jobs. */
+static int read_script(call *c)
+{
+    const char *const command = fields_get(&c->line.seen, "wrap");
+    const char *const path = c->operands[0];
+    cairn_pack wrapped = {0};
+    cairn_error error;
+    char *text = NULL;
+    size_t bytes = 0;
+    int status;
+
+    if (command != NULL) {
+        cairn_pack_printf(&wrapped, "#!/bin/sh\n# This script was created by sbatch --wrap.\n\n%s\n", command);
+        text = cairn_pack_string(&wrapped);
+        status = path != NULL || text == NULL ? fail("--wrap", "it takes no script and no arguments")
+                                              : take_script(c, "wrap", text, wrapped.bytes);
+    } else if ((path != NULL ? cairn_file_read(path, SCRIPT_BYTES_MAX, &text, &bytes, &error)
+                             : cairn_file_read_fd(STDIN_FILENO, "standard input", SCRIPT_BYTES_MAX, &text, &bytes,
+                                                  &error)) != CAIRN_OK) {
+        status = fail("", error.text);
+    } else {
+        status = take_script(c, path != NULL ? path : "sbatch", text, bytes);
+    }
+    free(text);
+    return status;
+}
+
+/* sbatch looks for a script in PATH, too. */
+static int find_script(call *c)
+{
+    static char found[CAIRN_PATH_BYTES];
+    const char *list = getenv("PATH");
+    const char *const name = c->operands[0];
+
+    if (name != NULL && strchr(name, '/') == NULL && access(name, F_OK) != 0) {
+        for (; list != NULL && *list != '\0'; list += strcspn(list, ":"), list += *list == ':') {
+            (void)cairn_path_format(found, NULL, "%.*s/%s", (int)strcspn(list, ":"), list, name);
+            if (access(found, R_OK) == 0) {
+                *(const char **)c->operands = found;
+                break;
+            }
+        }
+    }
+    return read_script(c);
+}
+
+static int check_resumable(const char *dir)
+{
+    char id[SLURM_ID_BYTES];
+    slurm_job job;
+
+    if (contents_is_finished(dir)) {
+        return fail(dir, "the run is finished");
+    }
+    if (chain_current_job(dir, id) && slurm_read_job(id, &job) && slurm_job_is_active(&job)) {
+        fprintf(stderr, "cairn: sbatch: %s: job %s of this run is still %s\n", dir, id, job.state);
+        return CAIRN_EXIT_FAILURE;
+    }
+    return cairn_rundir_is_held(dir, true, NULL) ? fail(dir, "the run is still running") : CONTINUE;
+}
+
+static int recall_script(call *c)
+{
+    char given[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    cairn_strings state = {0};
+    cairn_strings options = {0};
+    cairn_error error;
+
+    if (c->operands[0] != NULL || fields_get(&c->line.seen, "wrap") || fields_get(&c->line.seen, "array")) {
+        return REFUSE("--resume takes no script, --wrap or --array");
+    }
+    if (!cairn_cli_locate("sbatch", fields_get(&c->line.seen, "resume"), given, NULL) || realpath(given, dir) == NULL) {
+        return CAIRN_EXIT_FAILURE;
+    }
+    const cairn_status status = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error);
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_NOT_FOUND ? fail(dir, "no job of `cairn sbatch` has started here")
+                                           : fail("", error.text);
+    }
+    FIELDS_EACH(option, &c->submission, "option") {
+        if (run_find_option(option) == NULL || !run_is_one_time(run_find_option(option))) {
+            cairn_strings_add(&options, "%s", option);
+        }
+    }
+    cairn_strings_remove(&c->submission, "option");
+    add_all(&c->submission, "option", &options);
+    fields_set(&c->submission, "dir", "%s", dir);
+    fields_set(&c->submission, "continues", "1");
+    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
+    for (const char *const *name = CAIRN_ARGV("input", "output", "error"); *name != NULL; name++) {
+        const bool follows_output = strcmp(*name, "error") == 0 && fields_get(&state, "output") == NULL &&
+                                    fields_get(&c->line.seen, "output") != NULL;
+
+        if (fields_get(&c->line.seen, *name) != NULL || follows_output) {
+            cairn_strings_remove(&state, *name);
+        }
+    }
+    submission_add_streams(&state, &c->words);
+    cairn_strings_free(&state);
+    cairn_strings_free(&options);
+    return check_resumable(dir);
+}
+
+static int get_script(call *c)
+{
+    c->resumes = fields_get(&c->line.seen, "resume") != NULL;
+    return c->line.is_heterogeneous ? CONTINUE : c->resumes ? recall_script(c) : find_script(c);
+}
+
+/* ---------------------------------------------------------------- the options */
+
+static int merge_requests(call *c)
+{
+    const batch_request *const requests[] = {&c->directives, &c->variables, &c->line};
+
+    request_read_environment(&c->variables, environ);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(requests); i++) {
+        if (requests[i]->is_heterogeneous) {
+            return REFUSE("heterogeneous jobs are not supported: request one component");
+        }
+        if (fields_get(&requests[i]->seen, "requeue") != NULL) {
+            cairn_strings_remove(&c->seen, "no-requeue");
+        }
+        for (size_t k = 0; k < requests[i]->seen.count; k++) {
+            cairn_strings_remove(&c->seen, requests[i]->seen.items[k]);
+            cairn_strings_add(&c->seen, "%s", requests[i]->seen.items[k]);
+        }
+    }
+    add_all(&c->submission, "variable", &c->variables.passed);
+    add_all(&c->submission, "sbatch", &c->line.passed);
+    return CONTINUE;
+}
+
+static int take_own_options(call *c, const char *source, char *const *words)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    cairn_strings argv = {0};
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_strings_add(&argv, "sbatch");
+    for (; words != NULL && *words != NULL; words++) {
+        cairn_strings_add(&argv, "%s", *words);
+    }
+    int status = run_read_options(&settings, (int)argv.count, argv.items, NULL);
+    if (status == CONTINUE && (size_t)optind < argv.count) {
+        status = REFUSE("%s: %s: not an option of `cairn run`", source, argv.items[optind]);
+    }
+    for (size_t i = 0; status == CONTINUE && i < settings.given.count; i++) {
+        const char *option = settings.given.items[i];
+
+        if (cairn_starts_with(option, "processes=") || cairn_starts_with(option, "hostfile=")) {
+            status = REFUSE("%s: --%s: the script's own mpirun and srun choose the ranks and hosts", source, option);
+        } else if (!cairn_take_text(&option, "dir=")) {
+            cairn_strings_add(&c->submission, "option=%s", option);
+        } else if (*option == '\0' || cairn_path_absolute(path, option, NULL) != CAIRN_OK) {
+            status = REFUSE("%s: --dir '%s': not a usable name", source, option);
+        } else if (!c->resumes) {
+            fields_set(&c->submission, "dir", "%s", path);
+        }
+    }
+    cairn_strings_free(&settings.given);
+    cairn_strings_free(&argv);
+    return status;
+}
+
+static int read_own_options(call *c)
+{
+    const char *const text = variable(CONFIG_RUN_OPTIONS);
+    char **const words = cairn_shell_split(text != NULL ? text : "");
+    cairn_strings implied = {0};
+
+    if (!c->resumes) {
+        cairn_strings_add(&c->submission, "option=grace=" GRACE_DEFAULT);
+    }
+    if (variable(CONFIG_GRACE) != NULL) {
+        cairn_strings_add(&implied, "--grace=%s", variable(CONFIG_GRACE));
+    }
+    if (variable(CONFIG_DIR) != NULL) {
+        cairn_strings_add(&implied, "--dir=%s", variable(CONFIG_DIR));
+    }
+    int status = words == NULL ? REFUSE("CAIRN_RUN_OPTIONS: a quote is not closed: %s", text)
+                               : take_own_options(c, "#CAIRN", c->directives.own.items);
+    status = status == CONTINUE ? take_own_options(c, "the environment", implied.items) : status;
+    status = status == CONTINUE ? take_own_options(c, "the variable CAIRN_RUN_OPTIONS", words) : status;
+    status = status == CONTINUE ? take_own_options(c, "the command line", c->line.own.items) : status;
+    cairn_strings_free(&implied);
+    free((void *)words);
+    return status;
+}
+
+/* Whether a pattern of --output or --error gives each job and each task a name of its own. */
+static bool is_unique(const char *pattern, bool is_array)
+{
+    bool has_job = false;
+    bool has_task = !is_array;
+
+    for (const char *at = pattern; at != NULL && (at = strchr(at, '%')) != NULL; at += *at != '\0') {
+        at += 1 + strspn(at + 1, "0123456789");
+        has_job = has_job || *at == 'j' || *at == 'J' || *at == 'A';
+        has_task = has_task || *at == 'j' || *at == 'J' || *at == 'a';
+    }
+    return pattern == NULL || (has_job && has_task);
+}
+
+static int read_withheld(call *c)
+{
+    const char *const signal = fields_get(&c->seen, "signal");
+    const char *const mode = fields_get(&c->seen, "open-mode");
+    const char *const no_kill = fields_get(&c->seen, "no-kill");
+    const char *const period = variable(CONFIG_GUARD) != NULL ? variable(CONFIG_GUARD) : GUARD_SECONDS;
+    const char *const requeues = variable(CONFIG_REQUEUES);
+    const bool is_array = fields_get(&c->seen, "array") != NULL;
+
+    if (signal != NULL && !request_parse_signal(signal, &(batch_signal){0})) {
+        return fail("--signal", "must be [R][B]:SIGNAL[@SECONDS]");
+    }
+    if (mode != NULL && (mode[0] == '\0' || strchr("aAtT", mode[0]) == NULL)) {
+        return fail("--open-mode", "must be append or truncate");
+    }
+    if (!cairn_parse_duration(period, 0.01, 1e9, &(double){0}) ||
+        (requeues != NULL && !cairn_parse_u32(requeues, 0, UINT32_MAX, &(uint32_t){0}))) {
+        return REFUSE("the variable CAIRN_GUARD must be a time, and CAIRN_REQUEUES a number");
+    }
+    const bool has_own_log = !c->resumes && is_unique(fields_get(&c->seen, "output"), is_array) &&
+                             is_unique(fields_get(&c->seen, "error"), is_array);
+    const bool has_guard = no_kill != NULL && strcmp(no_kill, "off") != 0 && strcmp(no_kill, "no") != 0;
+    const char *const values[][2] = {{"signal", signal},
+                                     {"open-mode", mode},
+                                     {"guard", has_guard ? period : NULL},
+                                     {"requeues", requeues},
+                                     {"own-log", has_own_log ? "1" : NULL},
+                                     {"path", getenv("PATH")}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(values); i++) {
+        if (values[i][1] != NULL) {
+            fields_set(&c->submission, values[i][0], "%s", values[i][1]);
+        }
+    }
+    return CONTINUE;
+}
+
+static int add_first_words(call *c)
+{
+    for (const char *const *name = CAIRN_ARGV("array", "begin", "dependency", "hold", "parsable", "test-only");
+         *name != NULL; name++) {
+        const char *value = fields_get(&c->seen, *name);
+        cairn_pack translated = {0};
+
+        if (value != NULL && strcmp(*name, "dependency") == 0 && chain_translate(value, &translated)) {
+            value = (const char *)translated.data;
+        }
+        if (value != NULL) {
+            cairn_strings_add(&c->words, "--%s%s%s", *name, strstr("array begin dependency", *name) ? "=" : "", value);
+        }
+        free(translated.data);
+    }
+    return CONTINUE;
+}
+
+static int complete(call *c)
+{
+    const char *const workdir = fields_get(&c->seen, "chdir");
+    const char *const dir = fields_get(&c->submission, "dir");
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+    uint64_t token;
+
+    if (cairn_random(&token, sizeof token, &error) != CAIRN_OK ||
+        cairn_path_absolute(path, workdir != NULL ? workdir : fields_get(&c->submission, "cwd"), &error) != CAIRN_OK ||
+        (dir != NULL && !c->resumes && contents_check_free(dir, &c->submission, &error) != CAIRN_OK)) {
+        return fail("", error.text);
+    }
+    if (dir == NULL) {
+        fields_set(&c->submission, "parent", "%s/" INDEX_DEFAULT_PARENT, path);
+    }
+    if (index_root(path)) {
+        fields_set(&c->submission, "index", "%s", path);
+    }
+    if (!cairn_proc_program(0, path)) {
+        return fail("the path of this command", strerror(errno));
+    }
+    fields_set(&c->submission, "cairn", "%s", path);
+    fields_set(&c->submission, "token", "%016" PRIx64, token);
+    fields_set(&c->submission, "time", "%" PRIu64, cairn_wall_ns());
+    if (!c->resumes) {
+        warnings_print(&c->submission, &c->seen);
+    }
+    return CONTINUE;
+}
+
+/* ---------------------------------------------------------------- the submission */
+
+/* From now on the job's id leads to DIR. A working directory that is missing is not created. */
+static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    const char *const given = fields_get(&c->submission, "dir");
+    const char *const parent = fields_get(&c->submission, "parent");
+    char workdir[CAIRN_PATH_BYTES];
+    cairn_strings queued = {0};
+
+    (void)(given != NULL ? cairn_path_format(dir, NULL, "%s", given)
+                         : cairn_path_format(dir, NULL, "%s/%s", parent, id));
+    fields_set(&queued, "token", "%s", fields_get(&c->submission, "token"));
+    fields_set(&queued, "job", "%s", id);
+    if (fields_get(&c->seen, "array") != NULL) {
+        fields_set(&queued, "array", "1");
+    }
+    if (given != NULL || access(cairn_path_parent(workdir, parent), F_OK) == 0) {
+        (void)fields_write(dir, RUNDIR_SBATCH_QUEUED, &queued, &(cairn_error){0});
+    }
+    index_add(fields_get(&c->submission, "index"), id, dir);
+    cairn_strings_free(&queued);
+}
+
+static int submit(call *c)
+{
+    const bool is_test = fields_get(&c->seen, "test-only") != NULL;
+    const char *const wait = fields_get(&c->seen, "wait");
+    char id[SLURM_ID_BYTES];
+    char cluster[SLURM_NAME_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    char *output = NULL;
+
+    if (!is_test && fields_get(&c->submission, "dir") != NULL) {
+        (void)cairn_stop_clear(fields_get(&c->submission, "dir"));
+    }
+    const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, &output);
+    const bool is_submitted = status == 0 && !is_test && output != NULL && slurm_parse_submitted(output, id, cluster);
+
+    if (is_submitted) {
+        (void)(cluster[0] != '\0' && setenv("SLURM_CLUSTERS", cluster, 1));
+        note_job(c, id, dir);
+    }
+    if (output != NULL && (fields_get(&c->seen, "quiet") == NULL || fields_get(&c->seen, "parsable") != NULL)) {
+        (void)fputs(output, stdout);
+        (void)fflush(stdout);
+    }
+    free(output);
+    if (status != 0 || is_test || wait == NULL || strcmp(wait, "0") == 0 || strcmp(wait, "no") == 0) {
+        return status;
+    }
+    return is_submitted ? chain_wait(dir, id) : fail("--wait", "sbatch has not printed the job's id");
+}
+
+static int show_help(call *c)
+{
+    pid_t pid;
+    cairn_error error;
+
+    if (fields_get(&c->line.seen, "help") != NULL) {
+        const char *const form = fields_get(&c->line.seen, "help");
+
+        return cairn_usage_help(&cairn_sbatch_usage, form[0] != '\0' ? form : NULL);
+    }
+    for (const char *const *option = CAIRN_ARGV("--version", "--usage"); *option != NULL; option++) {
+        if (fields_get(&c->line.seen, *option + 2) != NULL) {
+            return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV("sbatch", *option)}, &pid, &error) == CAIRN_OK
+                       ? cairn_child_wait(pid)
+                       : fail("", error.text);
+        }
+    }
+    return CONTINUE;
+}
+
+int cairn_cli_sbatch(int argc, char **argv)
+{
+    static int (*const steps[])(call *) = {show_help,     get_script,      merge_requests, read_own_options,
+                                           read_withheld, add_first_words, complete,       submit};
+    call c = {0};
+    int status = CONTINUE;
+
+    (void)argc;
+    c.operands = (const char *const *)argv + 1 + request_read_words(&c.line, (const char *const *)argv + 1);
+    for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
+        status = steps[i](&c);
+    }
+    request_free(&c.line);
+    request_free(&c.variables);
+    request_free(&c.directives);
+    cairn_strings_free(&c.seen);
+    cairn_strings_free(&c.submission);
+    cairn_strings_free(&c.words);
+    return status;
+}

@@ -1,0 +1,123 @@
+#include "command/cli/sbatch/contents.h"
+
+#include "command/cli/sbatch/fields.h"
+#include "command/supervisor/record.h"
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/rundir/ending.h"
+#include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/step.h"
+#include "protocols/snapshot/store/store.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+/* The record without its pointers, or all zeros. */
+static cairn_run_record summary_of(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    cairn_run_record summary = {0};
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        memcpy(summary.run, record->run, sizeof summary.run);
+        summary.finished = record->finished;
+        summary.launches = record->launches;
+    }
+    cairn_run_record_free(record);
+    return summary;
+}
+
+bool contents_is_finished(const char *dir)
+{
+    return summary_of(dir).finished;
+}
+
+bool contents_is_own_status(const char *dir, int status)
+{
+    const uint32_t launches = summary_of(dir).launches;
+    cairn_ending ending;
+
+    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status;
+}
+
+static uint64_t newest_snapshot(const char *dir)
+{
+    const cairn_run_record record = summary_of(dir);
+
+    return record.launches > 0 ? cairn_restart_point_of(dir, record.run).snapshot : 0;
+}
+
+/* Steps are numbered without gaps. */
+static bool find_step(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number)
+{
+    return cairn_rundir_numbered(path, dir, RUNDIR_STEP, number, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+}
+
+/* A script that waits for a step is saved in each job, whether or not the step advances. */
+void contents_progress(const char *dir, cairn_pack *text)
+{
+    char step[CAIRN_PATH_BYTES];
+    char request[CAIRN_PATH_BYTES];
+    uint64_t ended = 0;
+    uint64_t snapshots = 0;
+    bool has_live_step = false;
+
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        (void)cairn_rundir_child(request, step, RUNDIR_STEP_REQUEST, 0, NULL);
+        if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
+            ended = ended + 1;
+        } else if (access(request, F_OK) == 0) {
+            snapshots += newest_snapshot(step);
+            has_live_step = true;
+        }
+    }
+    cairn_pack_printf(text, "%" PRIu64 " steps, %s snapshot %" PRIu64, ended, has_live_step ? "their" : "its",
+                      has_live_step ? snapshots : newest_snapshot(dir));
+}
+
+static void remove_entries(const char *dir, const cairn_rundir_entry *entries, size_t count)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < count; i++) {
+        if (cairn_rundir_child(path, dir, entries[i], 0, NULL) == CAIRN_OK) {
+            (void)cairn_remove_tree(path, &(cairn_error){0});
+        }
+    }
+}
+
+void contents_remove_bulk(const char *dir)
+{
+    static const cairn_rundir_entry of_run[] = {RUNDIR_SNAPSHOTS, RUNDIR_ASIDE, RUNDIR_TRANSPARENT, RUNDIR_CONSENSUS};
+    static const cairn_rundir_entry of_step[] = {RUNDIR_STEP_INPUT, RUNDIR_STEP_OUTPUT, RUNDIR_STEP_ERRORS};
+    char step[CAIRN_PATH_BYTES];
+
+    if (cairn_store_has_kept(dir, summary_of(dir).run)) {
+        return;
+    }
+    remove_entries(dir, of_run, CAIRN_COUNT_OF(of_run));
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        remove_entries(step, of_run, CAIRN_COUNT_OF(of_run));
+        remove_entries(step, of_step, CAIRN_COUNT_OF(of_step));
+    }
+}
+
+cairn_status contents_check_free(const char *dir, const cairn_strings *submission, cairn_error *error)
+{
+    const bool is_own = cairn_rundir_has(dir, RUNDIR_SBATCH_STATE);
+    bool starts_over = false;
+
+    FIELDS_EACH(option, submission, "option") {
+        starts_over = starts_over || strcmp(option, "start-over") == 0;
+    }
+    if (cairn_rundir_is_held(dir, true, NULL)) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another run: choose another with --cairn-dir", dir);
+    }
+    if (starts_over || !cairn_rundir_has(dir, RUNDIR_RECORD) || (is_own && contents_is_finished(dir))) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "%s holds %s run: %schoose another with --cairn-dir, or discard it with --cairn-start-over", dir,
+                      is_own ? "an unfinished" : "another", is_own ? "continue it with --resume, " : "");
+}

@@ -1,0 +1,20 @@
+/* With --no-kill, Slurm lets a job continue without any one of its nodes, even that of the batch
+ * script, and then nothing is left to act. So a guard on another node watches that one. */
+#ifndef CAIRN_CLI_SBATCH_GUARD_H
+#define CAIRN_CLI_SBATCH_GUARD_H
+
+#include <sys/types.h>
+
+#define GUARD_SECONDS "30" /* between its checks, by default */
+
+/* Starts the guard, unless the job has one node. It ends with this process. `dir` is that of
+ * `cairn sbatch`, or "". Returns the pid of its srun, or 0. */
+pid_t guard_start(const char *log, const char *dir, const char *period);
+
+/* The commands `cairn slurm-job guard` and `release`. Both take the GUARD_WORDS arguments that
+ * guard_start passes. */
+#define GUARD_WORDS 7
+int guard_watch(char *const *words);
+int guard_release(char *const *words);
+
+#endif

@@ -1,0 +1,109 @@
+#include "command/cli/sbatch/index.h"
+
+#include "command/cli/sbatch/control.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/rundir/paths.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <unistd.h>
+
+bool index_root(char root[CAIRN_PATH_BYTES])
+{
+    const char *const state = getenv("XDG_STATE_HOME");
+    const char *const home = getenv("HOME");
+
+    if (state != NULL && state[0] == '/') {
+        return cairn_path_format(root, NULL, "%s/cairn/jobs", state) == CAIRN_OK;
+    }
+    return home != NULL && home[0] == '/' &&
+           cairn_path_format(root, NULL, "%s/.local/state/cairn/jobs", home) == CAIRN_OK;
+}
+
+/* Clusters may share a home directory, and each has its own ids. */
+static bool index_of_cluster(const char *root, char path[CAIRN_PATH_BYTES])
+{
+    char asked[SLURM_NAME_BYTES];
+    const char *const own = getenv("SLURM_CLUSTERS") == NULL ? getenv("SLURM_CLUSTER_NAME") : NULL;
+
+    return (own != NULL || slurm_setting("ClusterName", asked)) &&
+           cairn_path_format(path, NULL, "%s/%s", root, own != NULL ? own : asked) == CAIRN_OK;
+}
+
+void index_link(const char *directory, const char *id, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char target[CAIRN_PATH_BYTES] = "";
+
+    (void)cairn_path_join(path, directory, id);
+    if (readlink(path, target, sizeof target - 1) > 0 && strcmp(target, dir) != 0) {
+        (void)unlink(path);
+    }
+    if (strcmp(path, dir) != 0 && cairn_make_directories_unsynced(directory, &(unsigned){0}, NULL) == CAIRN_OK) {
+        (void)!symlink(dir, path);
+    }
+}
+
+void index_add(const char *root, const char *id, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (root != NULL && slurm_is_id(id) && index_of_cluster(root, path)) {
+        index_link(path, id, dir);
+    }
+}
+
+/* The DIR of a pending task is created here, so that it can hold a request to stop. */
+static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    const size_t length = strcspn(id, "_");
+    char path[CAIRN_PATH_BYTES];
+    char array[CAIRN_PATH_BYTES];
+    slurm_job job;
+
+    if (realpath(cairn_path_join(path, directory, id), dir) != NULL) {
+        return true;
+    }
+    (void)cairn_path_format(path, NULL, "%s/%.*s", directory, (int)length, id);
+    if (id[length] == '\0' || realpath(path, array) == NULL) {
+        return false;
+    }
+    (void)cairn_rundir_path(path, cairn_path_join(dir, array, id + length + 1), RUNDIR_SBATCH, NULL);
+    return access(dir, F_OK) == 0 ||
+           (slurm_read_job(id, &job) && slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
+}
+
+/* cairn_batch calls the DIR of its first call PROGRAM-ID.cairn. */
+static bool find_by_name(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    char pattern[SLURM_ID_BYTES + 16];
+
+    (void)snprintf(pattern, sizeof pattern, "*[!0-9]-%s.cairn", id);
+    CAIRN_DIR_EACH(entry, workdir) {
+        if (fnmatch(pattern, entry.name, 0) == 0) {
+            (void)cairn_path_join(dir, workdir, entry.name);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool index_find(const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    char root[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    slurm_job job;
+
+    if (!slurm_is_id(id)) {
+        return false;
+    }
+    if (find_in(INDEX_DEFAULT_PARENT, id, dir) ||
+        (index_root(root) && access(root, F_OK) == 0 && index_of_cluster(root, path) && find_in(path, id, dir)) ||
+        find_by_name(".", id, dir)) {
+        return true;
+    }
+    return slurm_read_job(id, &job) && job.workdir[0] == '/' &&
+           (find_in(cairn_path_join(path, job.workdir, INDEX_DEFAULT_PARENT), id, dir) ||
+            find_by_name(job.workdir, id, dir));
+}

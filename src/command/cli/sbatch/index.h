@@ -1,0 +1,21 @@
+/* From the id of a Slurm job to its DIR. Slurm forgets a job minutes after its end, so each id is
+ * also a symbolic link in $XDG_STATE_HOME/cairn/jobs/CLUSTER. The id of an array leads to a directory
+ * that has a DIR for each task, named by its number. */
+#ifndef CAIRN_CLI_SBATCH_INDEX_H
+#define CAIRN_CLI_SBATCH_INDEX_H
+
+#include "foundation/os/path.h"
+
+/* The parent of the default DIRs, in a job's working directory. */
+#define INDEX_DEFAULT_PARENT ".cairn"
+
+/* Writes the directory that has the index of each cluster. Returns false if the user has no home. */
+bool index_root(char root[CAIRN_PATH_BYTES]);
+/* A failure is ignored, since the run does not depend on it. `root` may be NULL. */
+void index_add(const char *root, const char *id, const char *dir);
+/* The same in any directory. */
+void index_link(const char *directory, const char *id, const char *dir);
+/* Looks in the working directory, in the index, and then in the job's own working directory. */
+bool index_find(const char *id, char dir[CAIRN_PATH_BYTES]);
+
+#endif

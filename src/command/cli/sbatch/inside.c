@@ -1,0 +1,94 @@
+/* `cairn slurm-job`: what runs inside the jobs of `cairn sbatch` and of slurm/cairn.sh. Queued jobs
+ * of an earlier release call it too, so its arguments must keep their meaning. */
+#include "command/cli/cli.h"
+#include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/guard.h"
+#include "command/cli/sbatch/index.h"
+#include "command/cli/sbatch/job.h"
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static int run(char *const *words)
+{
+    return job_run(words[0]);
+}
+
+static int gate(char *const *words)
+{
+    return chain_gate(words[0], words[1]);
+}
+
+/* DIR: the job's id now leads to it. */
+static int add_to_index(char *const *words)
+{
+    char root[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+
+    if (index_root(root) && cairn_path_absolute(dir, words[0], NULL) == CAIRN_OK) {
+        index_add(root, slurm_this_start().id, dir);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+/* LOG PERIOD: keeps the guard running until this process is killed. */
+static int watch(char *const *words)
+{
+    const pid_t srun = guard_start(words[0], "", words[1]);
+
+    return srun > 0 ? cairn_child_wait(srun) : CAIRN_EXIT_OK;
+}
+
+/* WHY MOST AGAIN: requeues the job unless Slurm has taken it, or it was restarted MOST times. AGAIN
+ * is the command that resumes it. Returns the exit status of the batch script. */
+static int requeue(char *const *words)
+{
+    const slurm_start start = slurm_this_start();
+    const uint64_t most = cairn_leading_u64(words[1], 0);
+    slurm_job job;
+    const slurm_fate fate = slurm_fate_of(&start, &job);
+
+    if (fate == SLURM_REQUEUED || fate == SLURM_CANCELLED) {
+        slurm_log(NULL, start.id, "%s; Slurm has taken the job already (%s, restart %" PRIu64 "): nothing to do here",
+                  words[0], job.state, job.restarts);
+        if (fate == SLURM_CANCELLED) {
+            slurm_log(NULL, start.id, "if it does not start again: %s resumes it", words[2]);
+        }
+        return CAIRN_EXIT_OK;
+    }
+    if (start.restarts >= most) {
+        slurm_log(NULL, start.id,
+                  "%s; not requeued: it was restarted %" PRIu64 " times, and CAIRN_REQUEUES is %" PRIu64, words[0],
+                  start.restarts, most);
+        slurm_log(NULL, start.id, "%s resumes it", words[2]);
+        return CAIRN_EXIT_GAVE_UP;
+    }
+    slurm_log(NULL, start.id, "%s; requeueing, restart %" PRIu64 " of at most %" PRIu64, words[0], start.restarts + 1,
+              most);
+    if (slurm_requeue(&start, false) == SLURM_REQUEUED) {
+        return CAIRN_EXIT_OK;
+    }
+    slurm_log(NULL, start.id, "it could not be requeued: %s resumes it", words[2]);
+    return CAIRN_EXIT_AGAIN;
+}
+
+int cairn_cli_slurm_job(int argc, char **argv)
+{
+    static const struct {
+        const char *name;
+        int count;
+        int (*run)(char *const *words);
+    } verbs[] = {{"run", 1, run},           {"gate", 2, gate},       {"guard", GUARD_WORDS, guard_watch},
+                 {"watch", 2, watch},       {"requeue", 3, requeue}, {"release", GUARD_WORDS, guard_release},
+                 {"index", 1, add_to_index}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(verbs); i++) {
+        if (argc == 2 + verbs[i].count && strcmp(argv[1], verbs[i].name) == 0) {
+            return verbs[i].run(argv + 2);
+        }
+    }
+    fprintf(stderr, "cairn: slurm-job: only the jobs of `cairn sbatch` call this command\n");
+    return CAIRN_EXIT_USAGE;
+}

@@ -1,0 +1,17 @@
+/* The job's standard output and standard error, which Slurm always opens for appending. */
+#ifndef CAIRN_CLI_SBATCH_JOB_LOG_H
+#define CAIRN_CLI_SBATCH_JOB_LOG_H
+
+#include "foundation/base/string_list.h"
+
+/* At the first start: empties them if plain sbatch would have. */
+void job_log_truncate(const cairn_strings *submission);
+/* At a later one: removes the line with which Slurm has announced the end of job `id`, if that is
+ * the last one. */
+void job_log_remove_notice(const cairn_strings *submission, const char *id);
+/* The offset of that line in a text; the text's length if it has none. */
+size_t job_log_find_notice(const char *text, const char *id);
+/* Notes the paths of the standard streams in a state (chain.h). */
+void job_log_note_paths(cairn_strings *state);
+
+#endif

@@ -1,0 +1,40 @@
+/* What the user asks of sbatch, by #SBATCH lines, SBATCH_* variables and the command line. Most
+ * options are only noted, and reach sbatch as they were given. Those that differ between the jobs of
+ * one run, such as --dependency and --signal, are withheld: `cairn sbatch` passes them on itself. */
+#ifndef CAIRN_CLI_SBATCH_REQUEST_H
+#define CAIRN_CLI_SBATCH_REQUEST_H
+
+#include "foundation/base/string_list.h"
+
+/* It starts as all zeros. */
+typedef struct batch_request {
+    cairn_strings seen;   /* sbatch's options as fields, by their long names; a flag has the value "" */
+    cairn_strings passed; /* the words that are not withheld */
+    cairn_strings own;    /* options of `cairn run`, as its words */
+    bool is_heterogeneous;
+} batch_request;
+
+/* Reads options up to the first other word, which is the script, and returns its index. */
+size_t request_read_words(batch_request *request, const char *const *words);
+/* Reads the lines #SBATCH and #CAIRN. `passed` gets the lines that sbatch may interpret. */
+void request_read_script(batch_request *request, const char *script);
+/* Reads a list of "NAME=VALUE". `passed` gets the variables of Slurm. */
+void request_read_environment(batch_request *request, char *const *variables);
+void request_free(batch_request *request);
+
+/* Returns why sbatch would refuse a script, or NULL. */
+const char *request_check_script(const char *script, size_t bytes);
+
+/* A value of --signal. */
+typedef struct batch_signal {
+    int number; /* 0: none */
+    uint32_t seconds;
+    bool is_for_script, may_overlap_reservation;
+} batch_signal;
+
+bool request_parse_signal(const char *text, batch_signal *signal);
+
+/* Appends a word as it must be written in an #SBATCH line, after a space. */
+void request_quote(cairn_pack *line, const char *word);
+
+#endif

@@ -1,0 +1,137 @@
+#include "command/cli/sbatch/submission.h"
+
+#include "command/cli/sbatch/request.h"
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/shell.h"
+
+#include <errno.h>
+#include <math.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define PREFIX          "#cairn "
+#define BYTES_MAX       ((size_t)64 << 20)
+#define REQUEUE_SECONDS 30 /* for the processes to end, and the job to be requeued */
+#define CHECK_SECONDS   60 /* Slurm looks at the time limits twice in this time */
+
+double submission_lead(const cairn_strings *submission)
+{
+    double grace = 0;
+
+    FIELDS_EACH(option, submission, "option") {
+        (void)(cairn_take_text(&option, "grace=") && cairn_take_duration(&option, &grace));
+    }
+    return grace + REQUEUE_SECONDS;
+}
+
+/* The user's own lines and options override the first ones. With -p, bash reads no BASH_ENV, and
+ * unlike dash it passes on exported functions such as `module`. */
+void submission_wrap(const cairn_strings *submission, cairn_pack *text)
+{
+    cairn_pack_printf(text, "#!/bin/bash -p\n#SBATCH --requeue --job-name");
+    request_quote(text, fields_get(submission, "name"));
+    cairn_pack_printf(text, "\n");
+    FIELDS_EACH(line, submission, "header") {
+        cairn_pack_printf(text, "%s\n", line);
+    }
+    cairn_pack_printf(text, "exec ");
+    cairn_shell_join(text, CAIRN_ARGV(fields_get(submission, "cairn")));
+    cairn_pack_printf(text, " slurm-job run \"$0\"\n");
+    fields_print(submission, PREFIX, text);
+}
+
+cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error)
+{
+    char *text = NULL;
+    cairn_status status = cairn_file_read(path, BYTES_MAX, &text, NULL, error);
+
+    status = status == CAIRN_OK ? fields_parse(text, PREFIX, path, submission, error) : status;
+    free(text);
+    return status;
+}
+
+void submission_add_streams(const cairn_strings *state, cairn_strings *words)
+{
+    for (const char *const *name = CAIRN_ARGV("input", "output", "error", "array"); *name != NULL; name++) {
+        const char *const value = fields_get(state, strcmp(*name, "array") == 0 ? "task" : *name);
+        cairn_pack word = {0};
+
+        if (value == NULL) {
+            continue;
+        }
+        cairn_pack_printf(&word, "--%s=", *name);
+        for (const char *at = value; *at != '\0'; at++) {
+            cairn_pack_printf(&word, "%c%s", *at, *at == '%' ? "%" : "");
+        }
+        cairn_strings_take(words, &word);
+    }
+}
+
+static void add_signal(const cairn_strings *submission, cairn_strings *argv)
+{
+    const char *const text = fields_get(submission, "signal");
+    batch_signal user = {0};
+
+    (void)(text != NULL && request_parse_signal(text, &user));
+    const double seconds = fmin(submission_lead(submission) + user.seconds + CHECK_SECONDS, UINT16_MAX);
+
+    /* With R, the time also says how far the job may overlap a reservation. */
+    cairn_strings_add(argv, "--signal=%sB:%d@%.0f", user.may_overlap_reservation ? "R" : "", SUBMISSION_WAKE_SIGNAL,
+                      user.may_overlap_reservation ? user.seconds : seconds);
+}
+
+static int enter(void *directory)
+{
+    return chdir(directory) == 0 ? 0 : errno;
+}
+
+int submission_send(const cairn_strings *submission, const cairn_strings *words, int errors, char **output)
+{
+    cairn_strings argv = {0};
+    cairn_strings environment = {0};
+    cairn_pack script = {0};
+    cairn_error error;
+    int status = -1;
+
+    cairn_strings_add(&argv, "sbatch");
+    cairn_strings_add(&argv, "--open-mode=append");
+    add_signal(submission, &argv);
+    FIELDS_EACH(word, submission, "sbatch") {
+        cairn_strings_add(&argv, "%s", word);
+    }
+    for (size_t i = 0; i < words->count; i++) {
+        cairn_strings_add(&argv, "%s", words->items[i]);
+    }
+    slurm_leave_job(&environment);
+    FIELDS_EACH(variable, submission, "variable") {
+        cairn_strings_remove(&environment, variable);
+        cairn_strings_add(&environment, "%s", variable);
+    }
+    submission_wrap(submission, &script);
+    int input = memfd_create("script", MFD_CLOEXEC);
+    const cairn_child sbatch = {.argv = (const char *const *)argv.items,
+                                .env = (const char *const *)environment.items,
+                                .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
+                                .before_exec = enter,
+                                .context = (void *)fields_get(submission, "cwd")};
+
+    *output = NULL;
+    if (submission->has_failed || words->has_failed || argv.has_failed || environment.has_failed ||
+        !cairn_pack_ok(&script) || input < 0 || !cairn_write_all(input, script.data, script.bytes) ||
+        lseek(input, 0, SEEK_SET) != 0) {
+        (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory for the script");
+    } else {
+        status = cairn_child_run(&sbatch, false, 0, output, &error);
+    }
+    if (status < 0) {
+        (void)dprintf(errors, "cairn: sbatch: %s\n", error.text);
+    }
+    cairn_close(&input);
+    free(script.data);
+    cairn_strings_free(&argv);
+    cairn_strings_free(&environment);
+    return status < 0 ? CAIRN_EXIT_FAILURE : status;
+}

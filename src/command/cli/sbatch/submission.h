@@ -1,0 +1,44 @@
+/* A submission is all that `cairn sbatch` was given, as fields (fields.h). It travels inside the
+ * script that Slurm gets, which only calls `cairn slurm-job run`. The job stores it in DIR, from
+ * where later jobs of the run are submitted.
+ *
+ *   token      tells it from other submissions; all jobs of a chain share it
+ *   time       in nanoseconds since 1970
+ *   cairn      the path of this command; path: the user's PATH; cwd: where it was called
+ *   name       the job's default name
+ *   script     a line of the user's script; header: a line of it for sbatch
+ *   argument   of the script
+ *   sbatch     a word for sbatch; variable: "NAME=VALUE" for it
+ *   option     of `cairn run`, as "NAME" or "NAME=VALUE"
+ *   parent     of DIR, which is named by the job's id; or dir: DIR, or the parent of an array's
+ *   index      the root of the index (index.h)
+ *   signal     the user's --signal
+ *   guard      seconds between the checks of the batch node, with --no-kill
+ *   requeues   their maximum number
+ *   open-mode  the user's; own-log: no other job has a log of this name
+ *   continues  `dir` holds the run, also in an array; follows: the job before this one in a chain */
+#ifndef CAIRN_CLI_SBATCH_SUBMISSION_H
+#define CAIRN_CLI_SBATCH_SUBMISSION_H
+
+#include "command/cli/sbatch/control.h"
+#include "command/cli/sbatch/fields.h"
+
+/* Slurm sends it when the time limit is near, which may have been shortened. It harms no process. */
+#define SUBMISSION_WAKE_SIGNAL SIGURG
+
+/* The seconds before the time limit at which the last snapshot begins in a long job. */
+double submission_lead(const cairn_strings *submission);
+
+/* Writes the script for Slurm, and reads the submission back from it. */
+void submission_wrap(const cairn_strings *submission, cairn_pack *text);
+cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error);
+
+/* Adds the options for sbatch with which a new job continues the job in `state`: its task and its
+ * files. */
+void submission_add_streams(const cairn_strings *state, cairn_strings *words);
+
+/* Calls sbatch, with `words` after the submission's own, and returns its exit status. Its errors go
+ * to the descriptor `errors`. The caller frees *output, which may be NULL. */
+int submission_send(const cairn_strings *submission, const cairn_strings *words, int errors, char **output);
+
+#endif

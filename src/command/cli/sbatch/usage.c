@@ -1,0 +1,66 @@
+/* The help of `cairn sbatch`. Its options are read by request.c, since most of them are sbatch's. */
+#include "command/cli/cli.h"
+
+static const cairn_usage_row rows[] = {
+    USAGE_OPTION("resume", 0, 'r', "DIR", USAGE_DIRECTORY,
+                 "instead of a script: continue a stopped or cancelled run in a new job, with the options that DIR "
+                 "remembers and then those given here. DIR may be a job id"),
+    USAGE_OPTION("cairn-dir", 0, 'd', "DIR", USAGE_DIRECTORY,
+                 "directory for the snapshots, which all nodes must share (default: .cairn/JOBID in the job's working "
+                 "directory). Each task of an array has DIR/TASK"),
+    USAGE_OPTION("cairn-interval", 0, 'i', "TIME", USAGE_TEXT, "time between snapshots"),
+    USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
+    USAGE_HELP('h'),
+    USAGE_PARAGRAPH("Any option of `cairn run` can be given with the prefix `cairn-` and an `=` before its value, in "
+                    "CAIRN_RUN_OPTIONS, or in a line `#CAIRN OPTIONS` among the script's #SBATCH lines. All other "
+                    "options are sbatch's."),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "the job was submitted"},
+    {CAIRN_EXIT_FAILURE, "it was not"},
+    {CAIRN_EXIT_USAGE, "an option of Cairn is wrong, or the job is heterogeneous"},
+    {-1, "that of sbatch, or of the script if sbatch is told to wait"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry environment[] = {
+    {"CAIRN_DIR", "like `--cairn-dir`"},
+    {"CAIRN_RUN_OPTIONS", "options of `cairn run`, quoted as in a shell"},
+    {"CAIRN_GRACE", "time for the last snapshot (default 90 s)"},
+    {"CAIRN_GUARD", "time between the checks of the batch node, if a lost node does not end the job (default 30 s)"},
+    {"CAIRN_REQUEUES", "maximum number of requeues (default: no limit)"},
+    {"SBATCH_*", "as for sbatch"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry files[] = {
+    {"DIR/batch/", "the script and its options as they were submitted, and the state of its jobs"},
+    {"DIR/log/slurm.log", "each start, requeue and successor"},
+    {"~/.local/state/cairn/jobs/", "a link from each job id to its DIR"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn sbatch job.sh", "Run a job script through any number of time limits:"},
+    {"cairn sbatch -N 4 --cairn-interval=15m job.sh input.dat", "With options of both, and an argument:"},
+    {"cairn sbatch --resume 1234", "Continue the run of a job that was cancelled:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_sbatch_usage = {
+    .name = "sbatch",
+    .summary = "submit an unchanged job script to Slurm, with checkpoints",
+    .synopsis = "cairn sbatch [OPTIONS] [SCRIPT [ARGS]]",
+    .about = "Submit a script as sbatch does. The script and the programs that it launches are saved before the time "
+             "limit, and the job is requeued, or followed by a new one, until the script has ended. A preemption or a "
+             "lost node is survived likewise. scancel and `cairn stop JOBID` end the job after a last snapshot.",
+    .rows = rows,
+    .statuses = statuses,
+    .operands = USAGE_FILE,
+    .environment = environment,
+    .files = files,
+    .examples = examples,
+    .see = "cairn-run cairn-status cairn-stop sbatch",
+};

@@ -1,0 +1,92 @@
+#include "command/cli/sbatch/warnings.h"
+
+#include "command/cli/sbatch/fields.h"
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/host/filesystem.h"
+
+#include <regex.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define WARNING "cairn: sbatch: warning: "
+#define COMMAND "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
+
+static void check_script(const cairn_strings *submission)
+{
+    static const struct {
+        const char *pattern, *text;
+    } rules[] = {
+        {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
+        {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
+        {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
+         "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
+        size_t number = 1;
+        size_t at = 0;
+        const char *line;
+        regex_t pattern;
+
+        if (regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+            continue;
+        }
+        while ((line = fields_next(submission, "script", &at)) != NULL && regexec(&pattern, line, 0, NULL, 0) != 0) {
+            number++;
+        }
+        if (line != NULL) {
+            fprintf(stderr, WARNING "line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
+        }
+        regfree(&pattern);
+    }
+}
+
+static void check_dir(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(path, NULL, "%s", dir);
+    while (access(path, F_OK) != 0 && strlen(path) > 1) {
+        (void)cairn_path_format(path, NULL, "%s", cairn_path_parent(parent, path));
+    }
+    if (access(path, W_OK) != 0) {
+        fprintf(stderr, WARNING "%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
+    } else if (cairn_fs_type_at(path) == CAIRN_FS_TMPFS) {
+        fprintf(stderr, WARNING "%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
+    }
+}
+
+void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
+{
+    const char *const dir = fields_get(submission, "dir");
+    const char *const resources = fields_get(seen, "gres");
+    const char *const array = fields_get(seen, "array");
+    const bool is_chain = fields_get(seen, "no-requeue") != NULL;
+    bool has_gpus = resources != NULL && strstr(resources, "gpu") != NULL;
+
+    for (size_t i = 0; i < seen->count; i++) {
+        has_gpus = has_gpus || cairn_starts_with(seen->items[i], "gpus");
+    }
+    const struct {
+        bool applies;
+        const char *text;
+    } rules[] = {
+        {has_gpus, "a program that uses a GPU cannot be saved"},
+        {fields_get(seen, "container") != NULL, "--container: it must have Cairn, Slurm and DIR at the same paths"},
+        {is_chain && fields_get(seen, "mail-type") != NULL,
+         "--mail-type: with --no-requeue, all jobs of the chain but the last are reported as failed"},
+        {is_chain && array != NULL && strchr(array, '%') != NULL,
+         "--array: with --no-requeue, the limit of simultaneous tasks counts only the first job of each"},
+        {is_chain && fields_get(seen, "export-file") != NULL,
+         "--export-file: with --no-requeue, it must be a file that lasts as long as the run"},
+    };
+    for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
+        if (rules[i].applies) {
+            fprintf(stderr, WARNING "%s\n", rules[i].text);
+        }
+    }
+    check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
+    check_script(submission);
+}

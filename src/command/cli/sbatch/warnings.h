@@ -1,0 +1,10 @@
+/* What `cairn sbatch` can tell at submission about things that will not work. */
+#ifndef CAIRN_CLI_SBATCH_WARNINGS_H
+#define CAIRN_CLI_SBATCH_WARNINGS_H
+
+#include "foundation/base/string_list.h"
+
+/* `seen` has sbatch's options (request.h). */
+void warnings_print(const cairn_strings *submission, const cairn_strings *seen);
+
+#endif

@@ -1,0 +1,96 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
+# `cairn sbatch`, by a user who is not root: what it takes and prints, and jobs that are requeued.
+
+like_sbatch() {
+    begin_case "like sbatch"
+    printf '#!/bin/bash -l\n#SBATCH -J "my job" --parsable -N1 # a comment\n%s\n' \
+        'shopt -q login_shell && echo "$SLURM_JOB_NAME|$1|$2|$PWD|$(greet)"; exit 85' >"$work/login.sh"
+    mkdir "$work/elsewhere" && user_directory "$work"
+    id=$(user env 'BASH_FUNC_greet%%=() { echo hello; }' cairn sbatch -WD elsewhere login.sh 'a b' --wait)
+    [ $? -eq 85 ] || fail "$what: --wait has another status than the script"
+    log=$work/elsewhere/slurm-$id.out
+    expect_log "my job|a b|--wait|$work/elsewhere|hello"
+    [ "$(job_field ExitCode) $(job_field Restarts)" = "85:0 0" ] || fail "$what: the script's own status 85"
+
+    echo "of an earlier job" >"$work/log" && user_directory "$work"
+    log=$work/log
+    user env UNWANTED=1 cairn sbatch --wait --export=NONE -o log --wrap 'echo "$SLURM_JOB_NAME$UNWANTED"; ls' \
+        >"$work/.said" || fail "$what: --wrap"
+    expect_text "$work/.said" '^Submitted batch job [0-9]+$' "$what"
+    expect_log wrap elsewhere log login.sh
+    id=$(sed 's/.* //' "$work/.said")
+    [ "$(du -sk "$work/.cairn/$id" | cut -f 1)" -lt 200 ] || fail "$what: DIR stays large: $(ls "$work/.cairn/$id")"
+    as_cluster_user / cairn status "$id" | grep -q finished || fail "$what: status by the job's id"
+
+    printf '#!/usr/bin/env python3\nimport os\nprint(os.environ["SLURM_JOB_NAME"])\n' |
+        user env SBATCH_WAIT=1 SBATCH_OPEN_MODE=append cairn sbatch -Qo log >"$work/.said"
+    expect_log wrap elsewhere log login.sh sbatch
+    [ ! -s "$work/.said" ] || fail "$what: --quiet"
+
+    user cairn sbatch --test-only --wrap true 2>&1 | grep -q '^sbatch: Job [0-9]* to start at' || fail "$what: --test-only"
+    user cairn sbatch --partition=none --wrap true 2>"$work/.said"
+    [ $? -eq 1 ] && grep -q 'invalid partition' "$work/.said" || fail "$what: an error of sbatch"
+    user cairn sbatch -N1 : -N1 login.sh 2>&1 | grep -q heterogeneous || fail "$what: a heterogeneous job"
+    user cairn sbatch --test-only --wrap 'ssh moss true' 2>&1 | grep -q 'warning: line 4 .ssh' || fail "$what: a warning"
+    took "$what"
+}
+
+requeued_script() {
+    begin_case "a script is requeued, cancelled and resumed"
+    write_gated_script '#SBATCH -N2 --ntasks-per-node=1 --open-mode=truncate'
+    submit_script --hold job.sh
+    user cairn status "$id" | grep -q "job $id is PENDING" || fail "$what: the status of a pending job"
+    on head scontrol release "$id"
+    await 60 "$what" says waiting || return
+    [ "$(job_field JobName)" = job.sh ] || fail "$what: its name is $(job_field JobName)"
+    echo 'exit 1' >"$work/job.sh"
+    near_time_limit
+    await_start 1 || return
+    on head scontrol requeue "$id"
+    await_start 2 || return
+    on head scancel "$id"
+    await 60 "$what" is_over
+    [ "$(state_of "$id")" = CANCELLED ] || fail "$what: it is $(state_of "$id")"
+    expect_text "$log" "cairn sbatch --resume $id" "$what"
+    local first=$id
+    id=$(user cairn sbatch --parsable --resume "$first") || fail "$what: --resume"
+    user cairn sbatch --resume "$first" 2>&1 | grep -q "job $id of this run is still" || fail "$what: resumed twice"
+    open_gate
+    expect_end COMPLETED
+    sed -i '/cancelled. To resume/d; /CANCELLED AT [^ ]* \*\*\*/d' "$log"
+    expect_log before waiting "step done" after
+    took "$what"
+}
+
+# Slurm ends the job within 30 s after its limit, unless it has stopped by itself.
+short_limit() {
+    begin_case "a limit of one minute, with the user's signals"
+    write_gated_script '#SBATCH -N1 -n2 --time=1 --signal=B:USR1@20' 'trap "echo trapped" USR1'
+    sed -i 's/^mpirun.*/& \& until wait $!; do :; done/' "$work/job.sh"
+    submit_script job.sh
+    await 100 "$what" noted 'start 1 on' || return
+    noted 'the time limit is near' || fail "$what: it has not stopped by itself"
+    open_gate
+    expect_end COMPLETED
+    expect_log before waiting trapped "step done" after
+    took "$what"
+}
+
+no_progress() {
+    begin_case "a job that saves no work"
+    # A process with a listening socket cannot be saved.
+    printf '#!/usr/bin/env python3\nimport socket, time\ns = socket.create_server(("127.0.0.1", 0))\n%s\n' \
+        'print("listening", flush=True); time.sleep(1000)' >"$work/job.sh"
+    submit_script --no-requeue --cairn-interval=off --cairn-grace=0 job.sh
+    local start
+    for start in 0 1 2 3 4; do
+        await_start "$start" && near_time_limit || return
+    done
+    await 60 "$what" says 'the last 5 starts have saved no work'
+    took "$what"
+}
+
+beside short_limit
+beside like_sbatch
+beside requeued_script
+beside no_progress
