@@ -1,6 +1,7 @@
 /* The companion from its start to its exit. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"
@@ -90,9 +91,18 @@ static bool is_restored(void *context, const char *path)
 /* The stand-ins for launchers work in DIR, and their steps do not roll back with the script. */
 static bool is_exempt(void *context, const char *path)
 {
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEPS, RUNDIR_FLOOR, RUNDIR_SNAPSHOT_REQUESTS};
     const companion *const c = context;
+    char own[CAIRN_PATH_BYTES];
+    bool is_own = false;
 
-    return c->is_script && cairn_rundir_owns(c->script_dir, path);
+    if (!c->is_script || !cairn_path_is_within(path, c->script_dir)) {
+        return false;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries) && !is_own; i++) { /* DIR may have the script's files too */
+        is_own = cairn_rundir_path(own, c->script_dir, entries[i], NULL) == CAIRN_OK && cairn_path_is_within(path, own);
+    }
+    return is_own;
 }
 
 static cairn_status open_parts(companion *c, cairn_error *error)

@@ -110,9 +110,33 @@ static bool note_saved(const section *s, bool is_saved)
     return is_first;
 }
 
+static bool has_effect(uint64_t number, cairn_rundir_entry effect, uint64_t index)
+{
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    section_begin(&s, number);
+    const bool exists = cairn_rundir_child(path, s.step, effect, index, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+    section_end(&s);
+    return exists;
+}
+
+bool save_script(uint64_t number)
+{
+    const bool is_saved = request_snapshot(number).result == CAIRN_REPLY_COMMITTED;
+    section s;
+
+    if (is_saved) {
+        section_begin(&s, number);
+        (void)note_saved(&s, true);
+        section_end(&s);
+    }
+    return is_saved;
+}
+
 /* An attempt that has failed has a number too. Every later snapshot has a higher one, so that
  * number as the floor excludes just those that lack this call. */
-void make_permanent(uint64_t number)
+bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
 {
     const double began = cairn_monotonic();
     cairn_snapshot_reply reply = request_snapshot(number);
@@ -120,6 +144,9 @@ void make_permanent(uint64_t number)
 
     while (reply.result != CAIRN_REPLY_COMMITTED && reply.result != CAIRN_REPLY_REFUSED &&
            reply.result != CAIRN_REPLY_FAILED) {
+        if (has_effect(number, effect, index)) { /* it was restored, and had got further before */
+            return true;
+        }
         cairn_sleep(pause_after(began));
         reply = request_snapshot(number);
     }
@@ -132,10 +159,12 @@ void make_permanent(uint64_t number)
     const bool warns = note_saved(&s, reply.result == CAIRN_REPLY_COMMITTED);
     section_end(&s);
     if (warns) {
-        (void)fprintf(stderr,
-                      "cairn: the job script cannot be saved%s%s, but its %s runs. Until the script is saved again, "
-                      "the run cannot be resumed\n",
-                      reply.result == CAIRN_REPLY_FAILED ? ": " : "",
-                      reply.result == CAIRN_REPLY_FAILED ? reply.text : "", program_invocation_short_name);
+        (void)fprintf(
+            stderr,
+            "cairn: warning: the job script cannot be saved%s%s, but its %s runs. Until the script is saved again, "
+            "the run cannot be resumed\n",
+            reply.result == CAIRN_REPLY_FAILED ? ": " : "", reply.result == CAIRN_REPLY_FAILED ? reply.text : "",
+            program_invocation_short_name);
     }
+    return reply.result == CAIRN_REPLY_COMMITTED;
 }

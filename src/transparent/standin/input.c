@@ -26,13 +26,16 @@ static void fail_as_different(section *s)
                      cairn_path_base(s->step));
 }
 
-static void store_end(input *in, section *s)
+static void store_end(input *in, section *s, bool has_result)
 {
     char path[CAIRN_PATH_BYTES];
 
     in->has_ended = true;
     if (section_size(s, RUNDIR_STEP_INPUT) > (int64_t)in->offset) {
         fail_as_different(s);
+        return;
+    }
+    if (has_result) { /* the file may lack the last bytes */
         return;
     }
     int fd = open(section_path(s, RUNDIR_STEP_INPUT_END, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
@@ -57,7 +60,7 @@ static bool is_empty(void)
 void input_begin(input *in, section *s)
 {
     if (is_empty()) {
-        store_end(in, s);
+        store_end(in, s, false);
     }
 }
 
@@ -163,7 +166,7 @@ bool input_pass(input *in, uint64_t number, bool has_result)
         store(in, &s, bytes, has_result);
     }
     if (is_at_end && s.error.status == CAIRN_OK) {
-        store_end(in, &s);
+        store_end(in, &s, has_result);
         if (s.error.status == CAIRN_OK) {
             (void)cairn_sync_directory(s.step, &s.error);
         }

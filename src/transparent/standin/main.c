@@ -10,13 +10,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define SIGNALS_KEPT   64
-#define LOST_LINES_MAX 10 /* mpirun ends its job after as many writes to a pipe without a reader */
+#define SIGNALS_KEPT         64
+#define SAVE_GAP_MAX_SECONDS 60.0
+#define LOST_LINES_MAX       10 /* mpirun ends its job after as many writes to a pipe without a reader */
 
 typedef struct standin {
     uint64_t number; /* of the step */
@@ -24,7 +26,23 @@ typedef struct standin {
     output outputs[2];
     bool has_result, has_lost_reader;
     int status;
+    double unsaved_at, next_save; /* the script could not be saved then; 0: it was */
 } standin;
+
+static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t index)
+{
+    self->unsaved_at = make_permanent(self->number, effect, index) ? 0 : cairn_monotonic();
+    self->next_save = self->unsaved_at + 1;
+}
+
+/* An obstacle may be gone in a moment, long before the next regular snapshot. */
+static void retry_saving(standin *self)
+{
+    if (self->unsaved_at > 0 && cairn_monotonic() >= self->next_save) {
+        self->unsaved_at = save_script(self->number) ? 0 : self->unsaved_at;
+        self->next_save = cairn_monotonic() + fmin(cairn_monotonic() - self->unsaved_at, SAVE_GAP_MAX_SECONDS);
+    }
+}
 
 /* ---------------------------------------------------------------- signals */
 
@@ -65,7 +83,7 @@ static void catch_signals(void)
     (void)signal(SIGXFSZ, SIG_IGN);
 }
 
-static void deliver_signals(const standin *self)
+static void deliver_signals(standin *self)
 {
     const uint32_t received = signals.received;
     section s;
@@ -73,7 +91,7 @@ static void deliver_signals(const standin *self)
     if (received == signals.delivered) {
         return;
     }
-    make_permanent(self->number);
+    prepare_effect(self, RUNDIR_STEP_SIGNAL, received);
     section_begin(&s, self->number);
     for (; signals.delivered != received && s.error.status == CAIRN_OK; signals.delivered++) {
         (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
@@ -115,7 +133,7 @@ static void publish(standin *self, const cairn_step_request *request)
     section_begin(&s, self->number);
     const bool is_new = section_size(&s, RUNDIR_STEP_REQUEST) < 0;
     for (size_t i = 0; is_new && i < CAIRN_COUNT_OF(self->outputs); i++) {
-        int fd = open(section_path(&s, self->outputs[i].entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+        int fd = open(section_path(&s, self->outputs[i].entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
         if (fd < 0) {
             (void)cairn_fail_errno(&s.error, errno, path, "create");
@@ -197,6 +215,7 @@ static int await_step(standin *self)
         }
         if (!self->has_result) {
             deliver_signals(self);
+            retry_saving(self);
         } else if (signals.received != signals.delivered && !self->has_lost_reader) {
             const int number = signals.numbers[signals.delivered++ % SIGNALS_KEPT];
 
@@ -235,7 +254,7 @@ int main(int argc, char **argv)
         return CAIRN_EXIT_FAILURE;
     }
     create_step(&self);
-    make_permanent(self.number);
+    prepare_effect(&self, RUNDIR_STEP_REQUEST, 0);
     publish(&self, &request);
     cairn_step_request_free(&request);
     return await_step(&self);

@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 /* Between two syncs: at least that time, and that multiple of the last one's duration. */
-#define SYNC_GAP_SECONDS 0.1
-#define SYNC_GAP_FACTOR  20.0
+#define SYNC_GAP_SECONDS 0.01
+#define SYNC_GAP_FACTOR  2.0
 
 static void sync_file(output *o, section *s, int fd, const char *path, uint64_t size)
 {

@@ -35,8 +35,12 @@ int64_t section_size(section *s, cairn_rundir_entry entry);
  * of Cairn's for one of its program. */
 void section_end(section *s);
 
-/* Returns when the script can no longer be rolled back to before this call. */
-void make_permanent(uint64_t number);
+/* Returns when the script can no longer be rolled back to before this call. `effect` and `index`
+ * name the step's file that is written next. Returns false if the script could not be saved: it
+ * then cannot be restored at all, until it is saved. */
+bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index);
+/* Tries that again, and returns whether it has succeeded. */
+bool save_script(uint64_t number);
 /* The pause between two looks at DIR, when nothing has happened since then (cairn_monotonic). */
 double pause_after(double since);
 

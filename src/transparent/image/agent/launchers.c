@@ -21,13 +21,21 @@ static const struct launcher {
     const char *library; /* a part of the name of one that it has loaded */
     launcher_kind kind;
 } launchers[] = {
-    {"orterun", NULL, LAUNCHER},        {"prterun", NULL, LAUNCHER},
-    {"prte", NULL, LAUNCHER},           {"orterun", "libopen-", LAUNCHER},
-    {"mpirun", "libopen-", LAUNCHER},   {"mpiexec", "libopen-", LAUNCHER},
-    {"srun", NULL, LAUNCHER},           {"srun", "libslurm", LAUNCHER},
-    {"mpiexec.hydra", NULL, OTHER_MPI}, {"mpiexec.gforker", NULL, OTHER_MPI},
-    {"mpirun_rsh", NULL, OTHER_MPI},    {"sbatch", NULL, COMMAND},
-    {"scancel", NULL, COMMAND},         {"scontrol", NULL, SCONTROL},
+    {"orterun", NULL, LAUNCHER},
+    {"prterun", NULL, LAUNCHER},
+    {"prte", NULL, LAUNCHER},
+    {"orterun", "libopen-", LAUNCHER},
+    {"mpirun", "libopen-", LAUNCHER},
+    {"mpiexec", "libopen-", LAUNCHER},
+    {"srun", NULL, LAUNCHER},
+    {"srun", "libslurm", LAUNCHER},
+    {"mpiexec.hydra", NULL, OTHER_MPI},
+    {"hydra_pmi_proxy", NULL, OTHER_MPI}, /* whatever its launcher is called */
+    {"mpiexec.gforker", NULL, OTHER_MPI},
+    {"mpirun_rsh", NULL, OTHER_MPI},
+    {"sbatch", NULL, COMMAND},
+    {"scancel", NULL, COMMAND},
+    {"scontrol", NULL, SCONTROL},
 };
 
 static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
