@@ -68,14 +68,15 @@ kill_script() {
     await_step 0 $((launches + 1))
 }
 
-# Stops the run, moves its DIR and resumes it. $room/earlier gets the output so far.
+# Stops the run, moves its DIR and resumes it. Its output is appended, as to the log of a job.
 stop_and_resume() {
     "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
     finish
     expect_code 85 "a stop"
-    cat "$out" >>"$room/earlier"
     mv "$dir" "$dir+" && dir+=+
-    begin_transparent "$@" -- "$job"
+    "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
 }
 
 # expect_lines FILE WHAT LINE...: it has exactly these, in any order.

@@ -57,4 +57,25 @@ expect_text "$err" 'warning: sbatch was interrupted, and may or may not have tak
 expect_text "$out" '^status 1$' "$what"
 expect_lines "$room/earlier" "the output" "job a" "job b" shown "job Upd" "no such job" "status 3" "job piped"
 expect_lines "$calls" "the effects" {"sbatch "{a,b,piped,hangs},"scontrol Upd","scancel 1"}" red work"
+
+# Commands are the cheapest steps, so this also tests the stand-in's protocol at random instants.
+what="many at once, with snapshots and kills all the time"
+fresh
+: >"$calls"
+write_job <<'EOF'
+for lane in a b c d; do
+    for ((i = 0; i < 8; i++)); do sbatch <<<"$lane$i" || echo failed; done >"$lane" &
+done
+wait
+cat a b c d
+EOF
+begin_transparent --script --interval 0.05 --restarts 20 -- "$job"
+for count in 2 10 18; do
+    await_text "$calls" . $((count + RANDOM % 8))
+    kill_script
+done
+finish
+expect_code 0 "$what"
+expect_lines "$out" "$what: the output" "job "{a,b,c,d}{0..7}
+expect_lines "$calls" "$what: the effects" "sbatch "{a,b,c,d}{0..7}"  work"
 report

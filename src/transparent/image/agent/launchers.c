@@ -16,23 +16,27 @@
 
 typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, OTHER_MPI, COMMAND, SCONTROL } launcher_kind;
 
+/* The first row that matches counts. A site may have renamed a launcher, such as to srun.real, so a
+ * name may have an extension if the library confirms it. */
 static const struct launcher {
-    const char *name;    /* a part of the executable's name, or all of it if there is no library */
-    const char *library; /* a part of the name of one that it has loaded */
+    const char *name;    /* of the executable */
+    const char *library; /* a part of the name of one that it has loaded, or NULL */
     launcher_kind kind;
 } launchers[] = {
-    {"orterun", NULL, LAUNCHER},
-    {"prterun", NULL, LAUNCHER},
-    {"prte", NULL, LAUNCHER},
-    {"orterun", "libopen-", LAUNCHER},
-    {"mpirun", "libopen-", LAUNCHER},
-    {"mpiexec", "libopen-", LAUNCHER},
-    {"srun", NULL, LAUNCHER},
-    {"srun", "libslurm", LAUNCHER},
     {"mpiexec.hydra", NULL, OTHER_MPI},
     {"hydra_pmi_proxy", NULL, OTHER_MPI}, /* whatever its launcher is called */
     {"mpiexec.gforker", NULL, OTHER_MPI},
     {"mpirun_rsh", NULL, OTHER_MPI},
+    {"orterun", NULL, LAUNCHER},
+    {"prterun", NULL, LAUNCHER},
+    {"prte", NULL, LAUNCHER},
+    {"orterun", "libopen-rte", LAUNCHER},
+    {"mpirun", "libopen-pal", LAUNCHER},
+    {"mpiexec", "libopen-pal", LAUNCHER},
+    {"mpirun", "libpmix", LAUNCHER},
+    {"mpiexec", "libpmix", LAUNCHER},
+    {"srun", NULL, LAUNCHER},
+    {"srun", "libslurm", LAUNCHER},
     {"sbatch", NULL, COMMAND},
     {"scancel", NULL, COMMAND},
     {"scontrol", NULL, SCONTROL},
@@ -44,13 +48,22 @@ static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
     return strstr(basename(object->dlpi_name), part) != NULL;
 }
 
+static bool matches(const struct launcher *row, const char *name)
+{
+    const size_t stem = strcspn(name, ".");
+
+    if (row->library == NULL) {
+        return strcmp(name, row->name) == 0;
+    }
+    return stem == strlen(row->name) && memcmp(name, row->name, stem) == 0 &&
+           dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0;
+}
+
 static launcher_kind kind_of(const char *name)
 {
-    for (const struct launcher *row = launchers; row < launchers + CAIRN_COUNT_OF(launchers); row++) {
-        if (row->library == NULL
-                ? strcmp(name, row->name) == 0
-                : strstr(name, row->name) != NULL && dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0) {
-            return row->kind;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(launchers); i++) {
+        if (matches(&launchers[i], name)) {
+            return launchers[i].kind;
         }
     }
     return NO_LAUNCHER;
