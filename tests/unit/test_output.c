@@ -30,6 +30,7 @@ static void open_output(void)
 
 static void begin_on(int out)
 {
+    (void)setenv("TMPDIR", "/dev/shm", 0); /* every batch is synced */
     sample_folder(directory);
     console = (cairn_console){.out = out, .err = memfd_create("err", 0)};
     options = (cairn_run_options){.ranks = RANKS};
@@ -315,6 +316,128 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     end();
 }
 
+static void exponents_are_numbers(void)
+{
+    begin();
+    print(0, "took 1e-05 s\n");
+    CU_ASSERT(shows("took 1e-05 s\n"));
+    roll_back(0, (cairn_output_position){0});
+    print(0, "took 0.0001 s\nnext\n");
+    CU_ASSERT(shows("next\n"));
+    CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    end();
+}
+
+static void binary_data_may_not_differ_in_any_byte(void)
+{
+    begin();
+    print(0, "\1\n5;\n");
+    CU_ASSERT(shows("\1\n5;\n"));
+    roll_back(0, (cairn_output_position){0});
+    print(0, "\1\n5;\n");
+    CU_ASSERT(shows(""));
+    CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    roll_back(0, (cairn_output_position){0});
+    print(0, "\1\n6;\n");
+    CU_ASSERT(shows(""));
+    CU_ASSERT(has_warned("other binary data"));
+    end();
+}
+
+/* Both streams have one destination, so there is nothing beside `directory`. */
+static void begin_step(cairn_stream_options streams)
+{
+    begin();
+    cairn_close(&console.err);
+    console.err = dup(console.out);
+    options = (cairn_run_options){.ranks = RANKS, .step = 1, .dir = directory, .streams = streams};
+    replace_supervisor();
+    cairn_close(&console.err);
+    console.err = memfd_create("err", 0);
+}
+
+static void lines_in_place_of_a_failure_are_shown(void)
+{
+    begin_step((cairn_stream_options){0});
+    print(0, "step 1\nKilled\nstep 2\n");
+    CU_ASSERT(shows("step 1\nKilled\nstep 2\n"));
+    roll_back(0, (cairn_output_position){0});
+    print(0, "step 1\nstep 2\nstep 3\nstep 4\n");
+    CU_ASSERT(shows("step 2\nstep 3\nstep 4\n"));
+    CU_ASSERT(has_warned("both versions are shown"));
+
+    print(1, "Traceback\n  here\n  there\n");
+    CU_ASSERT(shows("Traceback\n  here\n  there\n"));
+    roll_back(1, (cairn_output_position){0});
+    print(1, "result 7\n");
+    show_rest(CAIRN_OUTPUT_ENDED);
+    CU_ASSERT(shows("result 7\n"));
+
+    print(2, "Monday\na\nb\nc\n");
+    CU_ASSERT(shows("Monday\na\nb\nc\n"));
+    roll_back(2, (cairn_output_position){0});
+    print(2, "Tuesday\na\nb\nc\nd\n");
+    CU_ASSERT(shows("d\n"));
+    end();
+}
+
+static void a_step_shows_prompts_while_its_input_is_open(void)
+{
+    begin_step((cairn_stream_options){.label = {"%2t%%: "}});
+    print(1, "a\nvalue? ");
+    CU_ASSERT(shows(" 1%: a\n 1%: value? "));
+    (void)close(open_file(RUNDIR_STEP_INPUT_END, 0));
+    print(1, "ok\n\r1 of 2");
+    CU_ASSERT(shows("ok\n"));
+    const cairn_output_position snapshot = written[1];
+    print(1, "\r2 of 2, 9.5 s");
+    show_rest(CAIRN_OUTPUT_PAUSED);
+    roll_back(1, snapshot);
+    print(1, "\r2 of 2, 10.5 s");
+    show_rest(CAIRN_OUTPUT_ENDED);
+    CU_ASSERT(shows(" 1%: \r1 of 2\r2 of 2, 10.5 s"));
+    CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    end();
+}
+
+static bool file_has(const char *name, const char *expected)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[100];
+
+    return cairn_file_read_start(cairn_path_join(path, directory, name), text, sizeof text) >= 0 &&
+           strcmp(text, expected) == 0;
+}
+
+static void begin_with_files(const char *name)
+{
+    static char pattern[CAIRN_PATH_BYTES];
+
+    begin();
+    (void)cairn_path_join(pattern, directory, name);
+    options = (cairn_run_options){.ranks = RANKS, .step = 1, .dir = directory, .streams.file = {pattern, pattern}};
+    replace_supervisor();
+    print(0, "zero\n");
+    print(1, "one\n");
+    show();
+    replace_supervisor();
+    roll_back(1, (cairn_output_position){0});
+    print(1, "one\nmore\n");
+    show_rest(CAIRN_OUTPUT_ENDED);
+    CU_ASSERT(shows(""));
+}
+
+static void a_step_may_have_files_of_its_own(void)
+{
+    begin_with_files("logs/all");
+    CU_ASSERT(file_has("logs/all", "zero\none\nmore\n"));
+    end();
+    begin_with_files("logs/out.%2t");
+    CU_ASSERT(file_has("logs/out.00", "zero\n") && file_has("logs/out.01", "one\nmore\n") &&
+              file_has("logs/out.02", ""));
+    end();
+}
+
 static unsigned below(unsigned limit)
 {
     static uint64_t state = 1;
@@ -395,4 +518,8 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"a line shown in part", a_line_that_was_shown_in_part_continues},
           {"a failed program", a_failed_program_repeats_its_message}, {"damaged records", damaged_records_lose_nothing},
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
-          {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing}, {"random histories", random_histories})
+          {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing}, {"exponents", exponents_are_numbers},
+          {"binary data", binary_data_may_not_differ_in_any_byte},
+          {"lines of a failure", lines_in_place_of_a_failure_are_shown},
+          {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
+          {"files of a step", a_step_may_have_files_of_its_own}, {"random histories", random_histories})

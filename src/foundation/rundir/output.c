@@ -138,6 +138,25 @@ void cairn_output_follow(cairn_output_reader *reader, const cairn_output_rollbac
     reader->repeats = 0;
 }
 
+cairn_output_stored_reader cairn_output_store_reader(const cairn_output_reader *reader)
+{
+    return (cairn_output_stored_reader){*reader, cairn_digest_of(reader, sizeof *reader).low};
+}
+
+cairn_output_reader cairn_output_read_shown(const char *directory, uint32_t rank)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_stored_reader stored = {0};
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_SHOWN, 0, NULL);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool is_intact = fd >= 0 && cairn_pread_all(fd, &stored, sizeof stored, rank * sizeof stored) > 0 &&
+                           stored.checksum == cairn_output_store_reader(&stored.reader).checksum;
+
+    cairn_close(&fd);
+    return is_intact ? stored.reader : (cairn_output_reader){0};
+}
+
 /* ---------------------------------------------------------------- the record of a rollback */
 
 typedef struct stored_rollback {

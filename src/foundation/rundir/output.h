@@ -90,6 +90,16 @@ typedef struct cairn_output_reader {
     uint64_t repeats; /* 1: after the next rollback, repeated lines are shown again */
 } cairn_output_reader;
 
+/* RUNDIR_SHOWN is an array of these. A missing or damaged one means that nothing was shown. */
+typedef struct cairn_output_stored_reader {
+    cairn_output_reader reader;
+    uint64_t checksum;
+} cairn_output_stored_reader;
+
+cairn_output_stored_reader cairn_output_store_reader(const cairn_output_reader *reader);
+/* While the supervisor writes to a file, this is current only for a script. */
+cairn_output_reader cairn_output_read_shown(const char *directory, uint32_t rank);
+
 /* Moves the reader to a position that is valid in the rollback's epoch, and not after `shown`. */
 void cairn_output_follow(cairn_output_reader *reader, const cairn_output_rollback *rollback);
 

@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <math.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -38,6 +39,7 @@ struct cairn_streams {
     double notice_interval;
     cairn_errors_mode errors;
     char step[CAIRN_PATH_BYTES];
+    char logs[OUTLETS_MAX][CAIRN_PATH_BYTES]; /* of a script, or "" */
     cairn_tree_external externals[3];
     saved_state states[OUTLETS_MAX];
     unsigned outlet_count;
@@ -184,6 +186,8 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
             return status;
         }
     }
+    log_find(s->logs[0], STDOUT_FILENO);
+    log_find(s->logs[1], STDERR_FILENO);
     s->errors = layout.errors;
     s->outlet_count = layout.errors == CAIRN_ERRORS_APART ? 2 : 1;
     s->inlet.has_input =
@@ -316,6 +320,33 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
         }
     }
     return unlock(streams, error);
+}
+
+bool cairn_streams_is_log(const cairn_streams *streams, const char *path)
+{
+    return strcmp(path, streams->logs[0]) == 0 || strcmp(path, streams->logs[1]) == 0;
+}
+
+/* Only the names are compared, since this precedes every open. */
+bool cairn_streams_before_open(cairn_streams *streams, const char *path)
+{
+    cairn_streams *const s = streams;
+    bool is_complete = true;
+
+    for (unsigned i = 0; i < s->outlet_count; i++) {
+        stream_outlet *const o = &s->outlets[i];
+
+        if (s->logs[i][0] == '\0' || strcmp(cairn_path_base(path), cairn_path_base(s->logs[i])) != 0) {
+            continue;
+        }
+        (void)pthread_mutex_lock(&s->mutex);
+        (void)outlet_move(o, DRAIN_BYTES, s->chunk, &s->error);
+        const uint64_t lines = cairn_output_lines(&o->written);
+
+        ring(s->wake);
+        is_complete = unlock(s, NULL) == CAIRN_OK && log_await(&o->file, lines) && is_complete;
+    }
+    return is_complete;
 }
 
 static cairn_status sync_outlet(cairn_streams *s, stream_outlet *o, cairn_error *error)

@@ -31,6 +31,13 @@ int cairn_streams_descriptor(const cairn_streams *streams);
 /* Writes out all that the program has printed. Call it when the program has ended, and before the
  * companion exits for any reason. It needs no tree. Thread-safe. */
 cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
+
+/* Whether a resolved path is that of the file to which a script's output goes. Thread-safe. */
+bool cairn_streams_is_log(const cairn_streams *streams, const char *path);
+/* The program is about to open a path. If that may be its log, waits until the log has every line
+ * that was printed. Returns false if it may still lack some. Thread-safe. */
+bool cairn_streams_before_open(cairn_streams *streams, const char *path);
+
 /* Makes the output durable. Thread-safe. */
 cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error);
 

@@ -1,6 +1,5 @@
 #include "command/supervisor/output/destination.h"
 
-#include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
@@ -23,12 +22,6 @@
 #define PAUSE_SECONDS_MIN 0.04
 #define PAUSE_SECONDS_MAX 0.5
 #define AT_ONCE           1e-9 /* 0 would disarm a timer */
-
-/* RUNDIR_SHOWN is an array of these. A missing or damaged one means that nothing was shown. */
-typedef struct stored_reader {
-    cairn_output_reader reader;
-    uint64_t checksum;
-} stored_reader;
 
 static bool is_file(int fd)
 {
@@ -55,18 +48,13 @@ cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *
 
 /* ---------------------------------------------------------------- the record of what was shown */
 
-static stored_reader stored_form(const cairn_output_reader *reader)
-{
-    return (stored_reader){*reader, cairn_digest_of(reader, sizeof *reader).low};
-}
-
 static void take_readers(cairn_destination *d, const void *data, size_t bytes)
 {
-    for (size_t i = 0; i < d->count && i < bytes / sizeof(stored_reader); i++) {
-        stored_reader stored;
+    for (size_t i = 0; i < d->count && i < bytes / sizeof(cairn_output_stored_reader); i++) {
+        cairn_output_stored_reader stored;
 
         memcpy(&stored, (const char *)data + (i * sizeof stored), sizeof stored);
-        if (stored.checksum == stored_form(&stored.reader).checksum) {
+        if (stored.checksum == cairn_output_store_reader(&stored.reader).checksum) {
             d->readers[i] = stored.reader;
         }
     }
@@ -82,7 +70,7 @@ static void pack_readers(cairn_destination *d)
     }
     d->state.bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
-        const stored_reader stored = stored_form(&d->readers[i]);
+        const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[i]);
 
         cairn_pack_bytes(&d->state, &stored, sizeof stored);
     }
@@ -148,6 +136,7 @@ static void write_batch(cairn_destination *d)
     }
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN);
+        (void)(d->is_awaited && write_shown(d, d->state.data, d->state.bytes, 0));
         cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT);
     } else if (sync_text(d) && write_shown(d, d->state.data, d->state.bytes, 0)) {
         cairn_batch_remove(&d->log);
@@ -217,7 +206,7 @@ cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cai
 cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_error *error)
 {
     if (!d->is_file && cairn_pack_ok(&d->text)) {
-        const stored_reader stored = stored_form(&d->readers[rank]);
+        const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[rank]);
 
         tell_console(d);
         if (write_text(d)) {

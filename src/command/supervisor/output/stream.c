@@ -362,7 +362,8 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
                                          .directory = s->directory,
                                          .name = setup->name,
                                          .fd = setup->fd,
-                                         .count = setup->ranks};
+                                         .count = setup->ranks,
+                                         .is_awaited = setup->is_script};
 
     cairn_status status = cairn_destination_open(&s->destination, error);
     if (status == CAIRN_OK && (s->ranks == NULL || s->queue == NULL)) {

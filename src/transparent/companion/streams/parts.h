@@ -37,6 +37,12 @@ void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
 void outlet_close(stream_outlet *o);
 
+/* --- log.c: these need no mutex --- */
+/* The regular file that a script's supervisor has as this descriptor, or "". */
+void log_find(char path[static CAIRN_PATH_BYTES], int fd);
+/* Waits until the supervisor has written so many lines of the file. False: it takes too long. */
+bool log_await(const cairn_output_file *file, uint64_t lines);
+
 /* --- inlet.c: from a file to the program --- */
 typedef struct stream_inlet {
     stream_connection connection;
