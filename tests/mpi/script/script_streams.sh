@@ -18,6 +18,12 @@ begin_logged() {
     show=$log
 }
 
+stop_run() {
+    kill -USR2 "$pid"
+    finish
+    expect_code 85 "a stop"
+}
+
 # expect_lines FILE WHAT LINE...
 expect_lines() {
     diff <(printf '%s\n' "${@:3}") "$1" >"$room/difference" || show=$room/difference fail "$2: ${1##*/} differs"
@@ -60,6 +66,80 @@ finish
 expect_code 0 "apart"
 expect_lines "$out" "apart" three three 'no terminal' five
 expect_lines "$err" "apart" one two four 'at 3' 'at 4' six
+
+echo "- one log: the order of the two streams, a stop within a line, and a script that reads its log"
+fresh
+write_job <<EOF
+$gate
+set -x
+echo out
+mpirun -n 1 $program text=half gate=1 text=rest 2>errors
+{ set +x; } 2>/dev/null
+printf ' and \\r1 of 2'
+touch waits
+gate 2
+printf '\\r2 of 2\\n'
+echo "last line"
+cp $log copy
+echo "by its name" >>$log
+echo more
+gate 3
+EOF
+begin_logged
+await_text "$work/errors" 'at 1'
+stop_run
+echo 'slurmstepd: first' >>"$log"
+touch "$work/1"
+begin_logged
+await "the script's open line" test -e "$work/waits"
+stop_run
+echo 'slurmstepd: second' >>"$log"
+touch "$work/2"
+begin_logged
+await_text "$log" '^more'
+take_snapshot
+kill_job
+touch "$work/3"
+begin_logged
+finish
+expect_code 0 "one log"
+lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slurmstepd: first' 'slurmstepd: second'
+    $'halfrest and \r1 of 2\r2 of 2' 'last line')
+expect_lines "$work/copy" "the script's copy" "${lines[@]}"
+expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
+
+echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
+fresh
+write_job <<EOF
+coproc mpirun -n 2 $program 'text=first?' copy=1 gate=1 gate=2 'text=second?' copy=1 2>errors
+exec {from}<&"\${COPROC[0]}" {to}>&"\${COPROC[1]}"
+for answer in one two; do
+    read -rd '?' prompt <&\$from && echo \$answer >&\$to && read -r reply <&\$from && echo "\$prompt \$reply"
+done
+wait
+yes | mpirun -n 1 $program copy=2
+mpirun -n 1 $program binary=1500000 gate=3 binary=100000 2>errors | gzip >data.gz
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'first one'
+await_text "$work/errors" 'at 1'
+"${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "no snapshot"
+touch "$work/1"
+await_text "$work/errors" 'at 2'
+in_step 1 kill_program 0
+await_step 1 2
+touch "$work/2"
+await_text "$work/errors" 'at 3'
+in_step 3 kill_program 0
+await_step 3 2
+touch "$work/3"
+finish
+expect_code 0 "input"
+expect_lines "$out" "input" 'first one' 'second two' y y
+[ ! -s "$err" ] || fail "input: there are messages"
+[ "$(stat -c %s "$(step_dir 2)/stdin" 2>/dev/null || echo 0)" -lt 20000000 ] || fail "endless input is not bounded"
+"${as_user[@]}" mpirun "${raw[@]}" -n 1 "$program" binary=1600000 </dev/null | cmp -s - <(gzip -d <"$work/data.gz") ||
+    fail "binary output differs from that under mpirun"
 
 expect_none_left "the end"
 report

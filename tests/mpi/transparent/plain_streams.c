@@ -1,6 +1,7 @@
 /* A plain MPI program that uses its standard streams as its arguments say, one after the other.
  *
  *   lines=N    each rank prints N lines in pieces, with a time of varying length
+ *   drip=N     the same, with a pause of 5 ms after each line
  *   text=TEXT  rank 0 prints TEXT, without a newline
  *   binary=N   rank 0 prints N bytes, the same in each run
  *   copy=N     each rank copies up to N lines of standard input
@@ -85,6 +86,11 @@ static void act(const char *action)
 
     if (is(action, "lines=")) {
         print_lines(number);
+    } else if (is(action, "drip=")) {
+        for (long i = 0; i < number; i++) {
+            print_lines(1);
+            (void)nanosleep(&(struct timespec){.tv_nsec = 5000000}, NULL);
+        }
     } else if (is(action, "text=") && rank == 0) {
         (void)fputs(value, stdout);
     } else if (is(action, "binary=") && rank == 0) {

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# timeout: 300
+# A log that is appended to has each line once, although supervisors are killed at random moments and
+# another process appends its own lines. SEED=n repeats the choices, and KILLS=n makes more.
+in_memory=yes
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+program=$(reachable "$tools/plain_streams")
+log=$room/log
+kills=${KILLS:-4}
+lines=$((kills * 30)) # of each rank in each step
+RANDOM=${SEED:=$$}
+echo "SEED=$SEED"
+
+write_job <<EOF
+set -x
+for round in 1 2; do
+    mpirun -n 2 $program drip=$lines
+    seq 20 >&2
+done
+EOF
+
+# begin_logged ERRORS OPTION... -- PROGRAM ARG...
+begin_logged() {
+    out=$log err=$1 show=$1
+    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --unless-done 0 --interval 0.3 "${@:2}" \
+        >>"$log" 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
+# The ranks' lines may come in any order, but each rank's own are numbered.
+normal_form() {
+    sed -E '/^slurmstepd/d; s/ took +[0-9]+ ns$//' |
+        awk '/^rank 1 / { later = later $0 "\n"; next } !/^rank / { printf "%s", later; later = "" } 1
+             END { printf "%s", later }'
+}
+
+# disturb WHAT TOTAL ERRORS OPTION...: spreads the kills over TOTAL lines, and compares with $room/expected.
+disturb() {
+    fresh
+    : >"$log" && give "$log"
+    for ((i = 0; i < kills; i++)); do
+        begin_logged "${@:3}"
+        until_true "$limit" holds_or_ended has_lines "$log" . $((i * $2 / kills + RANDOM % ($2 / kills)))
+        kill_job
+        echo "slurmstepd: error: *** JOB $i CANCELLED ***" >>"$log"
+    done
+    begin_logged "${@:3}"
+    finish
+    expect_code 0 "$1"
+    diff <(normal_form <"$room/expected") <(normal_form <"$log") >"$room/difference" ||
+        show=$room/difference fail "$1: the log differs from that of an undisturbed run"
+}
+
+echo "- a job script"
+"${as_user[@]}" "$job" >"$room/expected" 2>&1 </dev/null
+disturb "a job script" $((4 * lines)) "$log" --script -- "$job"
+
+echo "- a program"
+"${as_user[@]}" mpirun "${raw[@]}" -n 2 "$program" drip="$lines" >"$room/expected" </dev/null
+disturb "a program" $((2 * lines)) "$room/errors" -n 2 -- "$program" drip="$lines"
+
+expect_none_left "the end"
+report
