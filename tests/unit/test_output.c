@@ -2,6 +2,7 @@
  * plays. */
 #include "command/supervisor/output.h"
 #include "foundation/base/text.h"
+#include "foundation/os/child.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/output.h"
@@ -438,6 +439,23 @@ static void a_step_may_have_files_of_its_own(void)
     end();
 }
 
+/* The sample is that of a supervisor which was killed before it wrote its batch. */
+static void stored_formats_are_read(void)
+{
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", CAIRN_SAMPLES "/output/.", directory)};
+    cairn_stream_layout layout = {0};
+
+    begin();
+    CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
+    CU_ASSERT_EQUAL(cairn_stream_layout_read(directory, &layout, NULL), CAIRN_OK);
+    CU_ASSERT(layout.errors == CAIRN_ERRORS_APART && layout.input == CAIRN_INPUT_ONE && layout.input_rank == 1);
+    replace_supervisor();
+    CU_ASSERT(shows("first\n"));
+    print(0, "first\nsecond\n");
+    CU_ASSERT(shows("second\n"));
+    end();
+}
+
 static unsigned below(unsigned limit)
 {
     static uint64_t state = 1;
@@ -522,4 +540,4 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"binary data", binary_data_may_not_differ_in_any_byte},
           {"lines of a failure", lines_in_place_of_a_failure_are_shown},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
-          {"files of a step", a_step_may_have_files_of_its_own}, {"random histories", random_histories})
+          {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read}, {"random histories", random_histories})
