@@ -468,7 +468,8 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     verdict.is_own =
         verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, evidence, &verdict));
     if (s->output != NULL) {
-        verdict.is_own = verdict.is_own || (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED);
+        verdict.is_own = verdict.is_own ||
+                         (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
         verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
     }
     if (verdict.outcome == CAIRN_OUTCOME_ENDED) {

@@ -408,6 +408,7 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
 {
     m->output_has_failed = true;
     m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error->text);
+    m->verdict.is_of_output = true;
     abort_launch(m, now);
 }
 

@@ -19,6 +19,7 @@ typedef struct cairn_verdict {
     cairn_outcome outcome;
     int exit_status;        /* of CAIRN_OUTCOME_FAILED and CAIRN_OUTCOME_ENDED */
     bool is_own;            /* the program has failed, and not Cairn; only where output rolls back */
+    bool is_of_output;      /* the supervisor cannot write it, which is no failure of the job */
     bool is_requested;      /* a script has ended its step */
     bool has_crashed_twice; /* CAIRN_OUTCOME_RESTART: from one snapshot, within this launch */
     /* What has happened, such as "rank 2 was killed (signal 9)". Empty after an ordinary end. */
