@@ -33,6 +33,7 @@ if(TARGET unit_serve)
 endif()
 target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
 # These are in no library.
+target_compile_definitions(unit_output PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_steps PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/rank/channel/fragment.c)
 set(copy_sources arena.c copy.c discardable.c)

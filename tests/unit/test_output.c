@@ -345,6 +345,15 @@ static void binary_data_may_not_differ_in_any_byte(void)
     end();
 }
 
+static bool file_has(const char *name, const char *expected)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[100];
+
+    return cairn_file_read_start(cairn_path_join(path, directory, name), text, sizeof text) >= 0 &&
+           strcmp(text, expected) == 0;
+}
+
 /* Both streams have one destination, so there is nothing beside `directory`. */
 static void begin_step(cairn_stream_options streams)
 {
@@ -366,6 +375,7 @@ static void lines_in_place_of_a_failure_are_shown(void)
     print(0, "step 1\nstep 2\nstep 3\nstep 4\n");
     CU_ASSERT(shows("step 2\nstep 3\nstep 4\n"));
     CU_ASSERT(has_warned("both versions are shown"));
+    CU_ASSERT(file_has("exact-stdout-0", "step 1\nstep 2\nstep 3\nstep 4\n"));
 
     print(1, "Traceback\n  here\n  there\n");
     CU_ASSERT(shows("Traceback\n  here\n  there\n"));
@@ -401,13 +411,21 @@ static void a_step_shows_prompts_while_its_input_is_open(void)
     end();
 }
 
-static bool file_has(const char *name, const char *expected)
+static void a_prompt_may_differ_in_numbers(void)
 {
-    char path[CAIRN_PATH_BYTES];
-    char text[100];
+    static const char *const repeats[] = {"\r1000.25 s left:yes\n", "\r5 s left:yes\n"};
+    static const char *const rests[] = {":yes\n", "yes\n"};
 
-    return cairn_file_read_start(cairn_path_join(path, directory, name), text, sizeof text) >= 0 &&
-           strcmp(text, expected) == 0;
+    for (int i = 0; i < 2; i++) {
+        begin_step((cairn_stream_options){0});
+        print(0, "\r10.5 s left:");
+        CU_ASSERT(shows("\r10.5 s left:"));
+        roll_back(0, (cairn_output_position){0});
+        print(0, repeats[i]);
+        CU_ASSERT(shows(rests[i]));
+        CU_ASSERT_STRING_EQUAL(take(console.err), "");
+        end();
+    }
 }
 
 static void begin_with_files(const char *name)
@@ -540,4 +558,6 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"binary data", binary_data_may_not_differ_in_any_byte},
           {"lines of a failure", lines_in_place_of_a_failure_are_shown},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
-          {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read}, {"random histories", random_histories})
+          {"numbers in a prompt", a_prompt_may_differ_in_numbers},
+          {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},
+          {"random histories", random_histories})

@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -242,6 +243,16 @@ static cairn_stream_layout choose_layout(const cairn_stream_options *streams, co
                                  .input_rank = streams->input_rank};
 }
 
+static bool is_watched(const cairn_run_options *options, unsigned stream)
+{
+    cairn_step_request request = {0};
+    const bool is_terminal = options->step > 0 && cairn_step_request_read(options->dir, &request, NULL) == CAIRN_OK &&
+                             (request.terminals >> stream & 1) != 0;
+
+    cairn_step_request_free(&request);
+    return is_terminal;
+}
+
 static cairn_status open_stream(cairn_output *o, unsigned i, const char *directory, const cairn_run_options *options,
                                 bool is_new, cairn_error *error)
 {
@@ -252,7 +263,9 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                 .fd = i == 0 ? o->console->out : o->console->err,
                                 .ranks = options->ranks,
                                 .label = options->streams.label[i],
+                                .is_errors = i == 1,
                                 .is_script = options->script,
+                                .is_watched = pattern == NULL && is_watched(options, i),
                                 .step = options->step > 0 ? options->dir : NULL};
 
     if (pattern != NULL) {

@@ -19,6 +19,7 @@
 #define NOTICE_SECONDS          0.02
 #define NOTICE_SECONDS_PER_RANK 0.001
 #define NOTICE_SECONDS_MAX      2.0
+#define ALIGN_BYTES             64 /* by which the numbers of even a short line may have grown */
 
 /* The state of a position's hash. Every byte counts for a while after a binary one, so a stray NUL
  * in a log does not turn all later times into differences. */
@@ -98,6 +99,27 @@ bool cairn_output_is_before(const cairn_output_position *position, const cairn_o
     return lines != cairn_output_lines(other) ? lines < cairn_output_lines(other) : position->column < other->column;
 }
 
+/* Numbers of another width move the place up to which an incomplete line was shown. It is found
+ * again by its letters: the column changes only if that keeps a letter from being lost or repeated.
+ * `data` is more of that line. */
+static void align_column(const cairn_output_position *position, cairn_output_position *shown, const char *data,
+                         size_t bytes)
+{
+    const uint64_t farthest = shown->column + (shown->column / 8) + ALIGN_BYTES;
+    cairn_output_position at = *position;
+
+    for (size_t i = 0; i <= bytes && at.column <= farthest; i++) {
+        cairn_output_position next = at;
+
+        cairn_output_advance(&next, data + i, i < bytes ? 1 : 0);
+        if (at.letters == shown->letters && (at.column >= shown->column || next.letters != at.letters)) {
+            shown->column = at.column;
+            return;
+        }
+        at = next;
+    }
+}
+
 size_t cairn_output_skip(cairn_output_position *position, cairn_output_position *shown, const char *data, size_t bytes)
 {
     size_t skipped = 0;
@@ -105,8 +127,12 @@ size_t cairn_output_skip(cairn_output_position *position, cairn_output_position 
     while (skipped < bytes && cairn_output_is_before(position, shown)) {
         const char *const newline = memchr(data + skipped, '\n', bytes - skipped);
         size_t length = newline != NULL ? (size_t)(newline - data) - skipped : bytes - skipped;
+        const bool is_last = cairn_output_lines(position) == cairn_output_lines(shown);
 
-        if (cairn_output_lines(position) < cairn_output_lines(shown)) {
+        if (is_last && !cairn_output_is_binary(shown)) {
+            align_column(position, shown, data + skipped, length);
+        }
+        if (!is_last) {
             length += newline != NULL;
         } else if (length >= shown->column - position->column) {
             length = (size_t)(shown->column - position->column);

@@ -95,6 +95,19 @@ cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, 
 
 /* ---------------------------------------------------------------- repeats */
 
+/* Writes a lasting path of the rank's file. Those of a step are removed at its end. */
+static void keep_exact(const cairn_stream *s, uint32_t rank, char path[static CAIRN_PATH_BYTES])
+{
+    const cairn_rundir_entry entry = s->setup.is_errors ? RUNDIR_STEP_EXACT_ERRORS : RUNDIR_STEP_EXACT_OUTPUT;
+    char kept[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    if (s->setup.step != NULL && cairn_rundir_child(kept, s->setup.step, entry, rank, NULL) == CAIRN_OK &&
+        (link(path, kept) == 0 || errno == EEXIST)) {
+        memcpy(path, kept, sizeof kept);
+    }
+}
+
 static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
 {
     const bool is_binary = s->ranks[rank].has_skipped_binary;
@@ -109,7 +122,7 @@ static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
     if (!s->setup.is_script) {
         (void)snprintf(printer, sizeof printer, "rank %u", rank);
     }
-    (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    keep_exact(s, rank, path);
     cairn_console_print(s->setup.console, "warning: after a rollback %s printed %s; its exact output is in %s", printer,
                         is_binary ? "other binary data than before, so what came out is a WRONG mix of both" : how,
                         path);
@@ -204,7 +217,7 @@ static bool shows_incomplete(cairn_stream *s)
         s->may_prompt = access(path, F_OK) != 0;
     }
     return s->phase == CAIRN_OUTPUT_ENDED ||
-           (s->phase == CAIRN_OUTPUT_RUNNING && (s->destination.is_terminal || s->may_prompt));
+           (s->phase == CAIRN_OUTPUT_RUNNING && (s->destination.is_terminal || s->setup.is_watched || s->may_prompt));
 }
 
 static cairn_status fill_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, cairn_error *error)

@@ -21,7 +21,8 @@ typedef struct cairn_stream_setup {
     int fd;
     uint32_t ranks;
     const char *label; /* the pattern of what precedes each line, or NULL */
-    bool is_script;
+    bool is_errors, is_script;
+    bool is_watched;  /* the stand-in of this step prints to a terminal */
     const char *step; /* its directory; NULL: the run is no step */
 } cairn_stream_setup;
 
