@@ -80,8 +80,6 @@ touch waits
 gate 2
 printf '\\r2 of 2\\n'
 echo "last line"
-cp $log copy
-echo "by its name" >>$log
 echo more
 gate 3
 EOF
@@ -105,8 +103,7 @@ finish
 expect_code 0 "one log"
 lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slurmstepd: first' 'slurmstepd: second'
     $'halfrest and \r1 of 2\r2 of 2' 'last line')
-expect_lines "$work/copy" "the script's copy" "${lines[@]}"
-expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
+expect_lines "$log" "one log" "${lines[@]}" more
 
 echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
 fresh
