@@ -87,6 +87,8 @@ if(CAIRN_TRANSPARENT)
   cairn_objects(journal_core transparent_journal /core/)
   simulator(journal 500 10000 ${journal_core})
   sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)
+  cairn_objects(claims_core transparent_journal "/core/(claims|sets)")
+  simulator(claims 500 2000 ${claims_core})
 endif()
 
 # The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.

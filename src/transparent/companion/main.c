@@ -88,23 +88,6 @@ static bool is_restored(void *context, const char *path)
     return cairn_journal_restores(((companion *)context)->journal, path);
 }
 
-/* The stand-ins for launchers work in DIR, and their steps do not roll back with the script. */
-static bool is_exempt(void *context, const char *path)
-{
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEPS, RUNDIR_FLOOR, RUNDIR_SNAPSHOT_REQUESTS};
-    const companion *const c = context;
-    char own[CAIRN_PATH_BYTES];
-    bool is_own = false;
-
-    if (!c->is_script || !cairn_path_is_within(path, c->script_dir)) {
-        return false;
-    }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(entries) && !is_own; i++) { /* DIR may have the script's files too */
-        is_own = cairn_rundir_path(own, c->script_dir, entries[i], NULL) == CAIRN_OK && cairn_path_is_within(path, own);
-    }
-    return is_own;
-}
-
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
@@ -135,6 +118,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
+    const uint32_t step = (uint32_t)cairn_config_number(CONFIG_STEP, 0);
     const cairn_journal_options options = {
         .directory = journal,
         .unclaimed = unclaimed,
@@ -144,7 +128,8 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .clock = cairn_relay_clock(c->relay),
         .maximum = maximum,
         .warn = warn,
-        .is_exempt = is_exempt,
+        .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
+        .step = step,
         .is_of_job = is_of_job,
         .saves_temporary = true,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),

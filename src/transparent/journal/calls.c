@@ -107,6 +107,11 @@ static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t
     }
 }
 
+static bool only_reads(uint64_t flags)
+{
+    return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)) == 0;
+}
+
 static void open_file(jn_request *request, int directory, uint64_t address, uint64_t flags)
 {
     const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
@@ -125,7 +130,9 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
     if (!fetch(request, how_address, how, sizeof how)) {
         return;
     }
-    if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
+    if (only_reads(how[0])) {
+        jn_read_path(request, directory, address);
+    } else if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
         lose_sight(request, "the program opens files with RESOLVE_IN_ROOT, which the journal does not follow");
     } else {
         open_file(request, directory, address, how[0]);
@@ -384,6 +391,21 @@ static bool is_open(int number)
     return number == SYS_open || number == SYS_creat || number == SYS_openat || number == JN_SYS_OPENAT2;
 }
 
+/* These calls end no tally, and bring no descriptor that can be written to. */
+static bool decode_read(jn_request *request, const uint64_t *a)
+{
+    const int number = request->call->number;
+
+    if (number == SYS_openat && only_reads((uint32_t)a[2])) {
+        jn_read_path(request, (int)a[0], a[1]);
+    } else if (number == SYS_execve || (number == SYS_open && only_reads((uint32_t)a[1]))) {
+        jn_read_path(request, AT_FDCWD, a[0]);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 void jn_decode(jn_request *request)
 {
     const jn_call *call = request->call;
@@ -396,7 +418,7 @@ void jn_decode(jn_request *request)
         install_handler(request, (int)call->arguments[0], call->arguments[1]);
     } else if (jn_brings_descriptor(call->number)) {
         jn_add_arrival(request->journal, call);
-    } else if (!decode_contents(request, call->arguments)) {
+    } else if (!decode_contents(request, call->arguments) && !decode_read(request, call->arguments)) {
         if (is_open(call->number)) {
             jn_add_arrival(request->journal, call);
         }

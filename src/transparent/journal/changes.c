@@ -52,6 +52,23 @@ static bool may_note(jn_request *request, const char *path)
     return is_active(request);
 }
 
+/* In a script or a step, this precedes may_note. */
+static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
+{
+    cairn_journal *journal = request->journal;
+    bool is_fresh = false;
+
+    if (journal->sharing == NULL || path == NULL) {
+        return true;
+    }
+    request->must_wait |= journal->is_holding;
+    if (is_active(request)) {
+        request->must_wait = !jn_sharing_claim(journal, path, mode, &is_fresh);
+        request->failure = is_fresh && !request->must_wait ? ESTALE : 0; /* the call is decoded again */
+    }
+    return is_active(request);
+}
+
 static bool is_stream(const cairn_journal *journal, const jn_state *state)
 {
     for (size_t i = 0; i < 2; i++) {
@@ -90,7 +107,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
         }
     }
     /* NFS gives such a name to a removed file that is still open. */
-    if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) ||
+    if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path) ||
         (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
         (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
         return false;
@@ -126,6 +143,19 @@ static int remember_if_long(cairn_journal *journal, const jn_place *place)
     return !is_new || jn_add_named(&journal->long_paths, place->path, &place->state, false) ? 0 : ENOMEM;
 }
 
+static bool claims_change(jn_request *request, const jn_target *target, const jn_entry *change)
+{
+    if (request->journal->sharing == NULL) {
+        return true;
+    }
+    const jn_known *known = jn_know(&request->journal->recorder, NULL, &target->state, (jn_id){0}, 0);
+    const bool appends =
+        (change->flags & JN_WRITE) != 0 && ((change->flags & JN_APPEND) != 0 || change->offset >= target->state.size);
+
+    return claims(request, target->path != NULL || known == NULL ? target->path : known->path,
+                  appends ? JN_CLAIM_APPEND : JN_CLAIM_WRITE);
+}
+
 static void note_change(jn_request *request, jn_target *target, jn_entry change, bool is_counted)
 {
     cairn_journal *journal = request->journal;
@@ -133,7 +163,7 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     jn_running running = {
         .thread = call->number == SYS_io_submit ? 0 : call->thread, .number = call->number, .bytes = change.length};
 
-    if (!may_note(request, target->path)) {
+    if (!claims_change(request, target, &change) || !may_note(request, target->path)) {
         return;
     }
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
@@ -266,6 +296,23 @@ static bool is_writable(const char *path)
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
 }
 
+/* A read that cannot be examined costs no snapshot. */
+void jn_read_path(jn_request *request, int directory, uint64_t address)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES];
+    jn_place place = {0};
+
+    if (journal->sharing != NULL && !journal->sharing->is_alone && is_active(request) &&
+        jn_peek_string(&journal->channel, thread, address, text) == 0 && jn_may_claim_read(journal->sharing, text) &&
+        jn_resolve(&journal->disk, thread, directory, text, true, &place) == 0 && S_ISREG(place.state.mode) &&
+        is_named(request, &place) && jn_claims_read(journal->sharing, place.path)) {
+        (void)claims(request, place.path, JN_CLAIM_READ);
+    }
+    jn_place_free(&place);
+}
+
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change)
 {
     jn_target target = {place->path, place->link[0] != '\0' ? place->link : place->path, place->state};
@@ -289,7 +336,8 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
     bool is_added = false;
     const bool is_known = jn_know(&request->journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
 
-    if ((is_known || is_writable(parent)) && may_note(request, place->path)) {
+    if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
+        may_note(request, place->path)) {
         running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
@@ -301,6 +349,11 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 {
     (void)jn_succeeds(request, remember_if_long(request->journal, place));
+    /* The descriptor would lead to a removed file if another part undid its creation. */
+    if (request->journal->sharing != NULL && S_ISREG(place->state.mode) && (flags & O_TRUNC) == 0 &&
+        is_named(request, place) && claims(request, place->path, JN_CLAIM_PATH) && (flags & O_ACCMODE) != O_WRONLY) {
+        (void)claims(request, place->path, JN_CLAIM_READ);
+    }
     if ((flags & O_CREAT) != 0) {
         jn_create_place(request, place, (flags & O_TRUNC) != 0);
     }
@@ -312,7 +365,7 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
-        may_note(request, place->path)) {
+        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path)) {
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
@@ -344,7 +397,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
     }
     if (S_ISSOCK(from->state.mode)) {
         jn_remove_place(request, to);
-    } else if (jn_succeeds(request, remember_if_long(request->journal, to)) && may_note(request, from->path)) {
+    } else if (jn_succeeds(request, remember_if_long(request->journal, to)) &&
+               claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
+               may_note(request, from->path)) {
         (void)jn_track(request->journal, from->path,
                        (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
         (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
@@ -361,7 +416,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
 
 void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to)
 {
-    if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) && may_note(request, to->path)) {
+    if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) &&
+        claims(request, from->path, JN_CLAIM_READ) && claims(request, to->path, JN_CLAIM_WRITE) &&
+        may_note(request, to->path)) {
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
@@ -379,7 +436,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
 void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
-        may_note(request, place->path)) {
+        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path)) {
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_mode(&request->journal->recorder, place->path);
     }

@@ -47,6 +47,11 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     jn_temporary_open(journal);
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
+    status = jn_sharing_open(journal, error);
+    if (status != CAIRN_OK) {
+        cairn_journal_close(journal);
+        return status;
+    }
     *out = journal;
     return CAIRN_OK;
 }
@@ -99,6 +104,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
+        journal->channel.stops_reads = journal->sharing != NULL;
         journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;
@@ -152,6 +158,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
     retire_segment(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
+    jn_sharing_end_waits(journal->sharing);
     jn_caller_forget(&journal->caller);
     (void)jn_temporary_finish(journal->temporary.writer);
     journal->temporary.writer = NULL;
@@ -171,7 +178,10 @@ void cairn_journal_close(cairn_journal *journal)
     jn_disk_forget(&journal->disk);
     jn_forget_unsynced(journal);
     jn_free_named(&journal->open_files);
+    jn_free_named(&journal->read_files);
+    jn_free_named(&journal->directories);
     jn_free_named(&journal->long_paths);
+    jn_sharing_close(journal);
     (void)pthread_mutex_destroy(&journal->syncing);
     (void)pthread_mutex_destroy(&journal->lock);
     jn_track_compact(&journal->temporary, true);
@@ -214,12 +224,25 @@ bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static C
     return rolls_back;
 }
 
+/* Without memory, another part's removal of the directory counts as foreign. */
+static void inspect_directory(cairn_journal *journal, const char *link)
+{
+    jn_place place = {0};
+
+    if (journal->sharing != NULL && jn_look_through(link, false, &place.state) == 0 && S_ISDIR(place.state.mode) &&
+        jn_find_open_file(journal, link, &place) == 0 && place.path != NULL && jn_rolls_back(journal, &place)) {
+        (void)jn_add_named(&journal->directories, place.path, &place.state, false);
+    }
+    jn_place_free(&place);
+}
+
 static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *error)
 {
     cairn_status status = jn_inspect_mappings(journal, process, error);
     char directory[JN_LINK_BYTES];
     char link[CAIRN_PATH_BYTES];
 
+    inspect_directory(journal, jn_link_of(directory, process, AT_FDCWD));
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
         jn_place place = {0};
@@ -231,9 +254,12 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
         const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
 
         (void)cairn_path_join(link, directory, entry.name);
-        if (!writes || !find_recorded_file(journal, link, &place)) {
+        inspect_directory(journal, link);
+        if (!(writes || journal->sharing != NULL) || !find_recorded_file(journal, link, &place)) {
             status = jn_inspect_deleted(journal, link, writes, error);
-        } else if (!jn_add_named(&journal->open_files, place.path, &place.state, false)) {
+        } else if ((writes || jn_claims_read(journal->sharing, place.path)) &&
+                   !jn_add_named(writes ? &journal->open_files : &journal->read_files, place.path, &place.state,
+                                 false)) {
             status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
         }
         jn_place_free(&place);
@@ -284,6 +310,8 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
         return cairn_fail(error, CAIRN_E_STATE, "%s", journal->halt.text);
     }
     jn_free_named(&journal->open_files);
+    jn_free_named(&journal->read_files);
+    jn_free_named(&journal->directories);
     jn_forget_mapped(journal);
     cairn_status status = journal->is_watching && journal->channel.first > 0 ? inspect_all(journal, error) : CAIRN_OK;
 
@@ -294,6 +322,9 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;
     if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    if (status == CAIRN_OK) {
+        jn_sharing_cut(journal, attempt);
     }
     for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
         if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {

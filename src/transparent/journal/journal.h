@@ -30,6 +30,10 @@ typedef struct cairn_journal_options {
     const char *tools;     /* the directory of cairn-tracer */
     const char *unclaimed; /* where an undo saves what may be foreign; NULL: `directory` */
     uint32_t rank, ranks;
+    /* The DIR of a job script, or of the step with this number, which share their files
+     * (claims/sharing.h). NULL for any other run. It is used only by cairn_journal_open. */
+    const char *part_dir;
+    uint32_t step;
     /* The rank's Lamport clock, which its messages carry too. The journal raises it to the time of
      * day in nanoseconds, so all 64 bits count. */
     _Atomic uint64_t *clock;
@@ -71,6 +75,12 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
  * the position. That holds for temporary files, and for those that some rank has mapped for
  * writing. */
 bool cairn_journal_restores(cairn_journal *journal, const char *path);
+
+typedef enum cairn_part_change { CAIRN_PART_UNCHANGED, CAIRN_PART_APPENDED, CAIRN_PART_CHANGED } cairn_part_change;
+
+/* After cairn_journal_undo, of a file that was open at the position: what another part of the job
+ * script may have done to it since, or to a directory above it. */
+cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path);
 
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
  * call cairn_journal_attach with the journal before it executes anything, while it still has this

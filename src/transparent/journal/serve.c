@@ -3,6 +3,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/time.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/forks.h"
 #include "transparent/journal/intercept/memory.h"
@@ -105,7 +106,7 @@ static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
     return true;
 }
 
-/* Returns false if the call must wait for cairn_journal_release. */
+/* Returns false if the call must wait: for cairn_journal_release, or for another part. */
 static bool answer(cairn_journal *journal, const jn_call *call)
 {
     jn_request request;
@@ -128,7 +129,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         if (request.failure != 0) { /* a symbolic link may have taken the place of one */
             jn_forget_directories(&journal->disk);
         }
-    } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 8);
+    } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 12);
     if (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call)) {
         return true;
     }
@@ -165,14 +166,37 @@ static void receive(cairn_journal *journal, int events)
     }
 }
 
-static void answer_held(cairn_journal *journal)
+/* A call that waits for another part's snapshot must not keep this part from taking one. */
+static void answer_held(cairn_journal *journal, bool is_review)
 {
+    const bool is_due = journal->held_count > 0 && jn_sharing_is_due(journal->sharing);
+    size_t left = 0;
+
     for (size_t i = 0; i < journal->held_count; i++) {
-        if (jn_channel_is_waiting(&journal->channel, &journal->held[i])) {
-            (void)answer(journal, &journal->held[i]);
+        const jn_call call = journal->held[i];
+
+        if (!(is_due || is_review) ||
+            (jn_channel_is_waiting(&journal->channel, &call) && !(is_due && answer(journal, &call)) &&
+             !(is_review && jn_channel_interrupt(&journal->channel, &call)))) {
+            journal->held[left++] = call;
         }
     }
-    journal->held_count = 0;
+    journal->held_count = left;
+}
+
+/* Returns whether calls wait for another part, and so must be reviewed soon. */
+static bool review_held(cairn_journal *journal, double *next_review)
+{
+    if (journal->sharing == NULL || (journal->held_count == 0 && !jn_sharing_tidy(journal->sharing))) {
+        answer_held(journal, false);
+        return false;
+    }
+    const double now = cairn_monotonic();
+    const bool is_review = now >= *next_review;
+
+    answer_held(journal, is_review);
+    *next_review = is_review ? now + (FIRST_PAUSE_MS / 2e3) : *next_review;
+    return true;
 }
 
 /* A process without a filter must not run before the journal says that it is incomplete. */
@@ -191,6 +215,8 @@ void *jn_serve(void *argument)
 {
     cairn_journal *journal = argument;
     int pause = FIRST_PAUSE_MS;
+    bool has_waiters = false;
+    double next_review = 0;
 
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
@@ -203,7 +229,7 @@ void *jn_serve(void *argument)
 
         jn_writer_gather(journal->writer, false);
         (void)pthread_mutex_unlock(&journal->lock);
-        const int ready = poll(events, CAIRN_COUNT_OF(events), is_settled ? -1 : pause);
+        const int ready = poll(events, CAIRN_COUNT_OF(events), has_waiters ? FIRST_PAUSE_MS : is_settled ? -1 : pause);
         (void)pthread_mutex_lock(&journal->lock);
         jn_writer_gather(journal->writer, true);
 
@@ -220,11 +246,10 @@ void *jn_serve(void *argument)
         if (events[3].revents != 0) {
             jn_memory_receive(&journal->channel);
         }
-        if (!journal->is_holding) {
-            answer_held(journal);
-        }
+        has_waiters = !journal->is_holding && review_held(journal, &next_review);
         if (events[0].revents != 0) {
             receive(journal, events[0].revents);
+            has_waiters |= journal->held_count > 0 && !journal->is_holding;
             pause = FIRST_PAUSE_MS;
         }
         if (events[1].revents != 0) {

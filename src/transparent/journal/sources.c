@@ -277,6 +277,7 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
     if (listing.count > 0) {
         jn_remove_sources(journal->directory, false, UINT64_MAX, (jn_range){0, end});
     }
+    jn_sharing_prune(journal->sharing, oldest_snapshot);
     (void)pthread_mutex_unlock(&journal->syncing);
     free(listing.names);
 }

@@ -15,10 +15,12 @@
  *   journal.c   opens, watches, cuts
  *
  * core/ decides, store/ has the files, intercept/ stops the calls, temporary/ copies what another
- * host would lack, and undo/ rolls back on all ranks together. */
+ * host would lack, claims/ shares files among a job script and its steps, and undo/ rolls back on
+ * all ranks together. */
 #ifndef CAIRN_JOURNAL_STATE_H
 #define CAIRN_JOURNAL_STATE_H
 
+#include "transparent/journal/claims/sharing.h"
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
@@ -102,6 +104,8 @@ struct cairn_journal {
     jn_writer *writer, *retired; /* the segments after and before the last cut */
     jn_named_list unsynced;      /* what was changed before the last cut */
     jn_named_list open_files;    /* for writing, at the last cut */
+    jn_named_list read_files;    /* only for reading; those that a script or a step claims */
+    jn_named_list directories;   /* the same: open ones, and working directories */
     jn_named_list long_paths;    /* of files that /proc cannot name */
     jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
     jn_table names_left;         /* by inode, of files that have lost one of several names */
@@ -123,6 +127,7 @@ struct cairn_journal {
     size_t deleted_count, deleted_capacity;
 
     jn_temporary temporary;
+    jn_sharing *sharing; /* of a script or a step, and else NULL */
 
     bool is_watching, is_closing, is_holding;
     bool keeps_channel; /* between two watches of its own process */
@@ -208,6 +213,8 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
  * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
+/* The file is about to be opened or executed. Only scripts and steps stop such calls. */
+void jn_read_path(jn_request *request, int directory, uint64_t address);
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags);
 void jn_create_place(jn_request *request, const jn_place *place, bool truncates);

@@ -395,6 +395,11 @@ int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
     if (failure != 0 || !S_ISREG(state.mode)) {
         return failure;
     }
+    const bool is_separate = recorder->separates_guards && flags != JN_UNMAPPED;
+
+    if (is_separate) {
+        jn_forget_slots(recorder);
+    }
     failure = jn_find_parent(recorder, path, true, &parent, &volume);
     if (failure != 0) {
         return failure;
@@ -404,6 +409,9 @@ int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
     failure = jn_see(recorder, parent, jn_base(path), id);
     if (failure == 0) {
         jn_describe(recorder, path, &state, id, flags | JN_GUARD);
+    }
+    if (is_separate) {
+        jn_forget_slots(recorder);
     }
     return failure;
 }

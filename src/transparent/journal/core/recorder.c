@@ -237,6 +237,12 @@ jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state
     return known;
 }
 
+void jn_forget_slots(jn_recorder *recorder)
+{
+    free(recorder->slots.cells);
+    recorder->slots = (jn_table){0};
+}
+
 void jn_recorder_reset(jn_recorder *recorder)
 {
     for (uint32_t i = 0; i < recorder->known_count; i++) {
@@ -251,5 +257,8 @@ void jn_recorder_reset(jn_recorder *recorder)
     free(recorder->series_by_key.cells);
     free(recorder->unsettled);
     free(recorder->buffer);
-    *recorder = (jn_recorder){.files = recorder->files, .log = recorder->log, .limits = recorder->limits};
+    *recorder = (jn_recorder){.files = recorder->files,
+                              .log = recorder->log,
+                              .limits = recorder->limits,
+                              .separates_guards = recorder->separates_guards};
 }

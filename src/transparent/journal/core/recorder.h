@@ -51,11 +51,12 @@ typedef struct jn_series {
     uint32_t batch;
 } jn_series;
 
-/* Set the first three, and leave the rest zero. */
+/* Set the first four, and leave the rest zero. */
 typedef struct jn_recorder {
     const jn_files *files;
     const jn_log *log;
     jn_limits limits;
+    bool separates_guards; /* each has a JN_ROOT and slots that no other entry relies on */
 
     jn_known *known;
     uint32_t known_count, known_capacity;
@@ -150,6 +151,8 @@ uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name
 int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent, bool is_remote);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
+/* The next entries repeat their roots and slots. */
+void jn_forget_slots(jn_recorder *recorder);
 /* Finds or adds the record of a node. The address is valid until the next call. */
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags);
 /* The inode is another node from now on, of which nothing has been recorded. */

@@ -1,11 +1,13 @@
 #include "transparent/journal/intercept/channel.h"
 
 #include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/host/passing.h"
 #include "foundation/os/path.h"
+#include "foundation/os/proc.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/forks.h"
 
@@ -30,7 +32,8 @@ typedef struct response {
 #define NOTIF_ID_VALID  _IOR('!', 2, uint64_t) /* the number of Linux 5.0, which later ones accept */
 #define NOTIF_SET_FLAGS _IOW('!', 4, uint64_t)
 #define CONTINUE        1
-#define SYNC_WAKE_UP    1 /* the two threads hand the processor to each other */
+#define ERESTARTNOINTR  513 /* the kernel's: with a pending signal it repeats the call */
+#define SYNC_WAKE_UP    1   /* the two threads hand the processor to each other */
 
 /* The messages of the attaching process. The reply is a negative errno, or else 0; or to the
  * second, the tracer's pid. */
@@ -110,7 +113,8 @@ int jn_channel_attach(const jn_channel *channel)
     if (is_own) {
         jn_actions_adopt();
     }
-    const int listener = channel->may_listen ? jn_filter_with_listener(is_own, is_own && jn_forks_watch()) : -1;
+    const int listener =
+        channel->may_listen ? jn_filter_with_listener(is_own, is_own && jn_forks_watch(), channel->stops_reads) : -1;
 
     if (listener >= 0) {
         const int answer = greet(socket, HAS_LISTENER, 0, listener);
@@ -124,7 +128,7 @@ int jn_channel_attach(const jn_channel *channel)
     if (tracer > 0 && answer == -EPERM && allow_tracer(tracer)) {
         answer = greet(socket, ALLOWS_TRACER, 0, -1);
     }
-    if (answer == 0 && jn_filter_with_tracer() != 0) {
+    if (answer == 0 && jn_filter_with_tracer(channel->stops_reads) != 0) {
         answer = -errno;
     }
     return answer == 0 ? 0 : -greet(socket, HAS_NO_FILTER, -answer, -1);
@@ -260,6 +264,30 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call)
     } else {
         (void)send(channel->tracer, &(jn_call){.thread = call->thread, .flags = JN_RESUME}, sizeof *call, MSG_NOSIGNAL);
     }
+}
+
+static uint64_t read_field(const char *status, const char *label)
+{
+    const char *at = status != NULL ? strstr(status, label) : NULL;
+    uint64_t value = 0;
+
+    return at != NULL && cairn_take_text(&at, label) && cairn_take_hex(&at, &value) ? value : 0;
+}
+
+/* Without a signal that only this thread can take, the program would get the errno. */
+bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call)
+{
+    char *status = cairn_proc_read(call->thread, "status", NULL);
+    const uint64_t shared = read_field(status, "\nThreads:\t") == 1 ? read_field(status, "\nShdPnd:\t") : 0;
+    const uint64_t pending = (read_field(status, "\nSigPnd:\t") | shared) & ~read_field(status, "\nSigBlk:\t");
+
+    free(status);
+    if (pending != 0 && channel->listener >= 0) {
+        (void)ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .error = -ERESTARTNOINTR});
+    } else if (pending != 0) {
+        (void)send(channel->tracer, &(jn_call){.thread = call->thread, .flags = JN_REPEAT}, sizeof *call, MSG_NOSIGNAL);
+    }
+    return pending != 0;
 }
 
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value)

@@ -14,8 +14,9 @@ typedef struct jn_lent_memory {
 
 typedef struct jn_channel {
     const char *tools;
-    int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
-    bool may_listen; /* the kernel has a listener that serves */
+    int greeting[2];  /* a socket: the journal's end, and that of the process which attaches */
+    bool may_listen;  /* the kernel has a listener that serves */
+    bool stops_reads; /* set it before a process attaches */
     int listener;
     int tracer;        /* a socket */
     int tracer_memory; /* another, over which it passes the memory of its tracees */
@@ -50,6 +51,9 @@ bool jn_channel_receive(jn_channel *channel, int events, jn_call *call);
 /* False if the call was interrupted, or its thread is gone. */
 bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call);
 void jn_channel_resume(const jn_channel *channel, const jn_call *call);
+/* A call that waits keeps its thread from taking signals, and so from being saved. If one is
+ * pending, this makes the thread take it and repeat the call, and returns true. */
+bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call);
 /* Lets a call that waits for the listener return `value` without being made. False if it no longer
  * waits. */
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value);

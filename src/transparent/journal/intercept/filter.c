@@ -32,7 +32,7 @@
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
-static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks)
+static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks, bool stops_reads)
 {
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
     /* clang-format off */
@@ -42,8 +42,11 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
-        IS(SYS_openat, 0, 6), LOAD(args[2]), HAS(WRITES, 0, 3), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
-        IS(SYS_open, 0, 4), LOAD(args[1]), HAS(WRITES, 0, 1), STOP, ALLOW,
+        IS(SYS_openat, 0, 7), LOAD(args[2]), HAS(WRITES, 1, stops_reads ? 0 : 4), HAS(O_PATH | O_DIRECTORY, 3, 0),
+            LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
+        IS(SYS_open, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2), HAS(O_PATH | O_DIRECTORY, 1, 0),
+            STOP, ALLOW,
+        ALWAYS(IF(stops_reads, SYS_execve)),
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
@@ -77,19 +80,19 @@ bool jn_brings_descriptor(int number)
            number == SYS_recvmmsg JN_DESCRIPTOR_CALLS(OR_IS);
 }
 
-int jn_filter_with_listener(bool is_own, bool stops_vforks)
+int jn_filter_with_listener(bool is_own, bool stops_vforks, bool stops_reads)
 {
-    const int listener =
-        install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, is_own, stops_vforks);
+    const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, is_own,
+                                 stops_vforks, stops_reads);
 
     return listener < 0 && errno == EINVAL
-               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks)
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks, stops_reads)
                : listener;
 }
 
-int jn_filter_with_tracer(void)
+int jn_filter_with_tracer(bool stops_reads)
 {
-    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false, false);
+    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false, false, stops_reads);
 
-    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false, false) : result;
+    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false, false, stops_reads) : result;
 }

@@ -54,10 +54,11 @@ typedef struct jn_call {
     uint64_t arguments[6];
 } jn_call;
 
-/* `flags` of a message to the tracer. It returns all but the first when they are done, with an
+/* `flags` of a message to the tracer. It returns all but the first two when they are done, with an
  * errno in `number`. */
 enum {
     JN_RESUME = 1,    /* let the thread make its call */
+    JN_REPEAT,        /* let it take its signals, and then begin the call again */
     JN_TRACE,         /* report the calls of this process and its descendants */
     JN_RESTART_CALLS, /* keep signals from failing the calls of this process that wait for the listener */
     JN_FOLLOW_FORK    /* the same for the next child of this thread of process arguments[0], and its descendants */
@@ -73,9 +74,10 @@ enum {
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
  * `is_own`: for the journal's own process, which has no agent. It also stops calls that only read
  * the action of a signal (actions.h), and none that only bring a descriptor.
- * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h). */
-int jn_filter_with_listener(bool is_own, bool stops_vforks);
+ * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h).
+ * `stops_reads`: also calls that open a file for reading, or execute it. */
+int jn_filter_with_listener(bool is_own, bool stops_vforks, bool stops_reads);
 /* The calls stop for the thread's tracer. */
-int jn_filter_with_tracer(void);
+int jn_filter_with_tracer(bool stops_reads);
 
 #endif

@@ -15,6 +15,7 @@
 #include "foundation/os/host/passing.h"
 #include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
+#include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/filter.h"
 
 #include <errno.h>
@@ -105,6 +106,25 @@ static bool is_nonblocking(pid_t thread, int fd)
     return is_read && (flags & 0x4000U) != 0;
 }
 
+/* A FIFO that is opened with O_CREAT or O_TRUNC is taken for a file. */
+static bool open_may_wait(pid_t thread, int directory, uint64_t address, uint64_t flags)
+{
+    char text[CAIRN_PATH_BYTES];
+    char start[JN_LINK_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if ((flags & (O_CREAT | O_TRUNC | O_RDWR)) != 0) {
+        return false;
+    }
+    if (jn_read_string(thread, address, text) != 0) {
+        return true;
+    }
+    (void)cairn_path_join(
+        path, text[0] == '/' ? cairn_proc_path(path, thread, "root") : jn_link_of(start, thread, directory), text);
+    return stat(path, &about) == 0 && !S_ISREG(about.st_mode);
+}
+
 /* Whether the call could not have been interrupted without the filter. */
 static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
 {
@@ -115,8 +135,9 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
     case SYS_sendfile:
         return is_ready(thread, (int)r->rdi);
     case SYS_open:
-    case SYS_openat: /* also of a FIFO that waits for its reader, which cannot be told from here */
-        return ((r->orig_rax == SYS_open ? r->rsi : r->rdx) & (O_CREAT | O_TRUNC | O_RDWR)) != 0;
+        return !open_may_wait(thread, AT_FDCWD, r->rdi, r->rsi);
+    case SYS_openat:
+        return !open_may_wait(thread, (int)r->rdi, r->rsi, r->rdx);
     case SYS_ioctl:
         return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
     case SYS_fcntl:
@@ -129,6 +150,7 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
         return ((r->orig_rax == SYS_recvmsg ? r->rdx : r->r10) & MSG_DONTWAIT) != 0 ||
                is_nonblocking(thread, (int)r->rdi);
     case SYS_mmap:
+    case SYS_execve:
     case SYS_vfork:
     case SYS_clone:
     case JN_SYS_CLONE3:
@@ -227,12 +249,28 @@ static bool pass_memory(void)
     return true;
 }
 
+/* Skips the call, and returns to its instruction. */
+static void set_back(pid_t thread)
+{
+    struct user_regs_struct r;
+
+    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
+        r.rax = r.orig_rax;
+        r.orig_rax = UINT64_MAX;
+        r.rip -= 2;
+        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
+    }
+}
+
 static void obey(jn_call *message)
 {
     const long everything =
         PTRACE_O_TRACESECCOMP | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_EXITKILL;
 
-    if (message->flags == JN_RESUME) {
+    if (message->flags == JN_REPEAT) {
+        set_back(message->thread);
+    }
+    if (message->flags == JN_RESUME || message->flags == JN_REPEAT) {
         (void)ptrace(PTRACE_CONT, message->thread, NULL, NULL);
         return;
     }

@@ -87,10 +87,14 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     if (entry->kind == JN_ROOT) {
         add_root(u, entry, payload);
     }
-    return (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) ||
-                   jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)
-               ? CAIRN_OK
-               : jn_explain(u);
+    if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) {
+        return CAIRN_OK;
+    }
+    if (!jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)) {
+        return jn_explain(u);
+    }
+    jn_sharing_review_guard(u->journal->sharing, &u->plan);
+    return CAIRN_OK;
 }
 
 /* A host that has stayed up may have lost as much as in a crash: if the file system was mounted
@@ -137,7 +141,7 @@ static cairn_status load(jn_undo *u)
     return status;
 }
 
-cairn_status jn_check_undo(jn_undo *u)
+static cairn_status check(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
     const jn_plan blank = {.files = &journal->disk.files,
@@ -180,4 +184,18 @@ cairn_status jn_check_undo(jn_undo *u)
     }
     jn_warn_of_plan(u);
     return CAIRN_OK;
+}
+
+/* The other parts of a job script run meanwhile, and may change a guarded file. */
+cairn_status jn_check_undo(jn_undo *u)
+{
+    cairn_status status = check(u);
+
+    while (status == CAIRN_E_MISMATCH && jn_sharing_has_news(u->journal->sharing)) {
+        jn_plan_free(&u->plan);
+        jn_free_sources(&u->sources);
+        *u->error = (cairn_error){0};
+        status = check(u);
+    }
+    return status;
 }

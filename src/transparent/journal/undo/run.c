@@ -88,7 +88,12 @@ static cairn_status finish(jn_undo *u)
 
 static cairn_status begin(jn_undo *u, uint64_t generation)
 {
+    const cairn_status status = jn_sharing_undo(u->journal->sharing, u->sources.position.attempt, u->force, u->error);
+
     u->sources.generation = generation;
+    if (status != CAIRN_OK) {
+        return status;
+    }
     return jn_begin_segment(u->journal, generation, u->sources.position.attempt)
                ? jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error)
                : jn_log_failure(u, ENOMEM);

@@ -1,0 +1,199 @@
+/* A claim is a name in one of the BUCKETS directories of RUNDIR_CLAIMS:
+ *   KEY.MODE.PART.RANK.LABEL      a wish has the mode in upper case
+ * It is a hard link, which takes no inode. No name ever stands for another claim, so any part may
+ * remove one that is over. A client of NFS lists a directory anew when it has created a name there.
+ *
+ * The directory part-N has the notes to a part, as symbolic links to their paths:
+ *   NOTE.LABEL.KEY */
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/claims/sharing.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define BUCKETS    1024
+#define KEY_DIGITS 16
+
+static const char letters[2][JN_CLAIM_MODES + 1] = {"prawoimy", "PRAWOIMY"};
+static const char *const note_names[JN_NOTES + 1] = {"appended", "changed", "grown", "seen", "mixed", "cut"};
+
+static const char *bucket_of(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint64_t key)
+{
+    (void)cairn_path_format(path, NULL, "%s/%03x", sharing->claims, (unsigned)(key % BUCKETS));
+    return path;
+}
+
+static const char *path_of(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, const jn_claim *claim)
+{
+    (void)cairn_path_format(path, NULL, "%s/%03x/%016" PRIx64 ".%c.%" PRIu32 ".%" PRIu32 ".%" PRIu64, sharing->claims,
+                            (unsigned)(claim->key % BUCKETS), claim->key, letters[claim->is_wish][claim->mode],
+                            claim->part, claim->rank, claim->label);
+    return path;
+}
+
+static bool parse_claim(const char *name, jn_claim *claim)
+{
+    if (!cairn_take_hex(&name, &claim->key) || !cairn_take_text(&name, ".") || *name == '\0') {
+        return false;
+    }
+    claim->is_wish = strchr(letters[1], *name) != NULL;
+    const char *letter = strchr(letters[claim->is_wish], *name++);
+
+    claim->mode = letter != NULL ? (jn_claim_mode)(letter - letters[claim->is_wish]) : JN_CLAIM_MODES;
+    return letter != NULL && cairn_take_text(&name, ".") && cairn_take_u32(&name, &claim->part) &&
+           cairn_take_text(&name, ".") && cairn_take_u32(&name, &claim->rank) && cairn_take_text(&name, ".") &&
+           cairn_take_u64(&name, &claim->label) && *name == '\0';
+}
+
+static int list(void *context, uint64_t key, const jn_claim **claims, size_t *count)
+{
+    jn_sharing *sharing = context;
+    char path[CAIRN_PATH_BYTES];
+    char start[KEY_DIGITS + 1];
+    cairn_dir dir = cairn_dir_open(bucket_of(path, sharing, key));
+    int failure = 0;
+    jn_claim claim;
+
+    (void)snprintf(start, sizeof start, "%016" PRIx64, key);
+    sharing->round++;
+    *count = 0;
+    while (failure == 0 && cairn_dir_next(&dir)) {
+        if (strncmp(dir.name, start, KEY_DIGITS) != 0 || !parse_claim(dir.name, &claim)) {
+            continue;
+        }
+        if (CAIRN_RESERVE(sharing->listed, sharing->listed_capacity, *count + 1)) {
+            sharing->listed[(*count)++] = claim;
+        } else {
+            failure = ENOMEM;
+        }
+    }
+    cairn_dir_close(&dir);
+    *claims = sharing->listed;
+    return failure != 0 || dir.error == ENOENT ? failure : dir.error;
+}
+
+int jn_touch(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    const int failure = fd < 0 || futimens(fd, NULL) != 0 ? errno : 0;
+
+    cairn_close(&fd);
+    return failure;
+}
+
+uint64_t jn_time_of(const char *path, bool of_inode)
+{
+    struct statx about;
+
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MTIME | STATX_CTIME, &about) != 0) {
+        return 0;
+    }
+    const struct statx_timestamp time = of_inode ? about.stx_ctime : about.stx_mtime;
+
+    return ((uint64_t)time.tv_sec * JN_SECOND) + time.tv_nsec;
+}
+
+static int add(void *context, const jn_claim *claim)
+{
+    const jn_sharing *sharing = context;
+    char path[CAIRN_PATH_BYTES];
+    char bucket[CAIRN_PATH_BYTES];
+    bool is_made = link(sharing->anchor, path_of(path, sharing, claim)) == 0 || errno == EEXIST;
+
+    if (!is_made && errno == ENOENT && (mkdir(bucket_of(bucket, sharing, claim->key), 0700) == 0 || errno == EEXIST)) {
+        is_made = link(sharing->anchor, path) == 0 || errno == EEXIST;
+    }
+    if (is_made) {
+        return 0;
+    }
+    /* The file system has no hard links, or no more for that file. Its ctime dates the last claim. */
+    (void)jn_touch(sharing->anchor);
+    return jn_touch(path);
+}
+
+static void remove_claim(void *context, const jn_claim *claim)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)unlink(path_of(path, context, claim));
+}
+
+int jn_each_claim(const jn_sharing *sharing, int (*each)(void *context, const jn_claim *claim), void *context)
+{
+    char path[CAIRN_PATH_BYTES];
+    int failure = 0;
+    jn_claim claim;
+
+    CAIRN_DIR_EACH(bucket, sharing->claims) {
+        if (strlen(bucket.name) != 3) {
+            continue;
+        }
+        CAIRN_DIR_EACH(entry, cairn_path_join(path, sharing->claims, bucket.name)) {
+            failure = failure == 0 && parse_claim(entry.name, &claim) ? each(context, &claim) : failure;
+        }
+    }
+    return failure;
+}
+
+/* ---------------------------------------------------------------- notes */
+
+const char *jn_part_notes(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part)
+{
+    (void)cairn_path_format(path, NULL, "%s/part-%" PRIu32, sharing->claims, part);
+    return path;
+}
+
+static const char *note_path(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, const jn_claim *of,
+                             jn_note note)
+{
+    (void)cairn_path_format(path, NULL, "%s/%s.%" PRIu64 ".%" PRIx64, jn_part_notes(path, sharing, of->part),
+                            note_names[note], of->label, of->key);
+    return path;
+}
+
+const char *jn_cut_mark(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part, uint64_t label)
+{
+    return note_path(path, sharing, &(jn_claim){.part = part, .label = label}, JN_NOTES);
+}
+
+bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *key)
+{
+    for (*note = 0; *note <= JN_NOTES; ++*note) {
+        if (cairn_take_text(&name, note_names[*note])) {
+            return cairn_take_text(&name, ".") && cairn_take_u64(&name, label) && cairn_take_text(&name, ".") &&
+                   cairn_take_hex(&name, key);
+        }
+    }
+    return false;
+}
+
+/* The directory is gone if that part has just ended. */
+static int put_note(void *context, const jn_claim *of, jn_note note, const char *about)
+{
+    const size_t length = strlen(about);
+    char path[CAIRN_PATH_BYTES];
+
+    return symlink(about + length - jn_min(length, 250), note_path(path, context, of, note)) == 0 || errno == EEXIST ||
+                   errno == ENOENT || errno == ESTALE
+               ? 0
+               : errno;
+}
+
+static uint64_t digest(const void *data, size_t bytes)
+{
+    return cairn_digest_of(data, bytes).low;
+}
+
+void jn_board_init(jn_sharing *sharing)
+{
+    sharing->board = (jn_board){
+        .context = sharing, .digest = digest, .list = list, .add = add, .remove = remove_claim, .note = put_note};
+}

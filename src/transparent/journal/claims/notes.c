@@ -1,0 +1,206 @@
+/* The rollback of a script or a step, as far as the other parts concern it. */
+#include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define REREAD_NS (60 * JN_SECOND) /* beyond twice the time that the step had taken before */
+
+typedef struct undone {
+    const jn_claimer *claimer;
+    uint64_t snapshot, expiry;
+} undone;
+
+static int protect_read(void *context, const jn_claim *claim)
+{
+    const undone *u = context;
+
+    return jn_claimer_undo(u->claimer, claim, u->snapshot, u->expiry);
+}
+
+/* A part without an anchor has not run yet. */
+static int protect_reads(jn_sharing *sharing, uint64_t snapshot)
+{
+    const uint32_t part = sharing->claimer.part;
+    char path[CAIRN_PATH_BYTES];
+    const uint64_t last = jn_time_of(sharing->anchor, true);
+    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part, snapshot), false);
+    const uint64_t lost = cut != 0 && last > cut ? last - cut : 0;
+    undone u = {&sharing->claimer, snapshot, cairn_wall_ns() + (2 * lost) + REREAD_NS};
+
+    if (last == 0) {
+        return jn_touch(sharing->anchor);
+    }
+    return part == JN_SCRIPT ? 0 : jn_each_claim(sharing, protect_read, &u);
+}
+
+static void warn_of_note(const jn_sharing *sharing, jn_note note, const char *path)
+{
+    char name[JN_PART_NAME_BYTES];
+    const char *own = jn_part_name(name, sharing->claimer.part);
+    char text[600];
+
+    if (note == JN_NOTE_SEEN) {
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s repeats its last changes of %.250s, which another part of the job may have read already; that "
+            "is harmless if it only watches the file, and otherwise its results may be wrong",
+            own, path);
+    } else if (note == JN_NOTE_GROWN) {
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s may read %.250s again, which another part of the job has appended to since; if the step needs "
+            "the shorter file, its results may be wrong",
+            own, path);
+    } else {
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s rolls back %.250s, as `force` demands; another part of the job has changed it too, and those "
+            "changes are lost",
+            own, path);
+    }
+    sharing->options->warn(sharing->options->context, text);
+}
+
+/* Of many files, the first stands for all. */
+static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
+{
+    char paths[JN_NOTES][256] = {""};
+    uint64_t label;
+    uint64_t key;
+    jn_note note;
+
+    CAIRN_DIR_EACH(entry, sharing->own) {
+        if (!jn_parse_note(entry.name, &note, &label, &key) || label < snapshot || note < JN_NOTE_GROWN ||
+            note == JN_NOTES) {
+            continue;
+        }
+        if (paths[note][0] == '\0') {
+            (void)!readlinkat(entry.fd, entry.name, paths[note], sizeof paths[note] - 1);
+        }
+        if (note != JN_NOTE_MIXED || force) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+    if (paths[JN_NOTE_MIXED][0] != '\0' && !force) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%s was mapped for writing while another part of the job changed it, so neither can roll it "
+                          "back alone. Give each a file of its own, and start over",
+                          paths[JN_NOTE_MIXED]);
+    }
+    for (note = JN_NOTE_GROWN; note < JN_NOTES; note++) {
+        if (paths[note][0] != '\0') {
+            warn_of_note(sharing, note, paths[note]);
+        }
+    }
+    return CAIRN_OK;
+}
+
+static bool read_changes(jn_sharing *sharing)
+{
+    bool ok = true;
+    uint64_t label;
+    uint64_t key;
+    jn_note note;
+
+    CAIRN_DIR_EACH(entry, sharing->own) {
+        if (jn_parse_note(entry.name, &note, &label, &key) && label >= sharing->restored && note <= JN_NOTE_CHANGED) {
+            const uint32_t change = note == JN_NOTE_APPENDED ? CAIRN_PART_APPENDED : CAIRN_PART_CHANGED;
+
+            ok = ok &&
+                 (jn_table_get(&sharing->changed, key, 0) >= change || jn_table_set(&sharing->changed, key, 0, change));
+        }
+    }
+    return ok;
+}
+
+cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
+{
+    if (sharing == NULL) {
+        return CAIRN_OK;
+    }
+    const bool is_first = sharing->claimer.rank == 0;
+    const cairn_status status = is_first ? report_notes(sharing, snapshot, force, error) : CAIRN_OK;
+    const int failure = is_first && status == CAIRN_OK ? protect_reads(sharing, snapshot) : 0;
+
+    /* A newer snapshot that could not be restored must not seem to commit what follows. */
+    jn_sharing_begin(sharing, jn_max(snapshot, jn_newest_snapshot(sharing, sharing->claimer.part)));
+    free(sharing->changed.cells);
+    sharing->changed = (jn_table){0};
+    sharing->restored = snapshot;
+    if (failure != 0 || !read_changes(sharing)) {
+        return cairn_fail_errno(error, failure != 0 ? failure : ENOMEM, sharing->claims, "write");
+    }
+    return status;
+}
+
+bool jn_sharing_has_news(jn_sharing *sharing)
+{
+    const size_t known = sharing != NULL ? sharing->changed.count : 0;
+
+    return sharing != NULL && read_changes(sharing) && sharing->changed.count > known;
+}
+
+static cairn_part_change change_of(const jn_sharing *sharing, const char *path)
+{
+    uint64_t change = CAIRN_PART_UNCHANGED;
+
+    for (size_t length = strlen(path); length > 0; length--) {
+        if (path[length] == '/' || path[length] == '\0') {
+            change = jn_max(change, jn_table_get(&sharing->changed, jn_claim_key(&sharing->board, path, length), 0));
+        }
+    }
+    return (cairn_part_change)change;
+}
+
+/* Another part may change the file between the undo and the restore, so the notes are read anew. */
+cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path)
+{
+    jn_sharing *sharing = journal->sharing;
+
+    if (sharing == NULL) {
+        return CAIRN_PART_UNCHANGED;
+    }
+    (void)pthread_mutex_lock(&journal->lock);
+    (void)read_changes(sharing);
+    const cairn_part_change change = change_of(sharing, path);
+    (void)pthread_mutex_unlock(&journal->lock);
+    return change;
+}
+
+/* The guard has the entries from its JN_ROOT on to itself (`separates_guards`). They go with it,
+ * since the file may be gone and its inode be another's. */
+void jn_sharing_review_guard(const jn_sharing *sharing, jn_plan *plan)
+{
+    const jn_item *items = plan->items;
+    const jn_entry *last = &items[plan->item_count].entry;
+    uint32_t first = plan->item_count - 1;
+
+    if (sharing == NULL || last->kind != JN_FILE || (last->flags & (JN_GUARD | JN_LINKED | JN_UNMAPPED)) != JN_GUARD) {
+        return;
+    }
+    while (first > 0 && items[first].entry.kind == JN_SEEN) {
+        first--;
+    }
+    char *path = first > 0 && items[first].entry.kind == JN_ROOT ? jn_copy(items[first].text) : NULL;
+
+    for (uint32_t at = first + 1; path != NULL && at < plan->item_count; at++) {
+        char *longer = jn_join(path, items[at].text);
+
+        free(path);
+        path = longer;
+    }
+    if (path != NULL && change_of(sharing, path) != CAIRN_PART_UNCHANGED) {
+        while (plan->item_count >= first) {
+            free(plan->items[plan->item_count--].text);
+        }
+    }
+    free(path);
+}

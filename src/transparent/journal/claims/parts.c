@@ -1,0 +1,251 @@
+/* What a part knows of the others, from their directories. It asks them for snapshots as `cairn
+ * snapshot` does, but so seldom that they keep most of their time. */
+#include "foundation/base/array.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/snapshot_request.h"
+#include "foundation/rundir/run_record.h"
+#include "foundation/rundir/steps/floor.h"
+#include "transparent/journal/claims/sharing.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define PAUSE_FACTOR       9    /* so that snapshots on request take a tenth of a part's time */
+#define RETRY_SECONDS      0.5  /* after a request that has brought no snapshot */
+#define REPLY_SECONDS      60.0 /* a supervisor that is killed never replies */
+#define OWN_SECONDS        10.0 /* a part's own snapshot is mostly under way when it needs one */
+#define OBSTRUCTED_SECONDS 3.0  /* an obstacle that lasts so long is not waited for */
+#define FAILURES_MAX       3
+
+static const char *dir_of(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint64_t part)
+{
+    if (part == JN_SCRIPT) {
+        return sharing->dir;
+    }
+    (void)cairn_rundir_numbered(path, sharing->dir, RUNDIR_STEP, part, NULL);
+    return path;
+}
+
+const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part)
+{
+    (void)snprintf(name, JN_PART_NAME_BYTES, "step %" PRIu32, part);
+    return part == JN_SCRIPT ? "the job script" : name;
+}
+
+static bool holds(const char *directory, cairn_rundir_entry entry, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, directory);
+    return cairn_rundir_child(path, directory, entry, number, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+}
+
+bool jn_part_has_ended(const jn_sharing *sharing, uint32_t part)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return part != JN_SCRIPT && holds(dir_of(path, sharing, part), RUNDIR_STEP_RESULT, 0);
+}
+
+bool jn_step_exists(const jn_sharing *sharing, uint64_t step)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(dir_of(path, sharing, step), F_OK) == 0 || errno != ENOENT;
+}
+
+static const char *snapshot_of(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part,
+                               cairn_rundir_entry entry, uint64_t snapshot)
+{
+    char dir[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_numbered(path, dir_of(dir, sharing, part), entry, snapshot, NULL);
+    return path;
+}
+
+uint64_t jn_newest_snapshot(const jn_sharing *sharing, uint32_t part)
+{
+    char dir[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    uint64_t newest = 0;
+
+    (void)cairn_rundir_path(path, dir_of(dir, sharing, part), RUNDIR_SNAPSHOTS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_SNAPSHOT, &numbers, &count, NULL);
+    for (size_t i = 0; i < count && newest == 0; i++) {
+        newest =
+            holds(snapshot_of(path, sharing, part, RUNDIR_SNAPSHOT, numbers[i]), RUNDIR_COMMIT, 0) ? numbers[i] : 0;
+    }
+    free(numbers);
+    return newest;
+}
+
+static jn_part *find_part(jn_sharing *sharing, uint32_t number)
+{
+    const uint32_t index = jn_table_get(&sharing->by_number, number, 0);
+
+    if (index != 0) {
+        return &sharing->parts[index - 1];
+    }
+    if (!CAIRN_RESERVE(sharing->parts, sharing->part_capacity, sharing->part_count + 1) ||
+        !jn_table_set(&sharing->by_number, number, 0, (uint32_t)sharing->part_count + 1)) {
+        return NULL;
+    }
+    sharing->parts[sharing->part_count] = (jn_part){.number = number};
+    return &sharing->parts[sharing->part_count++];
+}
+
+static void end_request(jn_part *part)
+{
+    if (part->reply != NULL) {
+        (void)unlink(part->reply);
+    }
+    free(part->reply);
+    part->reply = NULL;
+}
+
+static void forget_request(jn_part *part)
+{
+    end_request(part);
+    part->needed_since = part->obstructed_since = 0;
+    part->failures = 0;
+    part->standing.is_unsavable = false;
+}
+
+int jn_read_standing(void *context, uint32_t number, jn_standing *standing)
+{
+    jn_sharing *sharing = context;
+    jn_part *part = find_part(sharing, number);
+    char path[CAIRN_PATH_BYTES];
+
+    if (part == NULL) {
+        return ENOMEM;
+    }
+    jn_standing *known = &part->standing;
+
+    if (!known->has_ended && part->read_in != sharing->round) {
+        const uint64_t committed = jn_newest_snapshot(sharing, number);
+
+        if (committed != known->committed) {
+            forget_request(part);
+        }
+        known->committed = committed;
+        /* A floor that seems too low only makes this part wait, or raise it again. */
+        (void)cairn_floor_read(dir_of(path, sharing, number), &known->floor, NULL);
+        known->has_ended = jn_part_has_ended(sharing, number);
+        part->read_in = sharing->round;
+    }
+    *standing = *known;
+    return 0;
+}
+
+int jn_raise_floor(void *context, uint32_t number, uint64_t snapshot)
+{
+    jn_sharing *sharing = context;
+    jn_part *part = find_part(sharing, number);
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status = cairn_floor_raise(dir_of(path, sharing, number), snapshot, NULL);
+
+    if (status != CAIRN_OK) {
+        return jn_part_has_ended(sharing, number) ? 0 : status == CAIRN_E_FULL ? ENOSPC : EIO;
+    }
+    if (part != NULL) {
+        part->standing.floor = jn_max(part->standing.floor, snapshot);
+    }
+    return 0;
+}
+
+/* The times are those of the file system. If this host's clock differs, the pause is at worst
+ * counted from now. */
+static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, double now)
+{
+    const uint64_t snapshot = part->standing.committed;
+    char path[CAIRN_PATH_BYTES];
+
+    if (snapshot == part->paused_for) {
+        return;
+    }
+    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part->number, snapshot), false);
+    const uint64_t commit = jn_time_of(snapshot_of(path, sharing, part->number, RUNDIR_COMMIT, snapshot), true);
+    const uint64_t pause = cut != 0 && commit > cut ? PAUSE_FACTOR * (commit - cut) : 0;
+    const uint64_t passed = jn_max(cairn_wall_ns(), commit) - commit;
+
+    part->paused_for = snapshot;
+    part->next_request = now + ((double)(pause - jn_min(pause, passed)) / 1e9);
+}
+
+static bool is_obstructed(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    char text[8] = "";
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->launches > 0) {
+        cairn_obstacle_read(dir, record->launches - 1, text, sizeof text);
+    }
+    cairn_run_record_free(record);
+    return text[0] != '\0';
+}
+
+/* A part that is queued, is being relaunched or has been stopped will take a snapshot later. So
+ * only an obstacle of a part that runs, or failed writes, end the waiting. */
+static void read_reply(jn_part *part, const char *dir, double now)
+{
+    cairn_snapshot_reply reply = {0};
+    const bool is_read = cairn_snapshot_reply_read(part->reply, &reply);
+    const bool is_answered = is_read && reply.result != CAIRN_REPLY_PENDING;
+
+    if (is_answered || now > part->next_request + OBSTRUCTED_SECONDS) {
+        const bool has_obstacle = reply.result < CAIRN_REPLY_RELAUNCHED && is_obstructed(dir);
+
+        part->obstructed_since = !has_obstacle ? 0 : part->obstructed_since > 0 ? part->obstructed_since : now;
+    }
+    part->failures += is_answered && reply.result == CAIRN_REPLY_FAILED;
+    part->standing.is_unsavable = part->failures >= FAILURES_MAX ||
+                                  (part->obstructed_since > 0 && now > part->obstructed_since + OBSTRUCTED_SECONDS);
+    if (is_answered || now > part->next_request + REPLY_SECONDS) {
+        end_request(part);
+        part->next_request = now + RETRY_SECONDS;
+    }
+}
+
+void jn_ask_part(void *context, uint32_t number)
+{
+    jn_sharing *sharing = context;
+    jn_part *part = find_part(sharing, number);
+    char path[CAIRN_PATH_BYTES];
+    char reply[CAIRN_PATH_BYTES];
+    const char *dir = dir_of(path, sharing, number);
+    const double now = cairn_monotonic();
+
+    if (part == NULL) {
+        return;
+    }
+    part->asked_at = now;
+    part->needed_since = part->needed_since > 0 ? part->needed_since : now;
+    if (part->reply != NULL) {
+        read_reply(part, dir, now);
+        return;
+    }
+    pause_after_snapshot(sharing, part, now);
+    if (now < part->next_request || (number == sharing->claimer.part && now < part->needed_since + OWN_SECONDS)) {
+        return;
+    }
+    part->reply = cairn_snapshot_request_make(dir, reply, NULL) == CAIRN_OK ? jn_copy(reply) : NULL;
+    part->next_request = now + (part->reply != NULL ? 0 : RETRY_SECONDS);
+}
+
+void jn_forget_requests(jn_sharing *sharing, double before)
+{
+    for (size_t i = 0; i < sharing->part_count; i++) {
+        if (sharing->parts[i].asked_at < before) {
+            forget_request(&sharing->parts[i]);
+        }
+    }
+}

@@ -1,0 +1,368 @@
+/* Claims the files that a script or a step uses: before a call, and at a cut. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <float.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define FIRST_TRY_SECONDS 0.01
+#define LAST_TRY_SECONDS  0.5
+#define IDLE_SECONDS      2.0 /* a call that was not tried for so long waits no more */
+#define LONG_WAIT_SECONDS 300.0
+#define COSTLY_HANDOVERS  10
+#define COSTLY_SECONDS    10.0
+#define COSTLY_SHARE      0.2
+#define SWEEP_FACTOR      50 /* so that sweeps take 2% of the time */
+
+static void breach(void *context, uint32_t part, jn_breach why, const char *path)
+{
+    const jn_sharing *sharing = context;
+    char names[2][JN_PART_NAME_BYTES];
+    const char *own = jn_part_name(names[0], sharing->claimer.part);
+    const char *other = jn_part_name(names[1], part);
+    char text[600];
+
+    if (why == JN_BREACH_UNSAVABLE) {
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s uses %.250s after %s, which cannot be saved; if that fails or is stopped before its next "
+            "snapshot, the run cannot be resumed",
+            own, path, other);
+    } else {
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s changes %.250s, which %s had read before its rollback and has not read again; if it still "
+            "does, its results may be wrong. Give each step a file of its own",
+            own, path, other);
+    }
+    sharing->options->warn(sharing->options->context, text);
+}
+
+/* The script leaves a link to its working directory, whose time is the start of the run. */
+static int find_workdirs(jn_sharing *sharing)
+{
+    char link[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_join(link, sharing->claims, "workdir");
+    if (getcwd(sharing->workdirs[0], CAIRN_PATH_BYTES) == NULL ||
+        (sharing->claimer.part == JN_SCRIPT && symlink(sharing->workdirs[0], link) != 0 && errno != EEXIST)) {
+        return errno;
+    }
+    if (readlink(link, sharing->workdirs[1], CAIRN_PATH_BYTES - 1) <= 0) {
+        memcpy(sharing->workdirs[1], sharing->workdirs[0], CAIRN_PATH_BYTES);
+    }
+    sharing->run_began = (int64_t)(jn_time_of(link, false) / JN_SECOND);
+    return 0;
+}
+
+cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
+{
+    const cairn_journal_options *options = &journal->options;
+    char dir[CAIRN_PATH_BYTES];
+    uint64_t step = 0;
+
+    if (options->part_dir == NULL) {
+        return CAIRN_OK;
+    }
+    jn_sharing *sharing = journal->sharing = calloc(1, sizeof *sharing);
+
+    if (sharing == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    jn_board_init(sharing);
+    sharing->board.standing = jn_read_standing;
+    sharing->board.raise_floor = jn_raise_floor;
+    sharing->board.ask = jn_ask_part;
+    sharing->board.breach = breach;
+    sharing->claimer = (jn_claimer){.board = &sharing->board, .part = options->step, .rank = options->rank};
+    sharing->options = options;
+    sharing->began = cairn_monotonic();
+    journal->recorder.separates_guards = true;
+    if (options->step != 0 && !cairn_step_locate(options->part_dir, dir, &step)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is not the directory of a step", options->part_dir);
+    }
+    if (realpath(step != 0 ? dir : options->part_dir, sharing->dir) == NULL) {
+        return cairn_fail_errno(error, errno, options->part_dir, "find");
+    }
+    (void)cairn_rundir_path(sharing->claims, sharing->dir, RUNDIR_CLAIMS, NULL);
+    (void)cairn_path_join(sharing->anchor, jn_part_notes(sharing->own, sharing, options->step), "anchor");
+    const cairn_status status = cairn_make_directories(sharing->own, error);
+    const int failure = status == CAIRN_OK ? find_workdirs(sharing) : 0;
+
+    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : status;
+}
+
+void jn_sharing_close(cairn_journal *journal)
+{
+    jn_sharing *sharing = journal->sharing;
+
+    if (sharing != NULL) {
+        jn_claimer_free(&sharing->claimer);
+        free(sharing->listed);
+        free(sharing->parts);
+        free(sharing->by_number.cells);
+        free(sharing->changed.cells);
+        free(sharing);
+    }
+    journal->sharing = NULL;
+}
+
+bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
+{
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEPS, RUNDIR_FLOOR, RUNDIR_SNAPSHOT_REQUESTS};
+    char own[CAIRN_PATH_BYTES];
+    bool is_own = false;
+
+    if (sharing == NULL || !cairn_path_is_within(path, sharing->dir)) {
+        return false;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries) && !is_own; i++) { /* DIR may have the script's files too */
+        is_own = cairn_rundir_path(own, sharing->dir, entries[i], NULL) == CAIRN_OK && cairn_path_is_within(path, own);
+    }
+    return is_own;
+}
+
+/* ---------------------------------------------------------------- calls */
+
+static bool is_software(const jn_sharing *sharing, const char *path)
+{
+    static const char *const tops[] = {"/usr/", "/lib/", "/lib64/", "/bin/", "/etc/", "/proc/", "/sys/"};
+    static const char *const parts[] = {"/site-packages/", "/lib/python", "__pycache__/", ".so."};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(tops); i++) {
+        if (cairn_starts_with(path, tops[i]) && !cairn_starts_with(sharing->workdirs[1], tops[i])) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(parts); i++) {
+        if (strstr(path, parts[i]) != NULL) {
+            return true;
+        }
+    }
+    return cairn_starts_with(path, "/dev/") && !cairn_starts_with(path, "/dev/shm/");
+}
+
+bool jn_may_claim_read(const jn_sharing *sharing, const char *text)
+{
+    return sharing != NULL && !is_software(sharing, text);
+}
+
+bool jn_claims_read(const jn_sharing *sharing, const char *path)
+{
+    struct stat about;
+
+    return jn_may_claim_read(sharing, path) &&
+           (cairn_path_is_within(path, sharing->workdirs[0]) || cairn_path_is_within(path, sharing->workdirs[1]) ||
+            (lstat(path, &about) == 0 && about.st_ctim.tv_sec >= sharing->run_began - 1));
+}
+
+static void account(jn_sharing *sharing, const char *path, const jn_claim_result *result)
+{
+    const double waited = (double)result->waited / 1e9;
+    const double now = cairn_monotonic();
+    char names[2][JN_PART_NAME_BYTES];
+    const char *own = jn_part_name(names[0], sharing->claimer.part);
+    char text[600] = "";
+
+    if (result->must_wait) {
+        const double next = now + fmin(fmax(waited / 16, FIRST_TRY_SECONDS), LAST_TRY_SECONDS);
+
+        sharing->next_try = sharing->next_try > now ? fmin(sharing->next_try, next) : next;
+    } else {
+        sharing->handovers++;
+        sharing->waited += waited;
+    }
+    if (result->must_wait && waited > LONG_WAIT_SECONDS && !sharing->has_warned_of_wait) {
+        sharing->has_warned_of_wait = true;
+        (void)snprintf(
+            text, sizeof text,
+            "warning: %s has waited %.0f s for a snapshot of %s, since both use %.250s; `cairn status` shows "
+            "whether that runs",
+            own, waited, jn_part_name(names[1], result->holder), path);
+    } else if (sharing->handovers >= COSTLY_HANDOVERS && !sharing->has_warned_of_cost &&
+               sharing->waited > fmax(COSTLY_SECONDS, COSTLY_SHARE * (now - sharing->began))) {
+        /* The first rank to find that speaks for all parts. */
+        char mark[CAIRN_PATH_BYTES];
+
+        sharing->has_warned_of_cost = true;
+        if (symlink(".", cairn_path_join(mark, sharing->claims, "warned")) == 0) {
+            (void)snprintf(
+                text, sizeof text,
+                "warning: %s has waited %.0f of %.0f s for %.250s, since parts of the job that run at once take "
+                "turns at it, with a snapshot in between. Give each a file of its own, and join them "
+                "afterwards",
+                own, sharing->waited, now - sharing->began, path);
+        }
+    }
+    if (text[0] != '\0') {
+        sharing->options->warn(sharing->options->context, text);
+    }
+}
+
+bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mode, bool *is_fresh)
+{
+    jn_sharing *sharing = journal->sharing;
+    jn_claim_result result;
+
+    if (sharing->is_alone) {
+        return true;
+    }
+    const int failure = jn_claim_path(&sharing->claimer, path, mode, cairn_wall_ns(), &result);
+
+    if (failure != 0 && !atomic_load(&journal->is_halted)) {
+        (void)cairn_fail_errno(&journal->halt, failure, sharing->claims, "write");
+        atomic_store(&journal->is_halted, true);
+    }
+    if (result.must_wait || result.waited > 0) {
+        account(sharing, path, &result);
+    }
+    *is_fresh = result.is_fresh && mode != JN_CLAIM_READ;
+    return failure == 0 && !result.must_wait;
+}
+
+bool jn_sharing_is_due(jn_sharing *sharing)
+{
+    return sharing == NULL || cairn_monotonic() >= sharing->next_try;
+}
+
+bool jn_sharing_tidy(jn_sharing *sharing)
+{
+    if (sharing == NULL || sharing->claimer.bid_count == 0) {
+        return false;
+    }
+    jn_claimer_withdraw(&sharing->claimer, cairn_wall_ns() - (uint64_t)(IDLE_SECONDS * 1e9));
+    jn_forget_requests(sharing, cairn_monotonic() - IDLE_SECONDS);
+    return sharing->claimer.bid_count > 0;
+}
+
+void jn_sharing_end_waits(jn_sharing *sharing)
+{
+    if (sharing != NULL) {
+        jn_claimer_withdraw(&sharing->claimer, UINT64_MAX);
+        jn_forget_requests(sharing, DBL_MAX);
+    }
+}
+
+/* ---------------------------------------------------------------- cuts */
+
+/* A step's directory is made before the snapshot of the script that lets it start. So a script
+ * that finds none without a result is alone until its next cut. */
+void jn_sharing_begin(jn_sharing *sharing, uint64_t label)
+{
+    char path[CAIRN_PATH_BYTES];
+    const uint32_t part = sharing->claimer.part;
+
+    jn_claimer_begin(&sharing->claimer, label);
+    jn_forget_requests(sharing, cairn_monotonic() - IDLE_SECONDS);
+    while (part == JN_SCRIPT && jn_part_has_ended(sharing, (uint32_t)sharing->ended_steps + 1)) {
+        sharing->ended_steps++;
+    }
+    sharing->is_alone = part == JN_SCRIPT && !jn_step_exists(sharing, sharing->ended_steps + 1);
+    sharing->next_try = 0;
+    if (sharing->claimer.rank == 0) {
+        (void)jn_touch(jn_cut_mark(path, sharing, part, label));
+    }
+}
+
+static int claim_open(jn_sharing *sharing, const char *path, jn_claim_mode mode)
+{
+    jn_claim_result result;
+
+    return jn_claim_path(&sharing->claimer, path, mode, cairn_wall_ns(), &result);
+}
+
+void jn_sharing_cut(cairn_journal *journal, uint64_t attempt)
+{
+    jn_sharing *sharing = journal->sharing;
+    int failure = 0;
+
+    if (sharing == NULL) {
+        return;
+    }
+    jn_sharing_begin(sharing, attempt);
+    if (sharing->is_alone) {
+        return;
+    }
+    for (size_t i = 0; failure == 0 && i < journal->open_files.count; i++) {
+        failure = claim_open(sharing, journal->open_files.items[i].path, JN_CLAIM_OPEN);
+    }
+    for (size_t i = 0; failure == 0 && i < journal->read_files.count; i++) {
+        failure = claim_open(sharing, journal->read_files.items[i].path, JN_CLAIM_OPEN_READ);
+    }
+    for (size_t i = 0; failure == 0 && i < journal->directories.count; i++) {
+        failure = claim_open(sharing, journal->directories.items[i].path, JN_CLAIM_OPEN);
+    }
+    for (size_t i = 0; failure == 0 && i < journal->mapped_count; i++) {
+        failure = claim_open(sharing, journal->mapped[i].path, JN_CLAIM_MAPPED);
+    }
+    if (failure != 0) {
+        cairn_error cause;
+
+        (void)cairn_fail_errno(&cause, failure, sharing->claims, "write");
+        jn_halt_for_loss(journal, &cause,
+                         "When it can be written again, `cairn resume` resumes from the last snapshot");
+    }
+}
+
+/* ---------------------------------------------------------------- pruning */
+
+typedef struct sweep {
+    jn_sharing *sharing;
+    uint64_t oldest;
+    jn_table ended; /* by part */
+} sweep;
+
+static int sweep_claim(void *context, const jn_claim *claim)
+{
+    sweep *s = context;
+
+    if (claim->part == s->sharing->claimer.part ? !claim->is_wish && claim->label < s->oldest
+                                                : jn_table_get(&s->ended, claim->part, 0) != 0) {
+        s->sharing->board.remove(s->sharing, claim);
+    }
+    return 0;
+}
+
+/* Each part removes its own claims, and the script those of the steps that have ended. */
+void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot)
+{
+    const double began = cairn_monotonic();
+    sweep s = {.sharing = sharing, .oldest = oldest_snapshot};
+    char path[CAIRN_PATH_BYTES];
+    uint64_t label;
+    uint64_t key;
+    jn_note note;
+
+    if (sharing == NULL || began < sharing->next_sweep) {
+        return;
+    }
+    CAIRN_DIR_EACH(entry, sharing->claims) {
+        const char *name = entry.name;
+        uint32_t part;
+
+        if (sharing->claimer.part == JN_SCRIPT && cairn_take_text(&name, "part-") && cairn_take_u32(&name, &part) &&
+            jn_part_has_ended(sharing, part) && jn_table_set(&s.ended, part, 0, 1)) {
+            (void)cairn_remove_tree(jn_part_notes(path, sharing, part), NULL);
+        }
+    }
+    (void)jn_each_claim(sharing, sweep_claim, &s);
+    CAIRN_DIR_EACH(entry, sharing->own) {
+        if (jn_parse_note(entry.name, &note, &label, &key) && label < oldest_snapshot) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+    free(s.ended.cells);
+    sharing->next_sweep = began + (SWEEP_FACTOR * (cairn_monotonic() - began));
+}

@@ -1,0 +1,120 @@
+/* How a script or a step shares files with the other parts of its run: the driver of core/claims.h.
+ * A file calls only those above it:
+ *
+ *   board.c    the claims and the notes, as files in the script's DIR
+ *   parts.c    how far another part has committed; asks it for a snapshot
+ *   sharing.c  claims for calls and cuts
+ *   notes.c    what an undo must know of the others
+ *
+ * The journal of any other run has no jn_sharing, and the functions for it do nothing. */
+#ifndef CAIRN_JOURNAL_CLAIMS_SHARING_H
+#define CAIRN_JOURNAL_CLAIMS_SHARING_H
+
+#include "transparent/journal/core/claims.h"
+#include "transparent/journal/core/plan.h"
+#include "transparent/journal/journal.h"
+
+#define JN_PART_NAME_BYTES 32
+
+/* Another part, or this one, as this rank last saw it. */
+typedef struct jn_part {
+    uint32_t number;
+    jn_standing standing;
+    uint64_t read_in;    /* the `round` in which that was read */
+    char *reply;         /* the path of the reply to a request that is under way, or NULL */
+    double asked_at;     /* the last call of jn_ask_part */
+    double needed_since; /* the first one of those that have followed each other */
+    double next_request;
+    double obstructed_since; /* 0: it reports no obstacle */
+    uint64_t paused_for;     /* the snapshot that `next_request` accounts for */
+    uint32_t failures;
+} jn_part;
+
+typedef struct jn_sharing {
+    char dir[CAIRN_PATH_BYTES];         /* the script's */
+    char claims[CAIRN_PATH_BYTES];      /* RUNDIR_CLAIMS */
+    char own[CAIRN_PATH_BYTES];         /* this part's directory in that */
+    char anchor[CAIRN_PATH_BYTES];      /* an empty file, of which claims are hard links */
+    char workdirs[2][CAIRN_PATH_BYTES]; /* this part's and the script's */
+    int64_t run_began;                  /* in seconds since 1970 */
+    const cairn_journal_options *options;
+    jn_board board;
+    jn_claimer claimer;
+
+    jn_claim *listed;
+    size_t listed_capacity;
+    jn_part *parts;
+    size_t part_count, part_capacity;
+    jn_table by_number; /* the index in `parts`, plus 1 */
+    uint64_t round;     /* counts the listings */
+
+    bool is_alone;        /* a script without a running step, until its next cut */
+    uint64_t ended_steps; /* all up to this number */
+    double next_try;      /* of the calls that wait */
+    double next_sweep;    /* guarded by the journal's `syncing` */
+    double began, waited; /* of this launch */
+    uint32_t handovers;
+    bool has_warned_of_cost, has_warned_of_wait;
+    uint64_t restored; /* the snapshot of the last undo */
+    jn_table changed;  /* by key: the cairn_part_change since then */
+} jn_sharing;
+
+/* board.c */
+void jn_board_init(jn_sharing *sharing);
+/* Calls `each` for all claims, until it returns an errno. It uses nothing that changes. */
+int jn_each_claim(const jn_sharing *sharing, int (*each)(void *context, const jn_claim *claim), void *context);
+/* The directory of a part's notes and marks. */
+const char *jn_part_notes(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part);
+/* The file whose time is that of a part's cut, or of its rollback to that snapshot. */
+const char *jn_cut_mark(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part, uint64_t label);
+/* Parses a name in that directory. A mark has the kind JN_NOTES. */
+bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *key);
+int jn_touch(const char *path);
+/* Nanoseconds since 1970 by the clock of the file system, or 0. `of_inode`: the ctime. */
+uint64_t jn_time_of(const char *path, bool of_inode);
+
+/* parts.c */
+const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part);
+bool jn_part_has_ended(const jn_sharing *sharing, uint32_t part);
+bool jn_step_exists(const jn_sharing *sharing, uint64_t step);
+uint64_t jn_newest_snapshot(const jn_sharing *sharing, uint32_t part);
+/* These three are functions of the board. */
+int jn_read_standing(void *context, uint32_t part, jn_standing *standing);
+int jn_raise_floor(void *context, uint32_t part, uint64_t snapshot);
+void jn_ask_part(void *context, uint32_t part);
+/* Drops the requests for snapshots that were last needed before this time. */
+void jn_forget_requests(jn_sharing *sharing, double before);
+
+/* sharing.c */
+cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error);
+void jn_sharing_close(cairn_journal *journal);
+/* Whether the path is among those of the script's DIR through which the parts talk. */
+bool jn_sharing_owns(const jn_sharing *sharing, const char *path);
+/* Whether a file that is opened by this text can be one whose reads are claimed. */
+bool jn_may_claim_read(const jn_sharing *sharing, const char *text);
+bool jn_claims_read(const jn_sharing *sharing, const char *path);
+/* Returns false if the call must wait. Sets *is_fresh if it must be decoded again. */
+bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mode, bool *is_fresh);
+/* Whether the calls that wait should be tried again now. */
+bool jn_sharing_is_due(jn_sharing *sharing);
+/* Ends the wishes and requests of calls that wait no more. Returns whether there are others. */
+bool jn_sharing_tidy(jn_sharing *sharing);
+/* The program is gone. */
+void jn_sharing_end_waits(jn_sharing *sharing);
+/* A segment begins. `label` is as in jn_claim. */
+void jn_sharing_begin(jn_sharing *sharing, uint64_t label);
+/* After the cut has begun its segment: claims the files that the program has open. A failure
+ * halts the journal, and the snapshot is not committed. */
+void jn_sharing_cut(cairn_journal *journal, uint64_t attempt);
+/* Removes the claims that no rollback can concern any more. */
+void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot);
+
+/* notes.c */
+/* Before an undo to this snapshot. CAIRN_E_MISMATCH: another part has made it impossible. */
+cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error);
+/* Whether another part has changed a further open file since then, or since the last call. */
+bool jn_sharing_has_news(jn_sharing *sharing);
+/* After an entry was added to the plan: takes a guard back if another part has changed its file. */
+void jn_sharing_review_guard(const jn_sharing *sharing, jn_plan *plan);
+
+#endif

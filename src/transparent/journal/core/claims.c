@@ -1,0 +1,399 @@
+/* A part lists the claims of a key, adds its own, and lists them again. Of two parts that do so at
+ * once, at least one sees the other. If both do, each waits for the other's snapshot, and then the
+ * older wish comes first. */
+#include "transparent/journal/core/claims.h"
+
+#include "foundation/base/array.h"
+
+#include <errno.h>
+
+#define WISH_NS (2 * JN_SECOND) /* a wish that leaves a free key for so long is taken for dead */
+
+/* One try of one key. */
+typedef struct attempt {
+    jn_claimer *claimer;
+    const jn_board *board;
+    const char *path;
+    jn_claim own;
+    uint64_t now;
+    jn_bid *bid; /* NULL until it has to wait */
+    const jn_claim *claims;
+    size_t count;
+    jn_claim_result *result;
+    bool is_blocked;
+    int failure;
+} attempt;
+
+static bool is_open(jn_claim_mode mode)
+{
+    return mode == JN_CLAIM_OPEN || mode == JN_CLAIM_OPEN_READ || mode == JN_CLAIM_MAPPED;
+}
+
+static bool is_change(jn_claim_mode mode)
+{
+    return mode == JN_CLAIM_APPEND || mode == JN_CLAIM_WRITE || mode == JN_CLAIM_MAPPED;
+}
+
+static bool must_wait_for(jn_claim_mode wanted, jn_claim_mode held)
+{
+    switch (wanted) {
+    case JN_CLAIM_WRITE:
+        return true;
+    case JN_CLAIM_APPEND:
+        return is_change(held);
+    case JN_CLAIM_READ:
+        return held == JN_CLAIM_APPEND || held == JN_CLAIM_WRITE;
+    case JN_CLAIM_PATH:
+        return held == JN_CLAIM_WRITE;
+    default:
+        return false;
+    }
+}
+
+/* A script that watches a step's log must not make the step take snapshots, or wait for the
+ * script's. So its read gives up in place of waiting, and claims nothing. */
+static bool only_peeks(const attempt *a)
+{
+    return a->own.part == JN_SCRIPT && a->own.mode == JN_CLAIM_READ;
+}
+
+static bool succeeds(attempt *a, int failure)
+{
+    a->failure = a->failure != 0 ? a->failure : failure;
+    return a->failure == 0;
+}
+
+static bool is_other(const attempt *a, const jn_claim *claim)
+{
+    return !claim->is_wish && claim->part != a->own.part;
+}
+
+/* Whether the part may still roll back to before the claim. */
+static bool is_live(attempt *a, const jn_claim *claim, jn_standing *standing)
+{
+    return succeeds(a, a->board->standing(a->board->context, claim->part, standing)) && !standing->has_ended &&
+           (claim->mode == JN_CLAIM_REREAD || standing->floor <= claim->label);
+}
+
+static jn_bid *find_bid(const jn_claimer *claimer, const jn_claim *own)
+{
+    for (size_t i = 0; i < claimer->bid_count; i++) {
+        if (claimer->bids[i].wish.key == own->key && claimer->bids[i].wish.mode == own->mode) {
+            return &claimer->bids[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_bid(attempt *a)
+{
+    jn_claimer *claimer = a->claimer;
+
+    if (a->bid == NULL && (a->bid = CAIRN_APPEND(claimer->bids, claimer->bid_count, claimer->bid_capacity)) != NULL) {
+        *a->bid = (jn_bid){.wish = a->own};
+        a->bid->wish.label = a->now;
+        a->bid->wish.is_wish = true;
+    }
+    return succeeds(a, a->bid == NULL ? ENOMEM : 0);
+}
+
+static void end_bid(jn_claimer *claimer, jn_bid *bid)
+{
+    claimer->board->remove(claimer->board->context, &bid->wish);
+    free(bid->first_open.cells);
+    *bid = claimer->bids[--claimer->bid_count];
+}
+
+static void block(attempt *a, uint32_t holder)
+{
+    a->is_blocked = true;
+    a->result->holder = holder;
+}
+
+/* Each snapshot claims an open file anew. So a change waits for one snapshot only, which the part
+ * may have closed the file by. */
+static bool stays_open(attempt *a, const jn_claim *claim)
+{
+    if (!is_open(claim->mode) || !has_bid(a)) {
+        return false;
+    }
+    jn_table *first = &a->bid->first_open;
+    const uint32_t label = (uint32_t)claim->label + 1;
+
+    if (jn_table_get(first, claim->part, 0) == 0) {
+        (void)succeeds(a, jn_table_set(first, claim->part, 0, label) ? 0 : ENOMEM);
+    }
+    return label > jn_table_get(first, claim->part, 0);
+}
+
+static void meet(attempt *a, const jn_claim *claim)
+{
+    const jn_board *board = a->board;
+    jn_standing standing;
+
+    a->result->is_fresh |= is_change(claim->mode);
+    if (!is_live(a, claim, &standing)) {
+        return;
+    }
+    if (claim->mode == JN_CLAIM_REREAD) {
+        if (a->now < claim->label) {
+            block(a, claim->part);
+        } else if (claim->rank != JN_READER_RANKS) { /* that of a directory only ever expires */
+            board->breach(board->context, claim->part, JN_BREACH_NOT_REREAD, a->path);
+            board->remove(board->context, claim);
+        }
+    } else if (standing.committed > claim->label) {
+        (void)succeeds(a, board->raise_floor(board->context, claim->part, standing.committed));
+    } else if (only_peeks(a)) {
+        block(a, claim->part);
+        (void)succeeds(a, board->note(board->context, claim, JN_NOTE_SEEN, a->path));
+    } else if (standing.is_unsavable && !is_open(claim->mode)) { /* no snapshot is that new yet */
+        board->breach(board->context, claim->part, JN_BREACH_UNSAVABLE, a->path);
+        (void)succeeds(a, board->raise_floor(board->context, claim->part, claim->label + 1));
+    } else if (!standing.is_unsavable && !stays_open(a, claim)) {
+        block(a, claim->part);
+        board->ask(board->context, claim->part);
+    }
+}
+
+static void meet_all(attempt *a)
+{
+    if (succeeds(a, a->board->list(a->board->context, a->own.key, &a->claims, &a->count))) {
+        for (size_t i = 0; i < a->count; i++) {
+            if (is_other(a, &a->claims[i]) && must_wait_for(a->own.mode, a->claims[i].mode)) {
+                meet(a, &a->claims[i]);
+            }
+        }
+    }
+}
+
+static bool is_ahead(const attempt *a, const jn_claim *wish)
+{
+    const uint64_t since = a->bid != NULL ? a->bid->wish.label : UINT64_MAX;
+
+    return wish->is_wish && wish->part != a->own.part && must_wait_for(wish->mode, a->own.mode) &&
+           (wish->label < since || (wish->label == since && wish->part < a->own.part));
+}
+
+/* Lets an older wish have the key first. That is of no use if the wish must wait for this part's
+ * next snapshot anyway. */
+static void yield_to(attempt *a, const jn_claim *wish)
+{
+    bool is_awaited = false;
+    jn_standing standing;
+
+    for (size_t i = 0; i < a->count; i++) {
+        const jn_claim *claim = &a->claims[i];
+
+        if (claim->is_wish || claim->part != a->own.part || is_open(claim->mode) ||
+            !must_wait_for(wish->mode, claim->mode)) {
+            continue;
+        }
+        if (claim->mode == JN_CLAIM_REREAD || claim->label >= a->own.label) {
+            return;
+        }
+        is_awaited |= is_live(a, claim, &standing) && standing.committed <= claim->label && !standing.is_unsavable;
+    }
+    if (only_peeks(a)) {
+        block(a, wish->part);
+    } else if (has_bid(a)) {
+        a->bid->free_since = is_awaited || a->bid->free_since == 0 ? a->now : a->bid->free_since;
+        if (is_awaited) { /* the wish may be dead, and the last cut abandoned */
+            a->board->ask(a->board->context, a->own.part);
+        }
+        if (a->now - a->bid->free_since < WISH_NS) {
+            block(a, wish->part);
+        } else {
+            a->board->remove(a->board->context, wish);
+        }
+    }
+}
+
+/* `changer` changes a file while `user` has it open, or reads it. */
+static void relate(attempt *a, const jn_claim *changer, const jn_claim *user, bool is_user_committed)
+{
+    const jn_board *board = a->board;
+    const bool appends = changer->mode == JN_CLAIM_APPEND;
+    const bool reads = user->mode == JN_CLAIM_READ || user->mode == JN_CLAIM_OPEN_READ;
+
+    if (user->mode == JN_CLAIM_MAPPED) {
+        (void)succeeds(a, board->note(board->context, user, JN_NOTE_MIXED, a->path));
+        (void)succeeds(a, board->note(board->context, changer, JN_NOTE_MIXED, a->path));
+    } else if (is_open(user->mode)) {
+        (void)succeeds(a, board->note(board->context, user, appends ? JN_NOTE_APPENDED : JN_NOTE_CHANGED, a->path));
+    }
+    if (reads && appends && user->part != JN_SCRIPT) {
+        (void)succeeds(a, board->note(board->context, user, JN_NOTE_GROWN, a->path));
+    }
+    if (reads && !is_user_committed) {
+        (void)succeeds(a, board->note(board->context, changer, JN_NOTE_SEEN, a->path));
+    }
+}
+
+/* Leaves notes about the claims that the granted one lives beside. */
+static void settle(attempt *a)
+{
+    const jn_claim *own = &a->own;
+    jn_standing standing;
+
+    for (size_t i = 0; i < a->count; i++) {
+        const jn_claim *claim = &a->claims[i];
+        const bool uses = claim->mode == JN_CLAIM_READ || is_open(claim->mode);
+
+        if (!is_other(a, claim)) {
+            if (own->mode == JN_CLAIM_READ && claim->mode == JN_CLAIM_REREAD && claim->rank == own->rank &&
+                own->rank != JN_READER_RANKS) {
+                a->board->remove(a->board->context, claim);
+            }
+        } else if (is_change(own->mode) && uses && is_live(a, claim, &standing)) {
+            if (claim->mode != JN_CLAIM_MAPPED || standing.committed <= claim->label) {
+                relate(a, own, claim, standing.committed > claim->label);
+            }
+        } else if ((own->mode == JN_CLAIM_READ || is_open(own->mode)) && is_change(claim->mode) &&
+                   is_live(a, claim, &standing) && standing.committed <= claim->label) {
+            relate(a, claim, own, false);
+        }
+    }
+}
+
+static void wait_for_turn(attempt *a)
+{
+    bool is_listed = false;
+
+    if (only_peeks(a) || !has_bid(a)) {
+        return;
+    }
+    for (size_t i = 0; i < a->count; i++) {
+        const jn_claim *claim = &a->claims[i];
+
+        is_listed |= claim->is_wish && claim->part == a->own.part && claim->label == a->bid->wish.label;
+    }
+    a->bid->tried_at = a->now;
+    a->result->must_wait = succeeds(a, is_listed ? 0 : a->board->add(a->board->context, &a->bid->wish));
+}
+
+static void try_key(attempt *a, uint32_t held)
+{
+    const uint32_t bit = 1U << a->own.mode;
+
+    a->bid = find_bid(a->claimer, &a->own);
+    meet_all(a);
+    if (a->is_blocked && a->bid != NULL) {
+        a->bid->free_since = 0;
+    }
+    for (size_t i = 0; !a->is_blocked && a->failure == 0 && i < a->count; i++) {
+        if (is_ahead(a, &a->claims[i])) {
+            yield_to(a, &a->claims[i]);
+        }
+    }
+    if (!a->is_blocked && (held & bit) == 0 && a->failure == 0 &&
+        succeeds(a, a->board->add(a->board->context, &a->own))) {
+        meet_all(a);
+    }
+    if (a->failure != 0) {
+        return;
+    }
+    if (a->is_blocked) {
+        wait_for_turn(a);
+    } else {
+        settle(a);
+        (void)succeeds(a, jn_table_set(&a->claimer->held, a->own.key, 0, held | bit) ? 0 : ENOMEM);
+    }
+    if (a->bid != NULL) {
+        a->result->waited += a->now - jn_min(a->now, a->bid->wish.label);
+    }
+    if (a->bid != NULL && !a->is_blocked) {
+        end_bid(a->claimer, a->bid);
+    }
+}
+
+uint64_t jn_claim_key(const jn_board *board, const char *path, size_t length)
+{
+    return board->digest(path, length);
+}
+
+static jn_claim_mode mode_above(jn_claim_mode mode)
+{
+    if (mode == JN_CLAIM_MAPPED) {
+        return JN_CLAIM_OPEN;
+    }
+    return is_change(mode) ? JN_CLAIM_PATH : mode;
+}
+
+int jn_claim_path(jn_claimer *claimer, const char *path, jn_claim_mode mode, uint64_t now, jn_claim_result *result)
+{
+    *result = (jn_claim_result){0};
+    for (size_t length = 0; path[length] != '\0';) {
+        while (path[++length] != '/' && path[length] != '\0') {
+        }
+        const bool is_last = path[length] == '\0';
+        const jn_claim own = {.key = jn_claim_key(claimer->board, path, length),
+                              .label = claimer->label,
+                              .part = claimer->part,
+                              .rank =
+                                  is_last && mode == JN_CLAIM_READ ? claimer->rank % JN_READER_RANKS : JN_READER_RANKS,
+                              .mode = is_last ? mode : mode_above(mode)};
+        const uint32_t held = jn_table_get(&claimer->held, own.key, 0);
+
+        if ((held & (1U << JN_CLAIM_WRITE)) != 0) {
+            return 0;
+        }
+        /* Another part may have appended since the last read. */
+        if ((held & (1U << own.mode)) != 0 && !(is_last && mode == JN_CLAIM_READ)) {
+            continue;
+        }
+        attempt a = {
+            .claimer = claimer, .board = claimer->board, .path = path, .own = own, .now = now, .result = result};
+
+        try_key(&a, held);
+        if (a.failure != 0 || result->must_wait) {
+            return a.failure;
+        }
+    }
+    return 0;
+}
+
+int jn_claimer_undo(const jn_claimer *claimer, const jn_claim *claim, uint64_t snapshot, uint64_t expiry)
+{
+    const jn_board *board = claimer->board;
+    jn_claim again = *claim;
+
+    if (claim->part != claimer->part || claim->part == JN_SCRIPT || claim->is_wish ||
+        !(claim->mode == JN_CLAIM_REREAD ? claim->label < expiry
+                                         : claim->mode == JN_CLAIM_READ && claim->label >= snapshot)) {
+        return 0;
+    }
+    again.mode = JN_CLAIM_REREAD;
+    again.label = expiry;
+    const int failure = board->add(board->context, &again);
+
+    if (failure == 0 && claim->mode == JN_CLAIM_REREAD) {
+        board->remove(board->context, claim);
+    }
+    return failure;
+}
+
+void jn_claimer_begin(jn_claimer *claimer, uint64_t label)
+{
+    free(claimer->held.cells);
+    claimer->held = (jn_table){0};
+    claimer->label = label;
+}
+
+void jn_claimer_withdraw(jn_claimer *claimer, uint64_t before)
+{
+    for (size_t i = claimer->bid_count; i-- > 0;) {
+        if (claimer->bids[i].tried_at < before) {
+            end_bid(claimer, &claimer->bids[i]);
+        }
+    }
+}
+
+void jn_claimer_free(jn_claimer *claimer)
+{
+    jn_claimer_withdraw(claimer, UINT64_MAX);
+    jn_claimer_begin(claimer, 0);
+    free(claimer->bids);
+    claimer->bids = NULL;
+    claimer->bid_capacity = 0;
+}

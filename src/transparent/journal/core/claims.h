@@ -1,0 +1,115 @@
+/* The rules by which the parts of a job script, each with a journal of its own, share files. It is
+ * two-phase locking in which a committed snapshot unlocks (docs/internals/claims.md), as a pure
+ * core: the claims of all parts are reached through a board.
+ *
+ * Invariants, which tests/sim/claims checks:
+ *   - At most one part has changes of a path that it may still undo.
+ *   - No step reads such changes of another part.
+ *   - No part overwrites what another may still have to read again. */
+#ifndef CAIRN_JOURNAL_CORE_CLAIMS_H
+#define CAIRN_JOURNAL_CORE_CLAIMS_H
+
+#include "transparent/journal/core/sets.h"
+
+#define JN_SCRIPT       0                    /* its number as a part; a step has its own */
+#define JN_READER_RANKS 32                   /* ranks that are equal modulo this share their reads */
+#define JN_SECOND       UINT64_C(1000000000) /* times are nanoseconds since 1970 */
+
+typedef enum jn_claim_mode {
+    JN_CLAIM_PATH, /* the name must keep its node: a directory above a change, or an opened file */
+    JN_CLAIM_READ,
+    JN_CLAIM_APPEND,
+    JN_CLAIM_WRITE, /* any other change; that of a directory covers all below it */
+    /* A cut claims what the program has open. These three never wait. */
+    JN_CLAIM_OPEN,
+    JN_CLAIM_OPEN_READ,
+    JN_CLAIM_MAPPED,
+    JN_CLAIM_REREAD, /* a rollback has undone a step's read, which is yet to be repeated */
+    JN_CLAIM_MODES
+} jn_claim_mode;
+
+typedef struct jn_claim {
+    uint64_t key; /* jn_claim_key */
+    /* Any snapshot of the part with a higher number commits the claim. Of a wish: when it began to
+     * wait. Of JN_CLAIM_REREAD: when it expires. */
+    uint64_t label;
+    uint32_t part, rank; /* the rank is JN_READER_RANKS except for the read of a file itself */
+    jn_claim_mode mode;
+    bool is_wish; /* it holds nothing, and only keeps later claims from getting ahead */
+} jn_claim;
+
+typedef struct jn_standing {
+    uint64_t floor, committed; /* snapshots; 0: none */
+    bool has_ended, is_unsavable;
+} jn_standing;
+
+/* What a part must know when it rolls back. It holds for the snapshots up to a label. */
+typedef enum jn_note {
+    JN_NOTE_APPENDED, /* another part has appended to a file that is open in the snapshot */
+    JN_NOTE_CHANGED,  /* or has changed it otherwise */
+    JN_NOTE_GROWN,    /* another part has appended to what this step has read */
+    JN_NOTE_SEEN,     /* another part may have read what is undone now */
+    JN_NOTE_MIXED,    /* both have changed a mapped file, which neither can undo */
+    JN_NOTES
+} jn_note;
+
+/* Why a part has stopped waiting for another, whose results that may harm. */
+typedef enum jn_breach { JN_BREACH_UNSAVABLE, JN_BREACH_NOT_REREAD } jn_breach;
+
+/* The functions that return an int return 0 or an errno. */
+typedef struct jn_board {
+    void *context;
+    uint64_t (*digest)(const void *data, size_t bytes);
+    /* All claims with this key whose `add` has returned. They are valid until the next `list`. */
+    int (*list)(void *context, uint64_t key, const jn_claim **claims, size_t *count);
+    int (*add)(void *context, const jn_claim *claim); /* it may be there already */
+    void (*remove)(void *context, const jn_claim *claim);
+    int (*standing)(void *context, uint32_t part, jn_standing *standing);
+    int (*raise_floor)(void *context, uint32_t part, uint64_t snapshot);
+    /* Is repeated for as long as a snapshot of that part is needed. */
+    void (*ask)(void *context, uint32_t part);
+    int (*note)(void *context, const jn_claim *of, jn_note note, const char *path);
+    void (*breach)(void *context, uint32_t part, jn_breach breach, const char *path);
+} jn_board;
+
+/* A claim that waits. It keeps its place across the part's own snapshots. */
+typedef struct jn_bid {
+    jn_claim wish;
+    uint64_t tried_at;
+    uint64_t free_since; /* from when on only the wishes of others were in its way; 0: it is not so */
+    jn_table first_open; /* by part: 1 + the label with which it had the file open at first */
+} jn_bid;
+
+/* One rank's side. Set the first three, and call jn_claimer_begin. */
+typedef struct jn_claimer {
+    const jn_board *board;
+    uint32_t part, rank;
+
+    uint64_t label;
+    jn_table held; /* by key: a bit for each mode */
+    jn_bid *bids;
+    size_t bid_count, bid_capacity;
+} jn_claimer;
+
+typedef struct jn_claim_result {
+    bool must_wait;  /* try again later */
+    bool is_fresh;   /* another part may have changed the path a moment ago */
+    uint32_t holder; /* with `must_wait` */
+    uint64_t waited; /* so far, or before it was granted */
+} jn_claim_result;
+
+/* Of the first `length` bytes of an absolute path without symbolic links. */
+uint64_t jn_claim_key(const jn_board *board, const char *path, size_t length);
+
+/* After a cut or an undo. The claims so far stay on the board. */
+void jn_claimer_begin(jn_claimer *claimer, uint64_t label);
+/* Claims a path and the directories above it. Returns 0 or an errno. */
+int jn_claim_path(jn_claimer *claimer, const char *path, jn_claim_mode mode, uint64_t now, jn_claim_result *result);
+/* For each claim on the board, before a step rolls back to `snapshot`. Its reads since then are
+ * protected until they are repeated, or until `expiry`. Returns 0 or an errno. */
+int jn_claimer_undo(const jn_claimer *claimer, const jn_claim *claim, uint64_t snapshot, uint64_t expiry);
+/* Withdraws the wishes that were last tried before this time. */
+void jn_claimer_withdraw(jn_claimer *claimer, uint64_t before);
+void jn_claimer_free(jn_claimer *claimer);
+
+#endif

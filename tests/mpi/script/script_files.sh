@@ -1,0 +1,273 @@
+#!/bin/bash
+# Files that a job script and its steps share, while either side is killed or the run is stopped.
+# With an argument, only the cases whose names contain it are run.
+# timeout: 300
+# shellcheck disable=SC2016 # for the job scripts
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+
+gates=$room/gates
+only=${1-}
+wrapper=()
+
+# afresh WHAT <<EOF: the job script. `step FUNCTION ARG...` runs one of its functions as a step.
+# `gate NAME` waits until the test opens it, and shows that by the name of its process.
+afresh() {
+    what=$1
+    [[ $what == *"$only"* ]] || return 1
+    fresh
+    rm -rf "$gates" && mkdir "$gates"
+    : >"$room/all.err"
+    {
+        echo "gates=$gates"
+        cat <<'EOF'
+gate() { bash -c 'exec {never}<> <(:); until [ -e "$0" ]; do read -rt 0.05 -u $never; done; exit 0' "$gates/$1"; }
+step() { mpirun -n 1 bash -c "gates=$gates; $(declare -f); $*"; }
+EOF
+        cat
+    } | write_job
+}
+
+# start OPTION...: starts or resumes the run. Snapshots are taken only on demand.
+start() {
+    out=$room/out err=$room/all.err
+    "${as_user[@]}" "${wrapper[@]}" "$cairn" run --transparent --script --dir "$dir" --grace "$patience" \
+        --interval off "$@" -- "$job" >"$out" 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+    show=$err
+}
+
+reach() {
+    await "gate $1" waits_at "$1"
+}
+
+# The pattern must not find grep itself.
+waits_at() {
+    grep -qszx "$gates/[${1:0:1}]${1:1}" /proc/[0-9]*/cmdline
+}
+
+open_gates() {
+    (cd "$gates" && touch "$@")
+}
+
+# kill_part NUMBER: kills the script (0) or a step, and waits until it runs again.
+kill_part() {
+    local count
+    count=$(step_events "$1" computing)
+    if [ "$1" = 0 ]; then kill_program 0; else in_step "$1" kill_program 0; fi
+    await "part $1 again" has_step_events "$1" computing $((count + 1))
+}
+
+stop_run() {
+    kill -TERM "$pid"
+    finish
+    expect_code 85 "$what: the stop"
+}
+
+# expect_file NAME WORD...
+expect_file() {
+    [ "$(xargs <"$work/$1")" = "${*:2}" ] || fail "$what: $1 has '$(xargs <"$work/$1")' instead of '${*:2}'"
+}
+
+expect_end() {
+    finish
+    expect_code 0 "$what"
+    expect_none_left "$what"
+}
+
+expect_silence() {
+    [ ! -s "$err" ] || fail "$what: there are warnings"
+}
+
+# await_claim PART MODE: that part has such a claim, or waits for it if MODE is in upper case.
+await_claim() {
+    await "the claim $2 of part $1" compgen -G "$dir/steps/claims/*/*.$2.$1.*"
+}
+
+if afresh "open files: a step appends, renames, replaces and removes" <<'EOF'; then
+change() {
+    echo step >>appended
+    mv renamed renamed.1 && echo step >renamed
+    echo step >new && mv new replaced
+    rm removed made && rmdir empty
+    gate changed
+}
+exec 3>>appended 4>>renamed 5>>replaced 6>>removed
+mkdir empty && echo first | tee made /dev/fd/{3,4,5,6} >/dev/null
+step change
+for fd in 3 4 5 6; do echo second >&$fd; done
+mkdir empty && echo second >made
+gate written
+echo third >&3
+EOF
+    start
+    reach changed && kill_part 1 && reach changed && kill_part 0
+    open_gates changed && reach written && kill_part 0 && reach written
+    stop_run && start
+    open_gates written && expect_end
+    expect_file appended first step second third
+    expect_file renamed.1 first second
+    expect_file renamed step
+    expect_file replaced step
+    expect_file made second
+    [ ! -e "$work/removed" ] || fail "$what: the removed file is back"
+    expect_silence
+fi
+
+if afresh "foreign changes are still refused" <<'EOF'; then
+change() { echo step >>shared; gate changed; }
+exec 3>>shared 4>>own
+step change
+gate later
+echo script >&3
+EOF
+    start
+    reach changed && kill_job
+    echo user >>"$work/own"
+    start && finish
+    expect_code 66 "$what: beside a step's change"
+    expect_text "$err" 'own has another size' "$what"
+    : >"$work/own" && start
+    open_gates changed && reach later && stop_run
+    echo user >>"$work/shared"
+    start && finish
+    expect_code 66 "$what: after a step's change"
+    expect_text "$err" 'shared has another size' "$what"
+fi
+
+turns() {
+    afresh "$1" <<'EOF' || return 0
+add() {
+    for i in 1 2; do gate $1$i; echo $1$i >>results; done
+    gate $1
+}
+step add a &
+gate second
+step add b &
+gate script
+echo script >>results
+gate end
+wait
+EOF
+    start
+    reach a1 && open_gates second && reach b1
+    open_gates a1 && reach a2
+    open_gates b1 && reach b2
+    in_step 1 has_snapshot_above 0 || fail "$what: the first step has taken no snapshot"
+    kill_part 1 && kill_part 2 && reach b2
+    open_gates a2 && reach a && open_gates script && reach end
+    kill_job && start
+    open_gates b2 && reach b && stop_run && start
+    open_gates a b end && expect_end
+    expect_file results a1 b1 a2 script b2
+    expect_silence
+}
+turns "steps and script append to one file"
+
+# Each holds a file that the other one waits for, so both are saved within a waiting call.
+crosswise() {
+    afresh "$1" <<'EOF' || return 0
+cross() { echo $1 >>$1; gate $1; echo $1 >>$2; gate end$1; }
+step cross a b &
+step cross b a &
+wait
+EOF
+    start
+    reach a && reach b && open_gates a b && reach enda && reach endb
+    kill_part 1 && kill_part 2
+    open_gates enda endb && expect_end
+    expect_file a a b
+    expect_file b b a
+}
+crosswise "steps wait for each other"
+wrapper=("$(reachable "$tools/plain_no_listener")")
+crosswise "steps wait for each other, with ptrace"
+wrapper=()
+
+if afresh "the script overwrites a step's input" <<'EOF'; then
+compute() { gate before$1; read -r value <input; gate after$1; echo $value >out.$1; }
+echo one >input
+step compute 1 &
+gate next
+echo two >input
+step compute 2
+wait
+EOF
+    start
+    open_gates before1 && reach after1
+    rm "$gates/before1" && kill_part 1 && reach before1
+    open_gates next && await_claim 0 W
+    "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
+    open_gates before1 && reach before2 && kill_part 1
+    open_gates after1 before2 after2 && expect_end
+    expect_file out.1 one
+    expect_file out.2 two
+    expect_silence
+fi
+
+if afresh "a step consumes what another has made" <<'EOF'; then
+produce() { gate start; mkdir box && echo $(date +%s%N) >box/value; gate made; }
+consume() { gate consume; cp box/value copy; gate consumed; }
+step produce &
+gate second
+step consume
+wait
+EOF
+    start
+    open_gates start && reach made && open_gates second consume && reach consumed
+    kill_part 1
+    open_gates made consumed && expect_end
+    cmp -s "$work/box/value" "$work/copy" || fail "$what: the copy is of a value that was undone"
+fi
+
+if afresh "the script watches a step's log" <<'EOF'; then
+work() { echo one >log; gate one; echo two >>log; gate two; }
+step work &
+until grep -qs one log; do sleep 0.05; done
+exec 3<log
+gate watching
+until grep -q two log; do sleep 0.05; done
+gate watched
+wait
+cat <&3 >seen
+EOF
+    start
+    reach one && reach watching && take_snapshot && open_gates watching one && reach watched
+    kill_part 0
+    ! in_step 1 has_snapshot_above 0 || fail "$what: the step had to take a snapshot"
+    expect_silence
+    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null && open_gates two watched && expect_end
+    expect_file seen one two
+fi
+
+if afresh "a rollback of what the script has read is reported" <<'EOF'; then
+work() { echo one >log; gate one; }
+step work &
+until grep -qs one log; do sleep 0.05; done
+gate read
+wait
+EOF
+    start
+    reach one && reach read && kill_part 1
+    open_gates one read && expect_end
+    expect_text "$err" 'step 1 repeats its last changes of .*/log' "$what"
+fi
+
+if afresh "a holder that cannot be saved" <<'EOF'; then
+hold() { exec 3</proc/1/stat; echo step >>results; gate held; }
+step hold &
+gate append
+echo script >>results
+gate appended
+wait
+EOF
+    start
+    reach held && open_gates append && reach appended
+    await_text "$err" 'the job script uses .*/results after step 1, which cannot be saved'
+    in_step 1 kill_program 0 && finish
+    expect_code 66 "$what"
+    expect_file results step script
+fi
+
+report
