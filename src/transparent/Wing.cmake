@@ -65,6 +65,11 @@ target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_standin cairn-standin)
 
+add_executable(cairn_task transparent/task/main.c)
+target_link_libraries(cairn_task PRIVATE cairn_serial)
+target_link_options(cairn_task PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_task cairn-task)
+
 add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)

@@ -36,7 +36,7 @@ export CAIRN_RUN_OPTIONS="--interval 0.5"
 
 topics=("$@")
 # Those that need the cluster for themselves are the last.
-[ $# -gt 0 ] || topics=(sbatch life scripts set_down array same_dir export check batch unchanged
+[ $# -gt 0 ] || topics=(sbatch life scripts set_down array same_dir export check batch unchanged launchers
     local killed stopped alone cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null

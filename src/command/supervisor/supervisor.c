@@ -81,19 +81,21 @@ static int examine(supervisor *s)
     }
     /* Images need nothing of the program's file, which may have been replaced or removed. */
     const bool resumes_images = options->transparent && cairn_transparent_resumes(options);
+    /* Only the container has the program, or the translation of a step has examined its programs. */
+    const bool is_elsewhere = options->container != NULL || options->layout != NULL;
     if (resumes_images) {
         s->program.name = options->job[0];
         s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
         (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
         cairn_companion_recall(&s->program, options);
-    } else if (options->container != NULL) { /* only the container has the program */
+    } else if (is_elsewhere) {
         s->program.name = options->job[0];
         s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
         (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
     } else if (!cairn_program_find(&s->program, options, &s->console)) {
         return CAIRN_EXIT_USAGE;
     }
-    if (!resumes_images && options->container == NULL &&
+    if (!resumes_images && !is_elsewhere &&
         (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
                               : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);

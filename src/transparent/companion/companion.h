@@ -7,6 +7,8 @@
  *   fence.c      the tree of this rank's previous companion is gone
  *   obstacles.c  reporting what keeps snapshots from being taken
  *   script.c     the start and the end of a job script
+ *   cores.c      a replacement takes the cores of the lost rank
+ *   task.c       in a step: what the script's launcher would have given this rank
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   hold.c       when the program resumes after its cut
@@ -15,7 +17,6 @@
  *   stacks.c     the reply to `cairn status --stacks`
  *   look.c       looking for obstacles between snapshots
  *   serve.c      the event loop, and the notes that companions exchange
- *   cores.c      a replacement takes the cores of the lost rank
  *   main.c */
 #ifndef CAIRN_COMPANION_COMPANION_H
 #define CAIRN_COMPANION_COMPANION_H

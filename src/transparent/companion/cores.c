@@ -15,12 +15,12 @@ typedef struct binding {
     cpu_set_t cores;
 } binding;
 
-static void bind_threads(const cpu_set_t *cores)
+void cores_bind(const cpu_set_t *cores, size_t bytes)
 {
     cairn_dir threads = cairn_proc_threads(getpid());
 
     for (pid_t id; (id = cairn_proc_next(&threads)) > 0;) {
-        (void)sched_setaffinity(id, sizeof *cores, cores);
+        (void)sched_setaffinity(id, bytes, cores);
     }
     cairn_dir_close(&threads);
 }
@@ -40,7 +40,7 @@ void cores_take_over(const companion *c)
     }
     if (c->is_replacement && cairn_pread_all(fd, &lost, sizeof lost, 0) == (ssize_t)sizeof lost &&
         lost.place == own.place) {
-        bind_threads(&lost.cores);
+        cores_bind(&lost.cores, sizeof lost.cores);
     } else if (sched_getaffinity(0, sizeof own.cores, &own.cores) == 0) {
         (void)cairn_write_all(fd, &own, sizeof own);
     }

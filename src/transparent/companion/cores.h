@@ -5,6 +5,10 @@
 
 #include "transparent/companion/companion.h"
 
+#include <sched.h>
+
+/* Binds all threads of the companion. */
+void cores_bind(const cpu_set_t *cores, size_t bytes);
 /* Call it before the program is started or restored, which inherits the cores. A failure only costs
  * speed, and is not reported. */
 void cores_take_over(const companion *c);

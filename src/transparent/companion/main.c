@@ -9,6 +9,7 @@
 #include "foundation/rundir/paths.h"
 #include "rank/membership/stacks.h"
 #include "transparent/companion/cores.h"
+#include "transparent/companion/task.h"
 #include "transparent/image/host/files.h"
 
 #include <errno.h>
@@ -295,7 +296,7 @@ int main(int argc, char **argv)
         (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
     }
     cores_take_over(c);
-    if (open_parts(c, &error) != CAIRN_OK) {
+    if (task_adopt(c, &error) != CAIRN_OK || open_parts(c, &error) != CAIRN_OK) {
         fail(c, &error);
     }
     return leave(c, run(c));

@@ -9,6 +9,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/companion/script.h"
+#include "transparent/companion/task.h"
 
 #include <math.h>
 #include <signal.h>
@@ -326,16 +327,21 @@ static program_state judge(companion *c)
         (report.phase == CAIRN_RELAY_DIED && has_missed_process(own, exit_status, &signal))) {
         return killed(own, signal);
     }
+    if ((!own->has_exited || lingers) && task_is_overdue(c, &own->failure)) {
+        return PROGRAM_FAILED;
+    }
     if (!own->has_exited || lingers) {
         return lingers ? PROGRAM_LINGERS : PROGRAM_RUNS;
     }
     if (exit_status < 0 || may_have_obeyed(c)) {
         return killed(own, exit_status < 0 ? WTERMSIG(wait_status) : SIGTERM);
     }
-    if (exit_status > 0) {
+    const bool is_outside_mpi = report.phase == CAIRN_RELAY_NO_MPI || report.phase == CAIRN_RELAY_FINALIZED;
+
+    if (!(is_outside_mpi && task_ends_alone(c, exit_status)) && exit_status > 0) {
         return failed(c, exit_status, "ended with exit status", &exit_status);
     }
-    if (report.phase != CAIRN_RELAY_NO_MPI && report.phase != CAIRN_RELAY_FINALIZED) {
+    if (!is_outside_mpi) {
         return failed(c, CAIRN_EXIT_FAILURE, "exited without calling MPI_Finalize", NULL);
     }
     return report.phase == CAIRN_RELAY_NO_MPI ? PROGRAM_DONE_WITHOUT_MPI : PROGRAM_DONE;

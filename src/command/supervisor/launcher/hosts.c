@@ -34,6 +34,17 @@ void cairn_hosts_mark_lost(cairn_hosts *hosts, const char *name)
     }
 }
 
+bool cairn_hostfile_parse_line(const char *line, char name[CAIRN_HOSTFILE_NAME_BYTES], uint32_t *slots)
+{
+    const char *const start = line + strspn(line, SEPARATORS);
+    const char *count = strstr(line, "slots");
+
+    (void)snprintf(name, CAIRN_HOSTFILE_NAME_BYTES, "%.*s", (int)strcspn(start, SEPARATORS), start);
+    count = count == NULL ? NULL : strchr(count, '=');
+    *slots = count == NULL ? *slots : (uint32_t)cairn_leading_u64(count + 1, 0);
+    return name[0] != '\0' && name[0] != '#';
+}
+
 /* Places ranks on the hosts of the hostfile that are not lost, and copies their lines to `copy`
  * unless that is NULL. A host without "slots=" has one slot. */
 static void read_hostfile(const cairn_hosts *hosts, cairn_placement *placement, FILE *copy)
@@ -42,16 +53,13 @@ static void read_hostfile(const cairn_hosts *hosts, cairn_placement *placement, 
     char line[1024];
 
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        const char *const start = line + strspn(line, SEPARATORS);
-        char name[256];
+        char name[CAIRN_HOSTFILE_NAME_BYTES];
+        uint32_t slots = 1;
 
-        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, SEPARATORS), start);
-        if (name[0] == '\0' || name[0] == '#' || cairn_hosts_is_lost(hosts, name)) {
+        if (!cairn_hostfile_parse_line(line, name, &slots) || cairn_hosts_is_lost(hosts, name)) {
             continue;
         }
-        const char *slots = strstr(line, "slots");
-        slots = slots == NULL ? NULL : strchr(slots, '=');
-        placement->slots += slots == NULL ? 1 : (uint32_t)cairn_leading_u64(slots + 1, 0);
+        placement->slots += slots;
         (void)cairn_nodelist_add(&placement->hosts, name);
         if (copy != NULL) {
             (void)fputs(line, copy);
@@ -132,7 +140,7 @@ static bool resolves_to_this_host(const char *name)
     return is_found;
 }
 
-static bool is_this_host(const char *name)
+bool cairn_is_this_host(const char *name)
 {
     char own[CAIRN_HOST_NAME_BYTES];
 
@@ -160,7 +168,7 @@ const char *cairn_placement_daemon_host(const cairn_placement *placement, uint32
         }
     }
     for (uint32_t i = 0; i < hosts->count; i++) {
-        if (!is_repeated(hosts, i) && !is_this_host(without_user(hosts->names[i])) && ++number == daemon) {
+        if (!is_repeated(hosts, i) && !cairn_is_this_host(without_user(hosts->names[i])) && ++number == daemon) {
             return hosts->names[i];
         }
     }

@@ -28,6 +28,12 @@ void cairn_hosts_place(const cairn_hosts *hosts, const char *dir, uint32_t cores
  * hosts follow in the order of the hostfile. Like mpirun, this resolves the names. */
 const char *cairn_placement_daemon_host(const cairn_placement *placement, uint32_t daemon);
 
+/* Returns whether a line of a hostfile names a host. *slots stays unless the line has a number. */
+#define CAIRN_HOSTFILE_NAME_BYTES 256
+bool cairn_hostfile_parse_line(const char *line, char name[CAIRN_HOSTFILE_NAME_BYTES], uint32_t *slots);
+/* By its name, or by an address to which that resolves. */
+bool cairn_is_this_host(const char *name);
+
 /* Whether this process runs in a job of Slurm, PBS, LSF or Grid Engine. */
 bool cairn_in_batch_job(void);
 /* CAIRN_E_INVALID: the file cannot be read or names no host. */

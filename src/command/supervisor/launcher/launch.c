@@ -1,5 +1,6 @@
 #include "command/supervisor/launcher/launch.h"
 
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -30,7 +31,8 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
         cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
     }
     cairn_command_add(command, CAIRN_ARGV(plan->program->path));
-    if (!options->script) { /* its arguments are in CONFIG_SCRIPT_COMMAND */
+    /* A script's arguments are in CONFIG_SCRIPT_COMMAND, and a step's in its table of tasks. */
+    if (!options->script && options->layout == NULL) {
         cairn_command_add(command, plan->arguments);
     }
 }
@@ -166,6 +168,12 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
                              .err = -1,
                              .scratch = CAIRN_SCRATCH_NONE};
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
+        return status;
+    }
+    status = plan->options->script           ? cairn_layout_record_allocation(plan->options, error)
+             : plan->options->layout != NULL ? cairn_layout_prepare(plan, console, error)
+                                             : CAIRN_OK;
+    if (status != CAIRN_OK) {
         return status;
     }
     if (plan->options->transparent) {

@@ -2,12 +2,13 @@
  * environment, takes precedence over what is chosen here. */
 #include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/launcher/inspect.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/openmpi.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -128,7 +129,8 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
 
     traits->is_local = options->hostfile == NULL && !cairn_in_batch_job() && !has_other_hosts;
     /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
-    traits->follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job());
+    traits->follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job()) &&
+                               (options->layout == NULL || options->layout->is_in_order);
     traits->has_anchor =
         options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
     /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
@@ -220,6 +222,31 @@ static void add_binding(const builder *b)
     if (policy != NULL) {
         add_default(b, b->openmpi->binding_policy, CAIRN_ARGV("--bind-to", policy));
     }
+}
+
+static void add_placement(const builder *b)
+{
+    const cairn_launch_plan *const plan = b->plan;
+
+    if (plan->placement.hostfile[0] != '\0') {
+        cairn_command_add(b->command, CAIRN_ARGV("--hostfile", plan->placement.hostfile));
+    }
+    if ((plan->options->in_place || cairn_plan_ranks(plan) > plan->placement.slots) && !user_sets(b, "oversubscribe")) {
+        add_default(b, b->openmpi->oversubscribe[0], b->openmpi->oversubscribe);
+    }
+    add_binding(b);
+}
+
+/* The ranks of a step have their hosts already, and bind themselves. */
+static void add_layout(const builder *b)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, b->plan->options->dir, RUNDIR_HOSTS_BY_RANK, NULL);
+    cairn_command_add(b->command, b->plan->traits->is_local
+                                      ? b->openmpi->oversubscribe
+                                      : CAIRN_ARGV("--hostfile", path, "--map-by", "seq:OVERSUBSCRIBE"));
+    cairn_command_add(b->command, CAIRN_ARGV("--bind-to", "none"));
 }
 
 static bool has_devices(const char *path)
@@ -329,20 +356,13 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     }
     cairn_command_add(command, CAIRN_ARGV("-n"));
     cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
-    if (plan->placement.hostfile[0] != '\0') {
-        cairn_command_add(command, CAIRN_ARGV("--hostfile", plan->placement.hostfile));
-    }
-    if ((plan->options->in_place || cairn_plan_ranks(plan) > plan->placement.slots) &&
-        !user_sets(&b, "oversubscribe")) {
-        add_default(&b, openmpi->oversubscribe[0], openmpi->oversubscribe);
-    }
+    (plan->options->layout != NULL ? add_layout : add_placement)(&b);
     add_default(&b, openmpi->raw_output[0], openmpi->raw_output);
     /* The ranks of a failed job have nothing to clean up, but get 2 s for it by default. */
     add_launcher_parameter(&b, openmpi->kill_timeout, "0");
     if (cairn_run_tolerates_failures(plan->options)) {
         add_failure_tolerance(&b);
     }
-    add_binding(&b);
     if (plan->program->preload_list != NULL) { /* -x sets a variable for the ranks, and not for mpirun */
         cairn_command_add(command, CAIRN_ARGV("-x"));
         cairn_strings_add(&command->arguments, "LD_PRELOAD=%s", plan->program->preload_list);

@@ -1,5 +1,6 @@
 #include "command/supervisor/launcher/slurm.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -64,6 +65,27 @@ cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation,
         fprintf(file, "%s slots=%u\n", allocation->nodes.names[i], allocation->tasks[i]);
     }
     return fclose(file) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be written");
+}
+
+bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t slots)
+{
+    char line[1024];
+    char name[CAIRN_HOSTFILE_NAME_BYTES];
+
+    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
+        uint32_t own = slots;
+
+        (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(text, "\n"), text);
+        if (!cairn_hostfile_parse_line(line, name, &own)) {
+            continue;
+        }
+        if (!CAIRN_RESIZE(allocation->tasks, allocation->nodes.count + 1) ||
+            !cairn_nodelist_add(&allocation->nodes, name)) {
+            return false;
+        }
+        allocation->tasks[allocation->nodes.count - 1] = own;
+    }
+    return true;
 }
 
 bool cairn_slurm_was_requeued(void)

@@ -19,6 +19,9 @@ typedef struct cairn_allocation {
 cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *error);
 void cairn_allocation_free(cairn_allocation *allocation);
 cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation, const char *path, cairn_error *error);
+/* The reverse, into an empty allocation. A line without "slots=" has `slots`. Returns false without
+ * memory. */
+bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t slots);
 /* Asks Slurm which nodes have left the allocation or do not respond, and marks them as lost.
  * Returns whether any of them is new. */
 bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts *hosts, cairn_console *console);

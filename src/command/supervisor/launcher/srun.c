@@ -2,6 +2,7 @@
 #include "command/supervisor/launcher/launcher.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/rundir/paths.h"
 
 static cairn_status check(const cairn_run_options *options, cairn_error *error)
 {
@@ -75,6 +76,16 @@ static void add_hosts(const cairn_nodelist *hosts, cairn_command *command)
     free(names.data);
 }
 
+/* The ranks of a step have their hosts already, and bind themselves. */
+static void add_layout(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, plan->options->dir, RUNDIR_HOSTS_BY_RANK, NULL);
+    cairn_command_setenv(command, "SLURM_HOSTFILE", "%s", path);
+    cairn_command_add(command, CAIRN_ARGV("--distribution=arbitrary", "--overcommit", "--cpu-bind=none"));
+}
+
 static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
     (void)scratch;
@@ -87,8 +98,13 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     } else {
         cairn_command_add(command, CAIRN_ARGV("--export=ALL"));
     }
-    cairn_command_add(command, CAIRN_ARGV("--kill-on-bad-exit=1", "--distribution=block", "--ntasks"));
+    cairn_command_add(command, CAIRN_ARGV("--kill-on-bad-exit=1", "--ntasks"));
     cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
+    if (plan->options->layout != NULL) {
+        add_layout(plan, command);
+        return;
+    }
+    cairn_command_add(command, CAIRN_ARGV("--distribution=block"));
     add_hosts(&plan->placement.hosts, command);
     if (cairn_plan_ranks(plan) > plan->placement.slots) {
         cairn_command_add(command, CAIRN_ARGV("--overcommit"));

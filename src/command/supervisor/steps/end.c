@@ -1,5 +1,8 @@
 #include "command/supervisor/steps/end.h"
 
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/files.h"
 #include "protocols/snapshot/store/store.h"
@@ -71,11 +74,37 @@ void cairn_step_report(const cairn_run *run, const char *failure)
     cairn_console_write_err(run->console, line, strlen(line));
 }
 
+/* srun exits with the highest status of its tasks, which may have failed one by one. */
+static int add_failed_tasks(const cairn_run *run, int result)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[NAME_BYTES];
+    uint64_t *tasks = NULL;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(path, run->options->dir, RUNDIR_TASKS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_TASK_STATUS, &tasks, &count, NULL);
+    while (count-- > 0) {
+        (void)cairn_rundir_numbered(path, run->options->dir, RUNDIR_TASK_STATUS, tasks[count], NULL);
+        const int status = cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_u64(text, 1) : 1;
+
+        if (status != 0) {
+            (void)snprintf(text, sizeof text, "task %llu ended with exit status %d", (unsigned long long)tasks[count],
+                           status);
+            cairn_step_report(run, text);
+        }
+        result = status > result ? status : result;
+    }
+    free(tasks);
+    return result;
+}
+
 int cairn_step_end(cairn_run *run, int result)
 {
     const char *const step = run->options->dir;
     cairn_error error;
 
+    result = add_failed_tasks(run, result);
     if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
         cairn_console_print(run->console, "its end cannot be recorded: %s", error.text);
         return CAIRN_EXIT_CANNOT_WRITE;

@@ -1,57 +1,406 @@
-#include "command/supervisor/translation/translation.h"
+#include "command/supervisor/translation/parts.h"
 
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/companion.h"
+#include "command/supervisor/steps/child.h"
+#include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
-#include "foundation/os/cpu/cores.h"
+#include "foundation/rundir/paths.h"
 
+#include <errno.h>
+#include <math.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-struct cairn_translation {
-    cairn_allocation allocation;
-};
+#define CONTINUE            CAIRN_TRANSLATED
+#define BACKOFF_SECONDS_MAX 30.0
+#define REASON_BYTES        300
+
+/* ---------------------------------------------------------------- endings */
+
+/* A refusal is the script's to see. Any other failure stops the run. */
+static int fail(const cairn_translation *t, const cairn_run_options *options, const cairn_error *error)
+{
+    if (error->status == CAIRN_E_INVALID) {
+        (void)dprintf(STDERR_FILENO, "cairn: %s: %s\n", cairn_path_base(t->request->arguments.items[0]), error->text);
+        return CAIRN_EXIT_USAGE;
+    }
+    (void)dprintf(CAIRN_STEP_NOTICES, "cairn: step %u: %s\n", options->step, error->text);
+    return error->status == CAIRN_E_STATE ? CAIRN_EXIT_GAVE_UP : CAIRN_EXIT_CANNOT_WRITE;
+}
+
+/* The beginning of what the launcher has complained of, as one line. */
+static const char *reason_of(const cairn_launcher_survey *survey, char text[REASON_BYTES])
+{
+    const cairn_pack *const errors = &survey->printed[1];
+    size_t length = 0;
+
+    for (size_t i = 0; i < errors->bytes && length + 1 < REASON_BYTES; i++) {
+        const char c = errors->data[i] <= ' ' ? ' ' : (char)errors->data[i];
+
+        if (length > 0 ? c != text[length - 1] || (c != ' ' && c != '-') : c != ' ' && c != '-') {
+            text[length++] = c;
+        }
+    }
+    text[length] = '\0';
+    return text;
+}
+
+static int pass_on_result(const cairn_translation *t)
+{
+    const int status = t->survey.status;
+
+    cairn_survey_print(&t->survey);
+    return status == CAIRN_EXIT_STOPPED || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE
+               ? CAIRN_EXIT_FAILURE
+               : status;
+}
+
+/* ---------------------------------------------------------------- surveys */
+
+static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32_t itself)
+{
+    cairn_command command = {0};
+    cairn_survey_outcome outcome = SURVEY_DISTURBED;
+    cairn_error error;
+
+    t->is_relaxed = is_relaxed;
+    cairn_status status = cairn_survey_begin(&t->survey, t->step, &error);
+
+    if (t->call.informs) {
+        translation_environment(t, &command);
+        cairn_command_add(&command, (const char *const *)t->request->arguments.items);
+    } else if (status == CAIRN_OK) {
+        status = translation_command(t, itself, &command, &error);
+    }
+    if (status == CAIRN_OK) {
+        outcome = cairn_survey_run(&t->survey, t->request, &command, t->call.dialect->is_slurm && !t->call.informs);
+    } else {
+        cairn_pack_printf(&t->survey.printed[1], "%s\n", error.text);
+    }
+    cairn_command_free(&command);
+    return outcome == SURVEY_DONE && t->survey.count == 0 ? SURVEY_REFUSED : outcome;
+}
+
+static void count_tasks(const cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
+                        cairn_task_field field, uint32_t *counts)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t program = 0;
+
+        (void)cairn_parse_u32(cairn_task_get(&tasks[i], field), 0, t->call.program_count - 1, &program);
+        counts[program]++;
+    }
+}
+
+/* Sets t->counts, and returns their sum; 0 if one of them is unknown. */
+static uint32_t expect_counts(cairn_translation *t)
+{
+    uint32_t total = 0;
+    bool is_known = true;
+
+    memset(t->counts, 0, 2 * (size_t)t->call.program_count * sizeof *t->counts);
+    count_tasks(t, t->stored, t->stored_count, TASK_PART, t->counts);
+    for (uint32_t i = 0; i < t->call.program_count; i++) {
+        t->counts[i] = t->stored_count > 0 ? t->counts[i] : translation_count(t, i);
+        is_known = is_known && t->counts[i] > 0;
+        total += t->counts[i];
+    }
+    return is_known ? total : 0;
+}
+
+/* After a survey of the hosts that are left. If the number of ranks follows from their hardware, the
+ * lost hosts are taken to have been like them. */
+static bool has_expected_counts(cairn_translation *t)
+{
+    const cairn_present *const present = &t->present;
+    uint32_t *const found = t->counts + t->call.program_count;
+
+    count_tasks(t, t->survey.tasks, t->survey.count, TASK_PROGRAM, found);
+    for (uint32_t i = 0; i < t->call.program_count; i++) {
+        if (t->counts[i] == 0) {
+            t->counts[i] = present->hosts.count > 0
+                               ? (uint32_t)((uint64_t)found[i] * present->whole.nodes.count / present->hosts.count)
+                               : found[i];
+        }
+    }
+    return memcmp(found, t->counts, t->call.program_count * sizeof *found) == 0;
+}
+
+static bool names_lost_host(const cairn_translation *t)
+{
+    cairn_strings named = {0};
+    bool is_found = false;
+
+    for (uint32_t i = 0; i < t->call.program_count; i++) {
+        (void)translation_named_hosts(t, i, &named);
+    }
+    for (size_t i = 0; i < named.count; i++) {
+        is_found = is_found || cairn_strings_find(&t->present.lost, cairn_present_host(&t->present, named.items[i]));
+    }
+    cairn_strings_free(&named);
+    return is_found;
+}
+
+/* The request is tried as it is. If it no longer fits, the step gets its ranks without its placement. */
+static cairn_survey_outcome survey_to_fit(cairn_translation *t)
+{
+    const cairn_present *const present = &t->present;
+    const bool has_lost = present->lost.count > 0;
+    const uint32_t total = expect_counts(t);
+    char reason[REASON_BYTES] = "it needs a host that is lost";
+
+    /* srun might wait for the lost host's cores. */
+    if (!has_lost || total == 0 || !(names_lost_host(t) || (t->call.dialect->is_slurm && total > present->slots))) {
+        const cairn_survey_outcome outcome = survey(t, false, TRANSLATION_NO_PROGRAM);
+
+        if (outcome == SURVEY_DONE && (!(has_lost || t->stored_count > 0) || has_expected_counts(t))) {
+            return outcome;
+        }
+        if (outcome == SURVEY_DONE) {
+            (void)snprintf(reason, sizeof reason, "it would now have %u ranks", t->survey.count);
+        } else if (outcome != SURVEY_REFUSED || (t->stored_count == 0 && !cairn_present_is_smaller(present))) {
+            return outcome;
+        } else if (total == 0) {
+            return has_lost ? SURVEY_DISTURBED : outcome;
+        } else {
+            (void)reason_of(&t->survey, reason);
+        }
+    }
+    const cairn_survey_outcome outcome = survey(t, true, TRANSLATION_NO_PROGRAM);
+
+    if (outcome == SURVEY_DONE) {
+        cairn_strings_add(&t->layout.notes,
+                          "placement relaxed: the options for hosts, mapping and binding are ignored, and the %u "
+                          "ranks may share cores. As the step was requested, %s",
+                          t->survey.count, reason);
+    }
+    return outcome;
+}
+
+/* A failure of the cluster is no result of the step. Without an allocation, a host that cannot be
+ * reached is the request's own fault. */
+static cairn_survey_outcome survey_until_done(cairn_translation *t, uint32_t restarts)
+{
+    const bool has_hosts = t->present.whole.nodes.count > 0;
+    double backoff = 0;
+
+    (void)cairn_present_find_lost(&t->present, t->dir, true);
+    for (uint32_t attempt = 0;; attempt++) {
+        const cairn_survey_outcome outcome = survey_to_fit(t);
+
+        if (outcome == SURVEY_DONE || outcome == SURVEY_STOPPED) {
+            return outcome;
+        }
+        if (cairn_present_find_lost(&t->present, t->dir, true)) {
+            continue;
+        }
+        if (outcome == SURVEY_REFUSED || (!has_hosts && t->survey.status > 0 && !cairn_survey_was_cut(&t->survey))) {
+            return SURVEY_REFUSED;
+        }
+        backoff = fmin(fmax(2 * backoff, 1), BACKOFF_SECONDS_MAX);
+        if (attempt >= restarts || !cairn_survey_pause(t->step, backoff)) {
+            return attempt >= restarts ? SURVEY_DISTURBED : SURVEY_STOPPED;
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the programs */
+
+/* mpirun starts nothing if a program is missing, and has its own words and status for that. A task
+ * of srun finds it out by itself. */
+static uint32_t find_missing(const cairn_translation *t)
+{
+    for (uint32_t i = 0; !t->call.dialect->is_slurm && i < t->survey.count; i++) {
+        if (cairn_task_get(&t->survey.tasks[i], TASK_FOUND) == NULL) {
+            return (uint32_t)cairn_leading_u64(cairn_task_get(&t->survey.tasks[i], TASK_PROGRAM), 0);
+        }
+    }
+    return TRANSLATION_NO_PROGRAM;
+}
+
+/* The supervisor knows of one program only, so its checks are made here. Their warnings
+ * are for the user. */
+static cairn_status check_programs(const cairn_translation *t, const cairn_run_options *options, cairn_error *error)
+{
+    cairn_console console = {.out = -1, .err = CAIRN_STEP_NOTICES};
+    cairn_run_options own = *options;
+    cairn_program program = {0};
+    cairn_status status = cairn_companion_find(program.companion, error);
+
+    for (uint32_t i = 0; status == CAIRN_OK && i < t->survey.count; i++) {
+        const cairn_step_task *const task = &t->survey.tasks[i];
+        const bool is_resolved = t->call.configuration == NULL && cairn_task_get(task, TASK_FOUND) != NULL;
+        const char *const path = cairn_task_get(task, is_resolved ? TASK_FOUND : TASK_ARGUMENT);
+        cairn_strings words = {0};
+
+        if (strcmp(path, program.path) != 0) {
+            cairn_task_list(task, TASK_ARGUMENT, &words);
+            (void)cairn_path_format(program.path, NULL, "%s", path);
+            program.name = cairn_task_get(task, TASK_ARGUMENT);
+            own.job = (const char *const *)words.items;
+            status = words.has_failed ? CAIRN_OK : cairn_companion_choose(&program, &own, &console, error);
+        }
+        cairn_strings_free(&words);
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- the translation */
+
+static cairn_status read_stored(cairn_translation *t, const char *table, cairn_error *error)
+{
+    cairn_step_task first = {0};
+    uint32_t count = 0;
+    cairn_status status = cairn_task_read(table, 0, &first, &count, error);
+
+    cairn_strings_free(&first);
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+    }
+    if ((t->stored = calloc(count, sizeof *t->stored)) == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for %u tasks", count);
+    }
+    t->stored_count = count;
+    for (uint32_t i = 0; i < count && status == CAIRN_OK; i++) {
+        status = cairn_task_read(table, i, &t->stored[i], NULL, error);
+    }
+    return status;
+}
+
+static cairn_status open_parts(cairn_translation *t, const cairn_run_options *options, const char *table,
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_step_locate(t->step, t->dir, &(uint64_t){0}) || cairn_companion_find(path, error) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_IO, "%s is no step, or Cairn's tools are gone", t->step);
+    }
+    (void)cairn_path_join(t->tool, cairn_path_parent(path, path), CAIRN_TASK_TOOL);
+    if (mkdir(cairn_path_parent(path, table), 0700) != 0 && errno != EEXIST) { /* environments are private */
+        return cairn_fail_errno(error, errno, path, "cannot be created");
+    }
+    cairn_status status = read_stored(t, table, error);
+
+    /* The script may have removed the directory of a step that has begun. */
+    if (status == CAIRN_OK && chdir(t->request->workdir) != 0 && t->stored_count == 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", t->request->workdir, strerror(errno));
+    }
+    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->step, error) : status;
+    if (status == CAIRN_OK && (t->counts = calloc(2 * (size_t)t->call.program_count, sizeof *t->counts)) == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
+    }
+    if (status == CAIRN_OK &&
+        cairn_present_open(&t->present, t->dir, options->hostfile, &t->request->environment, error) != CAIRN_OK) {
+        error->status = CAIRN_E_STATE;
+        return error->status;
+    }
+    return status;
+}
+
+/* Outside an allocation, srun would submit a job of its own. */
+static cairn_status check_allocation(const cairn_translation *t, cairn_error *error)
+{
+    if (!t->call.dialect->is_slurm || getenv("SLURM_JOB_ID") != NULL) {
+        return CAIRN_OK;
+    }
+    return cairn_value_in(&t->present.known, "SLURM_JOB_ID") != NULL
+               ? cairn_fail(error, CAIRN_E_STATE, "the script calls srun, so it must be resumed in a Slurm job")
+               : cairn_fail(error, CAIRN_E_INVALID,
+                            "a checkpointed script can call srun only within a job: submit it with `cairn sbatch`");
+}
+
+/* A step that has begun needs no survey to continue. */
+static int carry_stored(cairn_translation *t, cairn_run_options *options, const char *reason)
+{
+    cairn_error error;
+
+    cairn_strings_add(&t->layout.notes, "placement relaxed: the ranks keep their earlier order of hosts, since %s",
+                      reason);
+    cairn_survey_end(&t->survey);
+    return translation_carry(t, t->stored, t->stored_count, options, &error) == CAIRN_OK ? CAIRN_TRANSLATED
+                                                                                         : fail(t, options, &error);
+}
+
+static int carry_surveyed(cairn_translation *t, cairn_run_options *options, const char *table)
+{
+    const bool is_new = t->stored_count == 0;
+    const bool checks = is_new && options->container == NULL; /* only the container has the programs */
+    const uint32_t missing = checks ? find_missing(t) : TRANSLATION_NO_PROGRAM;
+    cairn_error error;
+
+    if (missing != TRANSLATION_NO_PROGRAM) {
+        return survey(t, t->is_relaxed, missing) == SURVEY_STOPPED ? cairn_survey_stop_status(t->step)
+                                                                   : pass_on_result(t);
+    }
+    cairn_status status = translation_complete(t, &error);
+
+    status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
+    status = status == CAIRN_OK ? cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error) : status;
+    status = status == CAIRN_OK ? translation_carry(t, t->survey.tasks, t->survey.count, options, &error) : status;
+    if (status == CAIRN_OK && is_new) {
+        cairn_survey_print(&t->survey);
+    }
+    return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
+}
 
 int cairn_translate(const cairn_step_request *request, cairn_run_options *options, cairn_translation **translation)
 {
-    char *const *word = request->arguments.items + 1;
+    cairn_translation *const t = *translation = calloc(1, sizeof *t);
+    char table[CAIRN_PATH_BYTES];
+    char reason[REASON_BYTES];
+    cairn_error error;
 
-    *translation = calloc(1, sizeof **translation);
-    for (size_t i = 0; i < request->environment.count; i++) {
-        if (!cairn_starts_with(request->environment.items[i], "SLURM_")) {
-            (void)putenv(request->environment.items[i]);
-        }
-    }
-    (void)umask((mode_t)request->umask);
-    if (*translation == NULL || chdir(request->workdir) != 0 ||
-        cairn_allocation_read(&(*translation)->allocation, NULL) != CAIRN_OK) {
+    if (t == NULL) {
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    options->allocation = (*translation)->allocation;
-    options->cores = cairn_cpu_cores();
-    options->ranks = options->allocation.nodes.count > 0 ? options->allocation.ranks : options->cores;
-    for (; *word != NULL && **word == '-'; word++) {
-        if ((strcmp(*word, "-n") == 0 || strcmp(*word, "-np") == 0) &&
-            cairn_parse_u32(word[1], 1, INT32_MAX, &options->ranks)) {
-            word++;
-        } else if (strcmp(*word, "--oversubscribe") != 0 && strcmp(*word, "--allow-run-as-root") != 0) {
-            fprintf(stderr, "cairn: %s: the option %s is not supported\n", request->arguments.items[0], *word);
-            return 1;
-        }
+    t->request = request;
+    t->step = options->dir;
+    (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
+    if (open_parts(t, options, table, &error) != CAIRN_OK) {
+        return fail(t, options, &error);
     }
-    options->job = (const char *const *)word;
-    options->program = NULL;
-    options->transparent = true;
-    options->launcher = &cairn_mpirun;
-    options->launcher_arguments = NULL;
-    options->translation = *translation;
-    return *word != NULL ? CAIRN_TRANSLATED : 1;
+    if (t->call.informs) {
+        return survey(t, false, TRANSLATION_NO_PROGRAM) == SURVEY_STOPPED ? cairn_survey_stop_status(t->step)
+                                                                          : pass_on_result(t);
+    }
+    if (check_allocation(t, &error) != CAIRN_OK) {
+        return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
+    }
+    switch (survey_until_done(t, options->restarts)) {
+    case SURVEY_DONE:
+        return carry_surveyed(t, options, table);
+    case SURVEY_REFUSED:
+        return t->stored_count > 0 ? carry_stored(t, options, reason_of(&t->survey, reason)) : pass_on_result(t);
+    case SURVEY_DISTURBED:
+        (void)cairn_fail(&error, CAIRN_E_STATE, "%s cannot start it: %s", t->call.dialect->name,
+                         reason_of(&t->survey, reason));
+        return fail(t, options, &error);
+    case SURVEY_STOPPED:
+        break;
+    }
+    return cairn_survey_stop_status(t->step);
 }
 
 void cairn_translation_free(cairn_translation *translation)
 {
-    if (translation != NULL) {
-        cairn_allocation_free(&translation->allocation);
-        free(translation);
+    cairn_translation *const t = translation;
+
+    if (t == NULL) {
+        return;
     }
+    cairn_survey_end(&t->survey);
+    for (uint32_t i = 0; i < t->stored_count; i++) {
+        cairn_strings_free(&t->stored[i]);
+    }
+    free(t->stored);
+    free(t->counts);
+    free(t->layout.host_of);
+    cairn_allocation_free(&t->layout.pool);
+    cairn_strings_free(&t->layout.notes);
+    cairn_strings_free(&t->job);
+    cairn_strings_free(&t->texts);
+    cairn_present_free(&t->present);
+    cairn_call_free(&t->call);
+    free(t);
 }

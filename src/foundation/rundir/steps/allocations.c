@@ -16,7 +16,7 @@ uint32_t cairn_allocations_count(const char *dir)
     return count;
 }
 
-cairn_status cairn_allocations_read(const char *dir, uint32_t number, cairn_task *allocation, cairn_error *error)
+cairn_status cairn_allocations_read(const char *dir, uint32_t number, cairn_step_task *allocation, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -24,9 +24,9 @@ cairn_status cairn_allocations_read(const char *dir, uint32_t number, cairn_task
     return cairn_task_read(path, 0, allocation, NULL, error);
 }
 
-static bool is_recorded(const char *dir, uint32_t number, const cairn_task *allocation)
+static bool is_recorded(const char *dir, uint32_t number, const cairn_step_task *allocation)
 {
-    cairn_task stored = {0};
+    cairn_step_task stored = {0};
     bool is_same = cairn_allocations_read(dir, number, &stored, NULL) == CAIRN_OK && stored.count == allocation->count;
 
     for (size_t i = 0; is_same && i < stored.count; i++) {
@@ -36,7 +36,7 @@ static bool is_recorded(const char *dir, uint32_t number, const cairn_task *allo
     return is_same;
 }
 
-cairn_status cairn_allocations_add(const char *dir, const cairn_task *allocation, cairn_error *error)
+cairn_status cairn_allocations_add(const char *dir, const cairn_step_task *allocation, cairn_error *error)
 {
     const uint32_t count = cairn_allocations_count(dir);
     char path[CAIRN_PATH_BYTES];

@@ -11,10 +11,10 @@
 
 /* Adds the present allocation, unless it is the newest one. The script's supervisor does so before
  * it launches the script. */
-cairn_status cairn_allocations_add(const char *dir, const cairn_task *allocation, cairn_error *error);
+cairn_status cairn_allocations_add(const char *dir, const cairn_step_task *allocation, cairn_error *error);
 /* They are numbered from 0. */
 uint32_t cairn_allocations_count(const char *dir);
-cairn_status cairn_allocations_read(const char *dir, uint32_t number, cairn_task *allocation, cairn_error *error);
+cairn_status cairn_allocations_read(const char *dir, uint32_t number, cairn_step_task *allocation, cairn_error *error);
 
 /* The index of a host in a list, or list->count. The domain of a name does not count. */
 size_t cairn_host_index(const cairn_strings *hosts, const char *name);

@@ -14,7 +14,7 @@
 #define OFFSET_BYTES   UINT64_C(8)
 #define TASK_BYTES_MAX (UINT64_C(1) << 28)
 
-void cairn_task_add(cairn_task *task, cairn_task_field field, const char *format, ...)
+void cairn_task_add(cairn_step_task *task, cairn_task_field field, const char *format, ...)
 {
     cairn_pack text = {0};
     va_list arguments;
@@ -26,7 +26,7 @@ void cairn_task_add(cairn_task *task, cairn_task_field field, const char *format
     cairn_strings_take(task, &text);
 }
 
-const char *cairn_task_get(const cairn_task *task, cairn_task_field field)
+const char *cairn_task_get(const cairn_step_task *task, cairn_task_field field)
 {
     for (size_t i = 0; i < task->count; i++) {
         if (task->items[i][0] == (char)field) {
@@ -36,7 +36,7 @@ const char *cairn_task_get(const cairn_task *task, cairn_task_field field)
     return NULL;
 }
 
-void cairn_task_list(const cairn_task *task, cairn_task_field field, cairn_strings *values)
+void cairn_task_list(const cairn_step_task *task, cairn_task_field field, cairn_strings *values)
 {
     for (size_t i = 0; i < task->count; i++) {
         if (task->items[i][0] == (char)field) {
@@ -45,7 +45,7 @@ void cairn_task_list(const cairn_task *task, cairn_task_field field, cairn_strin
     }
 }
 
-const char *cairn_task_getenv(const cairn_task *task, const char *name)
+const char *cairn_task_getenv(const cairn_step_task *task, const char *name)
 {
     for (size_t i = 0; i < task->count; i++) {
         const char *at = task->items[i] + 1;
@@ -57,7 +57,7 @@ const char *cairn_task_getenv(const cairn_task *task, const char *name)
     return NULL;
 }
 
-void cairn_tasks_pack(cairn_pack *pack, const cairn_task *tasks, uint32_t count)
+void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t count)
 {
     uint64_t offset = HEADER_BYTES + (OFFSET_BYTES * (count + UINT64_C(1)));
 
@@ -78,7 +78,7 @@ void cairn_tasks_pack(cairn_pack *pack, const cairn_task *tasks, uint32_t count)
     }
 }
 
-cairn_status cairn_tasks_write(const char *path, const cairn_task *tasks, uint32_t count, cairn_error *error)
+cairn_status cairn_tasks_write(const char *path, const cairn_step_task *tasks, uint32_t count, cairn_error *error)
 {
     cairn_pack pack = {0};
 
@@ -107,7 +107,8 @@ static bool locate(int fd, uint32_t index, uint32_t *count, uint64_t *start, uin
     return index < *count && *bytes < TASK_BYTES_MAX;
 }
 
-cairn_status cairn_task_read(const char *path, uint32_t index, cairn_task *task, uint32_t *count, cairn_error *error)
+cairn_status cairn_task_read(const char *path, uint32_t index, cairn_step_task *task, uint32_t *count,
+                             cairn_error *error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     uint32_t all = 0;

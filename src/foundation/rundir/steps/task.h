@@ -24,13 +24,15 @@ typedef enum cairn_task_field {
     TASK_FOUND = 'f',    /* the path of the executable; absent if there is none */
 
     /* Added by the supervisor. */
-    TASK_NODE = 'n',         /* the launcher's name of the host */
-    TASK_ARGUMENT = 'a',     /* repeated, from argv[0] on */
-    TASK_SEARCH = 's',       /* directories that are searched for the program before PATH */
-    TASK_OWN_VARIABLE = 'E', /* repeated: one of Cairn's, which the companion would remove */
-    TASK_INPUT = '0',        /* a file in place of standard input */
-    TASK_OUTPUT = '1',       /* only in the first task: the same for the output of all, */
-    TASK_ERRORS = '2',
+    TASK_NODE = 'n',     /* the launcher's name of the host */
+    TASK_PART = 'P',     /* the index of its program, which a relaxed srun does not report */
+    TASK_ARGUMENT = 'a', /* repeated, from argv[0] on */
+    TASK_SEARCH = 's',   /* directories that are searched for the program before PATH */
+    TASK_INPUT = '0',    /* files that the task opens as its standard streams */
+    TASK_OWN_OUTPUT = '1',
+    TASK_OWN_ERRORS = '2',
+    TASK_OUTPUT = 'O', /* only in the first task: files to which the supervisor writes for all, */
+    TASK_ERRORS = 'E',
     TASK_OUTPUT_LABEL = 'o', /* and what precedes each line */
     TASK_ERRORS_LABEL = 'r',
     TASK_MERGES = 'm',     /* present if standard error goes to standard output */
@@ -38,23 +40,24 @@ typedef enum cairn_task_field {
     TASK_ENDS_ALONE = 'k'  /* present if its own failure leaves the other tasks running */
 } cairn_task_field;
 
-typedef cairn_strings cairn_task;
+typedef cairn_strings cairn_step_task;
 
-void cairn_task_add(cairn_task *task, cairn_task_field field, const char *format, ...) CAIRN_PRINTF(3, 4);
+void cairn_task_add(cairn_step_task *task, cairn_task_field field, const char *format, ...) CAIRN_PRINTF(3, 4);
 /* The first value of a field, or NULL. */
-const char *cairn_task_get(const cairn_task *task, cairn_task_field field);
+const char *cairn_task_get(const cairn_step_task *task, cairn_task_field field);
 /* Appends all values of a field. */
-void cairn_task_list(const cairn_task *task, cairn_task_field field, cairn_strings *values);
+void cairn_task_list(const cairn_step_task *task, cairn_task_field field, cairn_strings *values);
 /* The value of one of its variables, or NULL. */
-const char *cairn_task_getenv(const cairn_task *task, const char *name);
+const char *cairn_task_getenv(const cairn_step_task *task, const char *name);
 
 /* The contents of a file of tasks. */
-void cairn_tasks_pack(cairn_pack *pack, const cairn_task *tasks, uint32_t count);
+void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t count);
 /* Replaces the file durably. */
-cairn_status cairn_tasks_write(const char *path, const cairn_task *tasks, uint32_t count, cairn_error *error);
+cairn_status cairn_tasks_write(const char *path, const cairn_step_task *tasks, uint32_t count, cairn_error *error);
 /* Appends the strings of one task. `count`, the number of all tasks, may be NULL.
  * CAIRN_E_NOT_FOUND: there is no such file. */
-cairn_status cairn_task_read(const char *path, uint32_t index, cairn_task *task, uint32_t *count, cairn_error *error);
+cairn_status cairn_task_read(const char *path, uint32_t index, cairn_step_task *task, uint32_t *count,
+                             cairn_error *error);
 
 /* Sets the soft limit that a TASK_LIMIT describes, as far as the hard one allows. It is
  * async-signal-safe. */

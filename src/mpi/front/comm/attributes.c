@@ -1,7 +1,10 @@
 /* MPI's functions for the attributes of communicators, in C and Fortran. Open MPI's Fortran library
  * does not go through the C functions for these, so it is replaced here. */
+#include "foundation/base/parse.h"
 #include "mpi/front/comm/attribute.h"
 #include "mpi/front/fortran/fortran.h"
+
+#include <stdlib.h>
 
 static int raise_on(const communicator *comm, int code, const char *call)
 {
@@ -44,10 +47,17 @@ static bool is_predefined(int key)
  * its value. */
 static int get_predefined(int key, attribute_type type, void *out, int *found)
 {
+    static int program; /* in a step of a job script, Open MPI knows of no other programs */
     int *number = NULL;
-    const int code = PMPI_Comm_get_attr(MPI_COMM_WORLD, key, type == ATTRIBUTE_POINTER ? out : (void *)&number, found);
+    const int code = PMPI_Comm_get_attr(MPI_COMM_WORLD, key, (void *)&number, found);
 
-    if (number != NULL && type == ATTRIBUTE_ADDRESS) {
+    if (key == MPI_APPNUM && (program = (int)cairn_leading_u64(getenv("OMPI_COMM_WORLD_APPNUM"), 0)) > 0) {
+        number = &program;
+        *found = 1;
+    }
+    if (number != NULL && type == ATTRIBUTE_POINTER) {
+        *(int **)out = number;
+    } else if (number != NULL && type == ATTRIBUTE_ADDRESS) {
         *(MPI_Aint *)out = *number;
     } else if (number != NULL) {
         *(MPI_Fint *)out = *number;

@@ -1,0 +1,28 @@
+/* The hosts of a step's ranks. The script's launcher has chosen them (translation/), and each launch
+ * repeats that choice as far as those hosts are left. The companions bind themselves. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
+#define CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
+
+#include "command/supervisor/launcher/launcher.h"
+
+typedef struct cairn_layout {
+    cairn_allocation pool; /* the hosts that the step may use, and their slots */
+    uint32_t *host_of;     /* for each rank, an index into the pool */
+    bool is_in_order;      /* mpirun numbers its daemons as the pool's hosts */
+    cairn_strings notes;   /* for the log: how it differs from what the script has asked for */
+} cairn_layout;
+
+/* Sets the hosts of `count` processes, of which the first `ranks` have one in the layout. Those whose
+ * host is not left, and the spares, go where most slots are free. Returns the number of ranks that
+ * have moved. Some host must be left, and `host_of` needs one more element for each of the pool. */
+uint32_t cairn_layout_assign(const cairn_layout *layout, const bool *is_left, uint32_t ranks, uint32_t count,
+                             uint32_t *host_of);
+/* Before a launch of a step: writes RUNDIR_HOSTS_BY_RANK, and tells later steps of lost hosts. */
+cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *console, cairn_error *error);
+/* Before a launch of a script: records the allocation (rundir/steps/allocations.h). */
+cairn_status cairn_layout_record_allocation(const cairn_run_options *options, cairn_error *error);
+
+/* Whether "NAME=VALUE" is one of Slurm's variables. */
+bool cairn_is_slurm_variable(const char *variable);
+
+#endif

@@ -1,0 +1,400 @@
+#include "command/supervisor/translation/call.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <stdio.h>
+
+#define NAME_BYTES     64
+#define FILE_BYTES_MAX (64 << 20)
+#define SPACES         " \t\r"
+
+/* ---------------------------------------------------------------- dialects */
+
+const cairn_dialect *cairn_dialect_of(const cairn_step_request *request)
+{
+    return strcmp(cairn_path_base(request->launcher), "srun") == 0 ||
+                   strcmp(cairn_path_base(request->arguments.items[0]), "srun") == 0
+               ? &cairn_dialect_srun
+               : &cairn_dialect_mpirun;
+}
+
+const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name)
+{
+    char word[NAME_BYTES + 2];
+
+    (void)snprintf(word, sizeof word, " %s ", name);
+    for (const cairn_option_row *row = dialect->options; strchr(name, ' ') == NULL && row->names != NULL; row++) {
+        if (strlen(name) < NAME_BYTES && strstr(row->names, word) != NULL) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+/* The launcher refuses an abbreviation that is ambiguous within one row. */
+static const cairn_option_row *find_abbreviated(const cairn_dialect *dialect, const char *start)
+{
+    const cairn_option_row *found = NULL;
+    char word[NAME_BYTES + 1];
+
+    (void)snprintf(word, sizeof word, " %s", start);
+    for (const cairn_option_row *row = dialect->options; row->names != NULL; row++) {
+        if (strstr(row->names, word) != NULL) {
+            if (found != NULL) {
+                return NULL;
+            }
+            found = row;
+        }
+    }
+    return found;
+}
+
+bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable)
+{
+    const char *const *prefix = dialect->placing;
+
+    while (*prefix != NULL && !cairn_starts_with(variable, *prefix)) {
+        prefix++;
+    }
+    return *prefix != NULL;
+}
+
+/* ---------------------------------------------------------------- queries */
+
+const cairn_call_option *cairn_call_find(const cairn_call *call, cairn_option_role role, uint32_t program)
+{
+    for (size_t i = call->option_count; i-- > 0;) {
+        const cairn_call_option *const option = &call->options[i];
+
+        if (option->row->role == role && (program == CAIRN_ANY_PROGRAM || option->program == program)) {
+            return option;
+        }
+    }
+    return NULL;
+}
+
+const char *cairn_call_value(const cairn_call *call, cairn_option_role role, uint32_t program)
+{
+    const cairn_call_option *const option = cairn_call_find(call, role, program);
+
+    return option != NULL ? option->values[0] : NULL;
+}
+
+const char *cairn_map_file(const char *value)
+{
+    const char *const found = strcasestr(value, ":file=");
+
+    return found != NULL ? found + strlen(":file=") : NULL;
+}
+
+const char *cairn_value_in(const cairn_strings *variables, const char *name)
+{
+    const char *const found = cairn_strings_find(variables, name);
+
+    return found != NULL && found[strlen(name)] == '=' ? found + strlen(name) + 1 : NULL;
+}
+
+/* ---------------------------------------------------------------- files */
+
+/* A lack of memory is reported at the end. */
+static const char *keep(cairn_call *call, const char *text, size_t length)
+{
+    cairn_strings_add(&call->texts, "%.*s", (int)length, text);
+    return call->texts.has_failed ? "" : call->texts.items[call->texts.count - 1];
+}
+
+static cairn_status read_file(cairn_call *call, const char *option, const char *path, const char **contents,
+                              cairn_error *error)
+{
+    char copy[CAIRN_PATH_BYTES];
+    char *text = NULL;
+    size_t bytes = 0;
+    cairn_error cause;
+
+    if (cairn_starts_with(path, "/dev/") || cairn_path_is_within(path, "/proc")) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s %s: a step cannot read the script's descriptors: write a file",
+                          option, path);
+    }
+    (void)cairn_rundir_numbered(copy, call->step, RUNDIR_TASK_FILE, call->files++, NULL);
+    cairn_status status = cairn_file_read(copy, FILE_BYTES_MAX, &text, &bytes, error);
+
+    if (status == CAIRN_E_NOT_FOUND) {
+        status = cairn_file_read(path, FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
+                     ? cairn_replace_file(copy, text, bytes, error)
+                     : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
+    }
+    *contents = status == CAIRN_OK ? keep(call, text, bytes) : NULL;
+    free(text);
+    return status;
+}
+
+static cairn_status read_named_file(cairn_call *call, cairn_call_option *option, cairn_error *error)
+{
+    const cairn_option_role role = option->row->role;
+    const char *path = option->values[0];
+
+    if (role == OPTION_MAP && (path = cairn_map_file(path)) != NULL) {
+        path = keep(call, path, strcspn(path, ":"));
+    } else if (role == OPTION_HOSTS || role == OPTION_EXCLUDE) {
+        path = call->dialect->is_slurm && strchr(path, '/') != NULL ? path : NULL;
+    } else if (role != OPTION_HOSTFILE && role != OPTION_APP) {
+        path = NULL;
+    }
+    return path != NULL ? read_file(call, option->name, path, &option->file, error) : CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- options */
+
+static cairn_status refuse(const char *name, const char *why, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_INVALID, "%s is not supported in a checkpointed script: %s", name, why);
+}
+
+static const cairn_option_row *row_of_variable(const cairn_dialect *dialect, const char *name)
+{
+    const cairn_option_variable *variable = dialect->variables;
+
+    while (variable->name != NULL && strcmp(variable->name, name) != 0) {
+        variable++;
+    }
+    return variable->name != NULL ? cairn_dialect_find(dialect, variable->option) : NULL;
+}
+
+static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn_error *error)
+{
+    const cairn_option_role role = option.row->role;
+
+    if (role == OPTION_REFUSED) {
+        return refuse(option.name, option.row->note, error);
+    }
+    if ((option.row->values >= 1 && option.values[0] == NULL) ||
+        (option.row->values == 2 && option.values[1] == NULL)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: a value is missing", option.name);
+    }
+    if (role == OPTION_WAIT && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
+        return refuse(option.name, "a step waits for all its tasks; -K ends them when one fails", error);
+    }
+    call->informs |= role == OPTION_INFORMS || (role == OPTION_MPI && strcmp(option.values[0], "list") == 0);
+    option.program = call->program_count - 1;
+    const cairn_status status = read_named_file(call, &option, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (!CAIRN_RESERVE(call->options, call->option_capacity, call->option_count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the options");
+    }
+    call->options[call->option_count++] = option;
+    return CAIRN_OK;
+}
+
+/* A parameter is the same as its variable, and that may stand for an option. */
+static cairn_call_option resolve_parameter(const cairn_call *call, cairn_call_option option)
+{
+    char name[2 * NAME_BYTES];
+
+    if (option.row->role != OPTION_PARAMETER || option.values[1] == NULL) {
+        return option;
+    }
+    (void)snprintf(name, sizeof name, "%s%s", option.row->note, option.values[0]);
+    const cairn_option_row *const row = row_of_variable(call->dialect, name);
+
+    return row != NULL && strcmp(option.values[1], "0") != 0
+               ? (cairn_call_option){.row = row, .name = option.values[0], .values = {option.values[1]}}
+               : option;
+}
+
+/* Takes the values of an option. `attached` is what follows its name in the same word, or NULL. */
+static cairn_status take_values(cairn_call *call, cairn_call_option option, const char *attached, char *const **at,
+                                cairn_error *error)
+{
+    if (option.row == NULL) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is no option that Cairn knows", option.name);
+    }
+    if (attached != NULL && option.row->values == 0 && option.row->role != OPTION_REFUSED) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s takes no value", option.name);
+    }
+    option.values[0] = attached;
+    for (int i = attached != NULL; i < option.row->values && **at != NULL; i++) {
+        option.values[i] = *(*at)++;
+    }
+    return add_option(call, resolve_parameter(call, option), error);
+}
+
+static cairn_status take_letters(cairn_call *call, const char *letters, char *const **at, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (bool has_value = false; *letters != '\0' && !has_value && status == CAIRN_OK; letters++) {
+        const char *const name = keep(call, (const char[]){'-', *letters, '\0'}, 2);
+        const cairn_option_row *const row = cairn_dialect_find(call->dialect, name + (*name != '\0'));
+
+        has_value = row != NULL && row->values != 0;
+        status = take_values(call, (cairn_call_option){.row = row, .name = name},
+                             has_value && letters[1] != '\0' ? letters + 1 : NULL, at, error);
+    }
+    return status;
+}
+
+static cairn_status take_option(cairn_call *call, char *const **at, cairn_error *error)
+{
+    const char *const word = *(*at)++;
+
+    if (call->dialect->uses_getopt && word[1] != '-') {
+        return take_letters(call, word + 1, at, error);
+    }
+    const size_t length = strcspn(word, "=");
+    const char *const name = keep(call, word, length);
+    const char *const bare = name + (*name != '\0') + cairn_starts_with(name, "--");
+    const cairn_option_row *row = cairn_dialect_find(call->dialect, bare);
+
+    if (call->dialect->uses_getopt && (row == NULL || strlen(bare) == 1)) {
+        row = find_abbreviated(call->dialect, bare);
+    }
+    return take_values(call, (cairn_call_option){.row = row, .name = name},
+                       word[length] == '=' ? word + length + 1 : NULL, at, error);
+}
+
+static cairn_status take_variables(cairn_call *call, const cairn_strings *environment, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (const cairn_option_variable *at = call->dialect->variables; at->name != NULL && status == CAIRN_OK; at++) {
+        cairn_call_option option = {.row = cairn_dialect_find(call->dialect, at->option),
+                                    .name = at->name,
+                                    .values = {cairn_value_in(environment, at->name)}};
+
+        if (option.values[0] == NULL || (option.row->values == 0 && strcmp(option.values[0], "0") == 0)) {
+            continue;
+        }
+        if (option.row->role == OPTION_HOSTS) { /* the variable always names a file */
+            cairn_strings_add(&call->texts, "%s%s", option.values[0][0] == '/' ? "" : "./", option.values[0]);
+            option.values[0] = call->texts.has_failed ? "" : call->texts.items[call->texts.count - 1];
+        }
+        status = add_option(call, option, error);
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- programs */
+
+static cairn_status add_program(cairn_call *call, cairn_error *error)
+{
+    if (!CAIRN_RESERVE_ZEROED(call->programs, call->program_capacity, call->program_count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
+    }
+    call->program_count++;
+    return CAIRN_OK;
+}
+
+/* Continues the newest program. */
+static cairn_status take_words(cairn_call *call, char *const *at, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (bool takes_options = true; status == CAIRN_OK && *at != NULL && !call->informs;) {
+        if (strcmp(*at, ":") == 0) {
+            status = add_program(call, error);
+            takes_options = true;
+            at++;
+        } else if (takes_options && strcmp(*at, "--") == 0) {
+            takes_options = false;
+            at++;
+        } else if (takes_options && (*at)[0] == '-' && (*at)[1] != '\0') {
+            status = take_option(call, &at, error);
+        } else {
+            takes_options = false;
+            cairn_strings_add(&call->programs[call->program_count - 1], "%s", *at++);
+        }
+    }
+    return status;
+}
+
+/* Each line of the file is a program with its options. It knows no quotes. */
+static cairn_status take_app_file(cairn_call *call, const char *text, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    if (call->program_count > 1 || call->programs[0].count > 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--app and a program on the command line exclude each other");
+    }
+    for (; status == CAIRN_OK && *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
+        const size_t first = call->texts.count;
+        char **words = NULL;
+
+        for (text += strspn(text, SPACES); strchr("#\n", *text) == NULL && !cairn_starts_with(text, "//");
+             text += strspn(text, SPACES)) {
+            text += strlen(keep(call, text, strcspn(text, SPACES "#\n"))) + call->texts.has_failed;
+        }
+        const size_t count = call->texts.count - first;
+
+        if (count == 0 || (words = (char **)calloc(count + 1, sizeof *words)) == NULL) {
+            call->texts.has_failed |= count > 0;
+            continue;
+        }
+        memcpy((void *)words, (void *)(call->texts.items + first), count * sizeof *words);
+        status = call->programs[call->program_count - 1].count > 0 ? add_program(call, error) : CAIRN_OK;
+        status = status == CAIRN_OK ? take_words(call, words, error) : status;
+        free((void *)words);
+    }
+    return status;
+}
+
+/* srun gives a component without a program that of the next one. */
+static cairn_status complete_programs(cairn_call *call, cairn_error *error)
+{
+    call->informs |= call->program_count == 1 && call->programs[0].count == 0; /* the launcher says so */
+    for (uint32_t i = call->program_count; i-- > 0 && !call->informs;) {
+        cairn_strings *const program = &call->programs[i];
+
+        if (program->count == 0 && call->dialect->is_slurm && i + 1 < call->program_count) {
+            for (size_t k = 0; k < program[1].count; k++) {
+                cairn_strings_add(program, "%s", program[1].items[k]);
+            }
+        }
+        call->texts.has_failed |= program->has_failed;
+        if (program->count == 0 && !program->has_failed) {
+            return cairn_fail(error, CAIRN_E_INVALID, "a program is missing beside ':'");
+        }
+    }
+    if (call->texts.has_failed) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the command line");
+    }
+    if (call->informs || cairn_call_find(call, OPTION_MULTI, CAIRN_ANY_PROGRAM) == NULL) {
+        return CAIRN_OK;
+    }
+    return call->program_count > 1
+               ? refuse("--multi-prog with ':'", "use one of them", error)
+               : read_file(call, "--multi-prog", call->programs[0].items[0], &call->configuration, error);
+}
+
+cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step, cairn_error *error)
+{
+    *call = (cairn_call){.dialect = cairn_dialect_of(request), .step = step};
+    cairn_status status = add_program(call, error);
+
+    status = status == CAIRN_OK ? take_variables(call, &request->environment, error) : status;
+    status = status == CAIRN_OK ? take_words(call, request->arguments.items + 1, error) : status;
+    const cairn_call_option *const app = cairn_call_find(call, OPTION_APP, CAIRN_ANY_PROGRAM);
+
+    if (status == CAIRN_OK && app != NULL) {
+        status = take_app_file(call, app->file, error);
+    }
+    return status == CAIRN_OK ? complete_programs(call, error) : status;
+}
+
+void cairn_call_free(cairn_call *call)
+{
+    for (uint32_t i = 0; i < call->program_count; i++) {
+        cairn_strings_free(&call->programs[i]);
+    }
+    free(call->programs);
+    free(call->options);
+    cairn_strings_free(&call->texts);
+    *call = (cairn_call){0};
+}

@@ -1,0 +1,53 @@
+/* A call of a launcher, parsed into its programs and their options. */
+#ifndef CAIRN_SUPERVISOR_TRANSLATION_CALL_H
+#define CAIRN_SUPERVISOR_TRANSLATION_CALL_H
+
+#include "command/supervisor/translation/dialect.h"
+#include "foundation/rundir/steps/step.h"
+
+#define CAIRN_ANY_PROGRAM UINT32_MAX
+
+typedef struct cairn_call_option {
+    const cairn_option_row *row;
+    const char *name;      /* with its dashes */
+    const char *values[2]; /* NULL: it has none */
+    const char *file;      /* the contents of the file that it names, or NULL */
+    uint32_t program;
+} cairn_call_option;
+
+typedef struct cairn_call {
+    const cairn_dialect *dialect;
+    cairn_call_option *options; /* in their order, after those that variables stand for */
+    size_t option_count, option_capacity;
+    cairn_strings *programs; /* each with its arguments */
+    uint32_t program_count, program_capacity;
+    const char *configuration; /* of --multi-prog, whose only program is that file; or NULL */
+    bool informs;              /* the launcher would start nothing */
+
+    const char *step;
+    uint32_t files;      /* that have been read */
+    cairn_strings texts; /* to which all of this points */
+} cairn_call;
+
+/* By the launcher's name. */
+const cairn_dialect *cairn_dialect_of(const cairn_step_request *request);
+/* The row of a name without dashes, or NULL. */
+const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name);
+bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable);
+
+/* The files that options name are copied to the step's directory, and a later call for the same step
+ * reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
+cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
+                              cairn_error *error);
+void cairn_call_free(cairn_call *call);
+
+/* The last option with this role, or NULL. */
+const cairn_call_option *cairn_call_find(const cairn_call *call, cairn_option_role role, uint32_t program);
+/* Its first value, or NULL. */
+const char *cairn_call_value(const cairn_call *call, cairn_option_role role, uint32_t program);
+/* Where the value of an OPTION_MAP names a file, or NULL. The path ends at a colon. */
+const char *cairn_map_file(const char *value);
+/* The value of "NAME" in a list of "NAME=VALUE", or NULL. */
+const char *cairn_value_in(const cairn_strings *variables, const char *name);
+
+#endif

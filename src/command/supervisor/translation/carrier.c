@@ -1,0 +1,234 @@
+/* The carrier is the launcher that starts a step's companions: mpirun, unless `cairn run` has
+ * --launcher srun. It only puts each on its host. The rest is in the table of tasks. */
+#include "command/supervisor/translation/parts.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/cpu/cores.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/allocations.h"
+
+#include <unistd.h>
+
+#define NAME_BYTES 256
+
+/* ---------------------------------------------------------------- the environment */
+
+/* The carrier's daemons and companions need all cores of the job, whatever its steps ask for. */
+static bool is_for_survey(const char *variable)
+{
+    static const char *const prefixes[] = {"SLURM_EXACT=",         "SLURM_EXCLUSIVE=",          "SLURM_HINT=",
+                                           "SLURM_CPUS_PER_TASK=", "SLURM_TRES_PER_TASK=",      "SRUN_",
+                                           "SLURM_OVERLAP=",       "OMPI_MCA_mca_base_env_list"};
+    const cairn_dialect *const dialects[] = {&cairn_dialect_mpirun, &cairn_dialect_srun};
+    bool is_found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
+        is_found = is_found || cairn_starts_with(variable, prefixes[i]);
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(dialects); i++) {
+        is_found = is_found || cairn_dialect_places(dialects[i], variable);
+        for (const cairn_option_variable *at = dialects[i]->variables; at->name != NULL; at++) {
+            is_found = is_found || cairn_starts_with(variable, at->name);
+        }
+    }
+    return is_found;
+}
+
+static bool is_supervisors(const char *variable)
+{
+    bool is_found = cairn_is_slurm_variable(variable) || cairn_starts_with(variable, "LD_PRELOAD=") ||
+                    cairn_starts_with(variable, "TMPDIR=");
+
+    for (cairn_config i = 0; i < CONFIG_COUNT; i++) {
+        is_found = is_found || cairn_starts_with(variable, cairn_config_name(i));
+    }
+    return is_found;
+}
+
+static void put(const char *variable)
+{
+    char name[NAME_BYTES];
+    const size_t length = strcspn(variable, "=");
+
+    if (length < sizeof name && variable[length] == '=') {
+        (void)snprintf(name, sizeof name, "%.*s", (int)length, variable);
+        (void)(is_for_survey(variable) ? unsetenv(name) : setenv(name, variable + length + 1, 1));
+    }
+}
+
+/* The companions carry the program's messages, so they get the script's settings for the network,
+ * and its libraries. */
+static void set_environment(cairn_translation *t)
+{
+    const cairn_strings *const of_script = &t->request->environment;
+    cairn_strings all = {0};
+
+    for (char **at = environ; *at != NULL; at++) {
+        cairn_strings_add(&all, "%s", *at);
+    }
+    for (size_t i = 0; i < t->present.variables.count; i++) {
+        cairn_strings_add(&all, "%s", t->present.variables.items[i]);
+    }
+    for (size_t i = 0; i < of_script->count; i++) {
+        if (!is_supervisors(of_script->items[i])) {
+            cairn_strings_add(&all, "%s", of_script->items[i]);
+        }
+    }
+    for (size_t i = 0; i < t->call.option_count; i++) {
+        const cairn_call_option *const option = &t->call.options[i];
+
+        if (option->row->role == OPTION_PARAMETER) {
+            cairn_strings_add(&all, "%s%s=%s", option->row->note, option->values[0], option->values[1]);
+        }
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        put(all.items[i]);
+    }
+    t->texts.has_failed |= all.has_failed;
+    cairn_strings_free(&all);
+}
+
+/* Of the exported variables, only those of MPI's libraries matter to a companion. */
+static bool is_carried(const cairn_call_option *option)
+{
+    static const char *const prefixes[] = {"LD_LIBRARY_PATH", "UCX_", "FI_", "PSM", "HCOLL_", "OMPI_MCA_", "OPAL_"};
+    bool is_found = strcmp(option->name + strspn(option->name, "-"), "x") != 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
+        is_found = is_found || (cairn_starts_with(option->values[0], prefixes[i]) && !is_for_survey(option->values[0]));
+    }
+    return is_found;
+}
+
+static void set_arguments(cairn_translation *t, cairn_run_options *options)
+{
+    cairn_pack line = {0};
+
+    cairn_pack_printf(&line, "%s", options->launcher_arguments != NULL ? options->launcher_arguments : "");
+    for (size_t i = 0; options->launcher == &cairn_mpirun && i < t->call.option_count; i++) {
+        const cairn_call_option *const option = &t->call.options[i];
+
+        if (option->row->role == OPTION_CARRIED && is_carried(option)) {
+            cairn_pack_u8(&line, ' ');
+            cairn_shell_join(&line, CAIRN_ARGV(option->name, option->values[0]));
+        }
+    }
+    cairn_strings_take(&t->texts, &line);
+    options->launcher_arguments = t->texts.has_failed ? NULL : t->texts.items[t->texts.count - 1];
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+/* Returns the host's index, or UINT32_MAX without memory. */
+static uint32_t enter_host(cairn_allocation *pool, const char *name, uint32_t slots)
+{
+    uint32_t index = pool->nodes.count;
+
+    while (index > 0 && strcmp(pool->nodes.names[index - 1], name) != 0) {
+        index--;
+    }
+    if (index > 0) {
+        return index - 1;
+    }
+    if (!CAIRN_RESIZE(pool->tasks, pool->nodes.count + 1) || !cairn_nodelist_add(&pool->nodes, name)) {
+        return UINT32_MAX;
+    }
+    pool->tasks[pool->nodes.count - 1] = slots > 0 ? slots : 1;
+    return pool->nodes.count - 1;
+}
+
+/* mpirun knows its own host only by its real name. */
+static bool enter_present(const cairn_present *present, cairn_allocation *pool)
+{
+    char own[CAIRN_HOST_NAME_BYTES];
+    bool is_done = true;
+
+    for (size_t i = 0; i < present->hosts.count; i++) {
+        const char *const name = present->hosts.items[i];
+        const bool is_own = !present->is_slurm && cairn_is_this_host(name);
+
+        is_done &=
+            enter_host(pool, is_own ? cairn_host_name(own) : name, cairn_present_slots(present, name)) != UINT32_MAX;
+    }
+    return is_done;
+}
+
+/* Tasks from the table of an earlier allocation have that one's hosts. */
+static const char *node_of(const cairn_translation *t, const cairn_step_task *task, char own[CAIRN_HOST_NAME_BYTES])
+{
+    const cairn_present *const present = &t->present;
+    const char *const name = cairn_present_host(present, cairn_task_get(task, TASK_NODE));
+
+    if (t->survey.count > 0 || cairn_host_index(&present->hosts, name) < present->hosts.count) {
+        return !present->is_slurm && strcmp(cairn_task_get(task, TASK_HOST), cairn_host_name(own)) == 0 ? own : name;
+    }
+    return present->hosts.count > 0 ? present->hosts.items[0] : cairn_host_name(own);
+}
+
+static bool lay_out(cairn_translation *t, const cairn_step_task *tasks, uint32_t count)
+{
+    cairn_layout *const layout = &t->layout;
+    char own[CAIRN_HOST_NAME_BYTES];
+    bool is_done = (layout->host_of = calloc(count, sizeof *layout->host_of)) != NULL &&
+                   (!t->present.is_slurm || enter_present(&t->present, &layout->pool));
+    uint32_t used = 0;
+
+    for (uint32_t i = 0; is_done && i < count; i++) {
+        const char *const name = node_of(t, &tasks[i], own);
+
+        layout->host_of[i] = enter_host(&layout->pool, name, cairn_present_slots(&t->present, name));
+        is_done = layout->host_of[i] != UINT32_MAX;
+        used += layout->host_of[i] == used;
+    }
+    is_done = is_done && enter_present(&t->present, &layout->pool);
+    layout->is_in_order = !t->present.is_slurm || used == layout->pool.nodes.count;
+    return is_done;
+}
+
+/* The supervisor learns of lost hosts, and leaves them out, by an allocation or a hostfile. */
+static cairn_status set_hosts(cairn_translation *t, cairn_run_options *options, cairn_error *error)
+{
+    const cairn_allocation *const pool = &t->layout.pool;
+    char own[CAIRN_HOST_NAME_BYTES];
+    cairn_pack lines = {0};
+
+    options->allocation = t->present.is_slurm ? *pool : (cairn_allocation){0};
+    options->allocation.ranks = t->present.is_slurm ? options->ranks : 0;
+    options->hostfile = NULL;
+    if (t->present.is_slurm || (pool->nodes.count == 1 && strcmp(pool->nodes.names[0], cairn_host_name(own)) == 0)) {
+        return CAIRN_OK;
+    }
+    for (uint32_t i = 0; i < pool->nodes.count; i++) {
+        cairn_pack_printf(&lines, "%s slots=%u\n", pool->nodes.names[i], pool->tasks[i]);
+    }
+    (void)cairn_rundir_path(t->hostfile, t->step, RUNDIR_TASK_POOL, NULL);
+    const cairn_status status = cairn_pack_ok(&lines) ? cairn_replace_file(t->hostfile, lines.data, lines.bytes, error)
+                                                      : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
+
+    options->hostfile = t->hostfile;
+    free(lines.data);
+    return status;
+}
+
+cairn_status translation_carry(cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
+                               cairn_run_options *options, cairn_error *error)
+{
+    cairn_task_list(tasks, TASK_ARGUMENT, &t->job);
+    set_environment(t);
+    set_arguments(t, options);
+    if (!lay_out(t, tasks, count) || t->texts.has_failed || t->job.has_failed) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the layout of %u ranks", count);
+    }
+    translation_set_streams(t, tasks, options);
+    options->job = (const char *const *)t->job.items;
+    options->program = NULL;
+    options->transparent = true;
+    options->ranks = count;
+    options->cores = cairn_cpu_cores();
+    options->layout = &t->layout;
+    return set_hosts(t, options, error);
+}

@@ -1,0 +1,272 @@
+#include "command/supervisor/translation/parts.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/allocations.h"
+
+#include <unistd.h>
+
+#define VARIABLE_BYTES 256
+
+/* ---------------------------------------------------------------- the environment */
+
+static bool has_name(const char *variable, const char *name)
+{
+    return cairn_starts_with(variable, name) && variable[strlen(name)] == '=';
+}
+
+bool translation_restores(const cairn_translation *t, const char *variable)
+{
+    static const char *const names[] = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_OVERLAP", "TMPDIR"};
+    bool is_found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
+        is_found = is_found || has_name(variable, names[i]);
+    }
+    for (const cairn_option_variable *at = t->call.dialect->variables; at->name != NULL; at++) {
+        is_found = is_found || has_name(variable, at->name);
+    }
+    return is_found;
+}
+
+void translation_environment(const cairn_translation *t, cairn_command *command)
+{
+    const char *const temporary = cairn_value_in(&t->request->environment, "TMPDIR");
+
+    cairn_strings_add(&command->environment, "*");
+    cairn_present_environment(&t->present, &t->request->environment, &command->environment);
+    /* The launcher needs a directory of this job's. */
+    if (temporary != NULL && access(temporary, W_OK) != 0) {
+        cairn_command_setenv(command, "TMPDIR", "%s", getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp");
+    }
+}
+
+static void set_environment(const cairn_translation *t, cairn_command *command)
+{
+    const cairn_dialect *const dialect = t->call.dialect;
+    cairn_strings *const environment = &command->environment;
+
+    translation_environment(t, command);
+    for (const cairn_option_variable *at = dialect->variables; at->name != NULL; at++) {
+        cairn_strings_remove(environment, at->name);
+    }
+    for (size_t i = environment->count; t->is_relaxed && i-- > 0;) {
+        char name[VARIABLE_BYTES];
+
+        if (i < environment->count && cairn_dialect_places(dialect, environment->items[i])) {
+            (void)snprintf(name, sizeof name, "%s", environment->items[i]);
+            cairn_strings_remove(environment, name);
+        }
+    }
+    /* mpirun's daemons must not wait for the steps that carry other ranks. */
+    if (!dialect->is_slurm && t->present.is_slurm) {
+        cairn_command_setenv(command, "SLURM_OVERLAP", "1");
+    }
+}
+
+/* ---------------------------------------------------------------- options */
+
+static void add_option(const cairn_translation *t, const char *name, const char *value, cairn_command *command)
+{
+    if (value == NULL) {
+        cairn_command_add(command, CAIRN_ARGV(name));
+    } else if (t->call.dialect->uses_getopt && (name[1] == '-' || value[0] != '\0')) { /* it may be optional */
+        cairn_strings_add(&command->arguments, "%s%s%s", name, name[1] == '-' ? "=" : "", value);
+    } else {
+        cairn_command_add(command, CAIRN_ARGV(name, value));
+    }
+}
+
+static void add_number(const cairn_translation *t, const char *name, uint32_t number, cairn_command *command)
+{
+    char text[16];
+
+    (void)snprintf(text, sizeof text, "%u", number);
+    add_option(t, name, text, command);
+}
+
+static void add_packed(const cairn_translation *t, const char *name, cairn_pack *value, cairn_command *command)
+{
+    command->arguments.has_failed |= cairn_pack_string(value) == NULL;
+    if (cairn_pack_ok(value) && value->bytes > 0) {
+        add_option(t, name, (const char *)value->data, command);
+    }
+    free(value->data);
+}
+
+/* The launcher reads a copy of the file, with the present names. */
+static cairn_status add_file(const cairn_translation *t, const cairn_call_option *option, const char *name,
+                             cairn_command *command, cairn_error *error)
+{
+    const char *const given = option->values[0];
+    const char *const start = option->row->role == OPTION_MAP ? cairn_map_file(given) : given;
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack text = {0};
+    cairn_pack value = {0};
+
+    (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, (uint64_t)(option - t->call.options), NULL);
+    cairn_present_rename(&t->present, option->file, &text);
+    const cairn_status status = cairn_pack_ok(&text) ? cairn_replace_file(path, text.data, text.bytes, error)
+                                                     : cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", given);
+
+    cairn_pack_printf(&value, "%.*s%s%s", (int)(start - given), given, path,
+                      start != given ? start + strcspn(start, ":") : "");
+    add_packed(t, name, &value, command);
+    free(text.data);
+    return status;
+}
+
+static bool is_dropped(const cairn_translation *t, const cairn_call_option *option)
+{
+    const cairn_option_role role = option->row->role;
+    char variable[VARIABLE_BYTES] = "";
+
+    if (role == OPTION_PARAMETER) {
+        (void)snprintf(variable, sizeof variable, "%s%s", option->row->note, option->values[0]);
+    }
+    if (role == OPTION_EXCLUDE) { /* see add_excluded */
+        return true;
+    }
+    return role >= OPTION_IMPLIED ||
+           (t->is_relaxed && (cairn_option_places(role) || cairn_dialect_places(t->call.dialect, variable)));
+}
+
+static cairn_status add_given(const cairn_translation *t, const cairn_call_option *option, cairn_command *command,
+                              cairn_error *error)
+{
+    /* Of the variables, only one that names hosts comes here. */
+    const char *const name = option->name[0] == '-' ? option->name : "--nodelist";
+    cairn_pack hosts = {0};
+
+    if (option->file != NULL) {
+        return add_file(t, option, name, command, error);
+    }
+    if (option->row->role == OPTION_HOSTS) {
+        cairn_present_rename(&t->present, option->values[0], &hosts);
+        add_packed(t, name, &hosts, command);
+    } else if (option->values[1] != NULL) {
+        cairn_command_add(command, CAIRN_ARGV(name, option->values[0], option->values[1]));
+    } else {
+        add_option(t, name, option->values[0], command);
+    }
+    return CAIRN_OK;
+}
+
+/* Slurm keeps a host in the allocation for a while after it has failed. */
+static void add_excluded(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    const cairn_call_option *const option = cairn_call_find(&t->call, OPTION_EXCLUDE, program);
+    cairn_pack hosts = {0};
+
+    if (option != NULL && !t->is_relaxed) {
+        cairn_present_rename(&t->present, option->file != NULL ? option->file : option->values[0], &hosts);
+    }
+    for (size_t i = 0; i < t->present.lost.count; i++) {
+        cairn_pack_printf(&hosts, "%s%s", hosts.bytes > 0 ? "," : "", t->present.lost.items[i]);
+    }
+    for (size_t i = 0; i < hosts.bytes; i++) {
+        hosts.data[i] = hosts.data[i] == '\n' ? ',' : hosts.data[i];
+    }
+    add_packed(t, "--exclude", &hosts, command);
+}
+
+/* Outside Slurm, mpirun knows only the hosts that it is told of. */
+static void add_hosts_left(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    const cairn_present *const present = &t->present;
+    cairn_strings named = {0};
+    cairn_pack hosts = {0};
+
+    (void)translation_named_hosts(t, program, &named);
+    const cairn_strings *const list = named.count > 0 && present->hosts.count == 0 ? &named : &present->hosts;
+
+    for (size_t i = 0; (t->is_relaxed || named.count == 0) && i < list->count; i++) {
+        const uint32_t slots = cairn_present_slots(present, list->items[i]);
+
+        if (cairn_host_index(&present->lost, list->items[i]) == present->lost.count) {
+            cairn_pack_printf(&hosts, "%s%s:%u", hosts.bytes > 0 ? "," : "", list->items[i], slots > 0 ? slots : 1);
+        }
+    }
+    add_packed(t, "--host", &hosts, command);
+    cairn_strings_free(&named);
+}
+
+/* A relaxed srun has one component, since each would need hosts of its own. */
+static void add_counts(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    const cairn_call *const call = &t->call;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; t->is_relaxed && i < call->program_count; i++) {
+        count += i == program || call->dialect->is_slurm ? t->counts[i] : 0;
+    }
+    if (!t->is_relaxed && call->configuration != NULL && cairn_call_find(call, OPTION_COUNT, program) == NULL &&
+        cairn_value_in(&t->request->environment, "SLURM_NTASKS") == NULL) {
+        count = translation_configured(call->configuration, UINT32_MAX, NULL);
+    }
+    if (count > 0) {
+        add_number(t, call->dialect->count_option, count, command);
+    }
+    if (t->is_relaxed && call->dialect->is_slurm) {
+        const uint32_t hosts = (uint32_t)t->present.hosts.count;
+
+        add_number(t, "--nodes", count < hosts ? count : hosts, command);
+    }
+}
+
+/* ---------------------------------------------------------------- programs */
+
+static void add_reporter(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    const cairn_dialect *const dialect = t->call.dialect;
+    const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
+    const char *const path = cairn_value_in(&t->request->environment, "PATH");
+
+    cairn_command_add(command, CAIRN_ARGV(t->tool, "report", t->survey.directory, dialect->rank_variable,
+                                          dialect->size_variable, dialect->is_slurm ? "1" : "0"));
+    cairn_strings_add(&command->arguments, "%u", program);
+    cairn_command_add(command, CAIRN_ARGV(t->call.programs[program].items[0]));
+    /* srun searches its own PATH, which --export may keep from the tasks. */
+    cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : dialect->is_slurm && path != NULL ? path : "/"));
+}
+
+static void add_itself(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
+
+    if (search != NULL) {
+        add_option(t, "--path", search, command);
+    }
+    cairn_command_add(command, (const char *const *)t->call.programs[program].items);
+}
+
+cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,
+                                 cairn_error *error)
+{
+    const cairn_call *const call = &t->call;
+    const cairn_dialect *const dialect = call->dialect;
+    const uint32_t programs = t->is_relaxed && dialect->is_slurm ? 1 : call->program_count;
+    cairn_status status = CAIRN_OK;
+
+    set_environment(t, command);
+    cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0]));
+    for (uint32_t program = 0; program < programs; program++) {
+        cairn_command_add(command, program == 0 ? dialect->always : CAIRN_ARGV(":"));
+        cairn_command_add(command, program == 0 && t->is_relaxed ? dialect->relaxed : CAIRN_ARGV(NULL));
+        for (size_t i = 0; i < call->option_count && status == CAIRN_OK; i++) {
+            if (call->options[i].program == program && !is_dropped(t, &call->options[i])) {
+                status = add_given(t, &call->options[i], command, error);
+            }
+        }
+        add_counts(t, program, command);
+        if (dialect->is_slurm) {
+            add_excluded(t, program, command);
+        } else if (!t->present.is_slurm) {
+            add_hosts_left(t, program, command);
+        }
+        (program == itself ? add_itself : add_reporter)(t, program, command);
+    }
+    return status;
+}

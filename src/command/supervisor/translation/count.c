@@ -1,0 +1,218 @@
+/* A step must have the ranks that it would have had without the loss of a host, and the launcher
+ * cannot be asked about a host that is gone. So this file knows the launchers' plainer rules. */
+#include "command/supervisor/translation/parts.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/cpu/cores.h"
+#include "foundation/rundir/steps/allocations.h"
+
+#include <strings.h>
+
+#define SPACES " \t\r"
+
+static void add_host(cairn_strings *hosts, const char *name)
+{
+    if (cairn_host_index(hosts, name) == hosts->count) {
+        cairn_strings_add(hosts, "%s", name);
+    }
+}
+
+/* "a:2,b", or a list of Slurm's. */
+static uint32_t add_listed(const char *text, cairn_strings *hosts)
+{
+    cairn_pack expanded = {0};
+    uint32_t slots = 0;
+
+    cairn_present_rename(&(cairn_present){0}, text, &expanded);
+    for (char *rest = cairn_pack_string(&expanded), *name; (name = strsep(&rest, ", \r\n")) != NULL;) {
+        char *count = name;
+
+        (void)strsep(&count, ":*");
+        if (name[0] != '\0') {
+            add_host(hosts, name);
+            slots += (uint32_t)cairn_leading_u64(count, 1);
+        }
+    }
+    free(expanded.data);
+    return slots;
+}
+
+/* Each line is "rank N=HOST slot=CORES". */
+static uint32_t add_ranked(const char *text, cairn_strings *hosts)
+{
+    char name[CAIRN_HOST_NAME_BYTES];
+    uint32_t ranks = 0;
+
+    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
+        const char *at = text + strspn(text, SPACES);
+
+        if (cairn_take_text(&at, "rank") && cairn_take_spaces(&at) && cairn_take_u32(&at, &(uint32_t){0})) {
+            at += strspn(at, SPACES "=");
+            (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at, SPACES "\n"), at);
+            add_host(hosts, name);
+            ranks++;
+        }
+    }
+    return ranks;
+}
+
+/* A host without "slots=" has its cores, or what the allocation gives it. */
+static uint32_t add_from_hostfile(const cairn_present *present, const char *text, cairn_strings *hosts)
+{
+    cairn_allocation listed = {0};
+    uint32_t slots = 0;
+
+    hosts->has_failed |= !cairn_allocation_parse_hostfile(&listed, text, 0);
+    for (uint32_t i = 0; i < listed.nodes.count; i++) {
+        const char *const name = listed.nodes.names[i];
+        const uint32_t allotted = cairn_present_slots(present, cairn_present_host(present, name));
+
+        add_host(hosts, name);
+        slots += listed.tasks[i] > 0 ? listed.tasks[i] : allotted > 0 ? allotted : cairn_cpu_cores();
+    }
+    cairn_allocation_free(&listed);
+    return slots;
+}
+
+uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts)
+{
+    const cairn_call_option *option = cairn_call_find(&t->call, OPTION_HOSTS, program);
+
+    if (option != NULL) {
+        return add_listed(option->file != NULL ? option->file : option->values[0], hosts);
+    }
+    option = cairn_call_find(&t->call, OPTION_HOSTFILE, program);
+    option = option != NULL ? option : cairn_call_find(&t->call, OPTION_MAP, program);
+    if (option == NULL || option->file == NULL) {
+        return 0;
+    }
+    const uint32_t ranks = add_ranked(option->file, hosts);
+
+    return ranks > 0 ? ranks : add_from_hostfile(&t->present, option->file, hosts);
+}
+
+static uint32_t number_of(const cairn_translation *t, cairn_option_role role, uint32_t program)
+{
+    const cairn_call_option *const option = cairn_call_find(&t->call, role, program);
+
+    return option != NULL ? (uint32_t)cairn_leading_u64(option->values[0], 1) : 0;
+}
+
+static uint32_t count_for_srun(const cairn_translation *t, uint32_t program, uint32_t hosts)
+{
+    const cairn_strings *const environment = &t->request->environment;
+    const uint32_t tasks = (uint32_t)cairn_leading_u64(cairn_value_in(environment, "SLURM_NTASKS"), 0);
+    const uint32_t nodes = number_of(t, OPTION_NODES, program);
+    uint32_t per_node = number_of(t, OPTION_PER_NODE, program);
+
+    if (tasks > 0 && per_node == 0) {
+        return tasks;
+    }
+    if (t->call.configuration != NULL) {
+        return translation_configured(t->call.configuration, UINT32_MAX, NULL);
+    }
+    per_node =
+        per_node > 0 ? per_node : (uint32_t)cairn_leading_u64(cairn_value_in(environment, "SLURM_NTASKS_PER_NODE"), 1);
+    const uint32_t placed = per_node * (nodes > 0 ? nodes : hosts);
+
+    return cairn_call_find(&t->call, OPTION_PER_PART, program) != NULL ? 0
+           : tasks > 0 && tasks < placed                               ? tasks
+                                                                       : placed;
+}
+
+static uint32_t count_for_mpirun(const cairn_translation *t, uint32_t program, uint32_t hosts, uint32_t slots)
+{
+    const char *const map = cairn_call_value(&t->call, OPTION_MAP, CAIRN_ANY_PROGRAM);
+    const char *at = map;
+    uint32_t per_node = number_of(t, OPTION_PER_NODE, CAIRN_ANY_PROGRAM);
+
+    if (per_node > 0 ||
+        (cairn_take_text(&at, "ppr:") && cairn_take_u32(&at, &per_node) && strncasecmp(at, ":node", 5) == 0)) {
+        return per_node * hosts;
+    }
+    return cairn_call_find(&t->call, OPTION_PER_PART, program) != NULL ||
+                   (map != NULL && (strcasestr(map, "ppr:") != NULL || strcasestr(map, "pe=") != NULL))
+               ? 0
+               : slots;
+}
+
+uint32_t translation_count(const cairn_translation *t, uint32_t program)
+{
+    const cairn_allocation *const whole = &t->present.whole;
+    const uint32_t given = number_of(t, OPTION_COUNT, program);
+    cairn_strings named = {0};
+    uint32_t slots = translation_named_hosts(t, program, &named);
+    const uint32_t hosts = named.count > 0 ? (uint32_t)named.count : whole->nodes.count;
+
+    for (uint32_t i = 0; named.count == 0 && i < whole->nodes.count; i++) {
+        slots += whole->tasks[i];
+    }
+    cairn_strings_free(&named);
+    if (given > 0) {
+        return given;
+    }
+    return t->call.dialect->is_slurm ? count_for_srun(t, program, hosts) : count_for_mpirun(t, program, hosts, slots);
+}
+
+/* ---------------------------------------------------------------- --multi-prog */
+
+/* Reads "0,2-4" or "*". Returns whether it has the task, and sets its position there. */
+static bool take_tasks(const char **at, uint32_t task, uint32_t *offset, uint32_t *count)
+{
+    bool is_found = cairn_take_text(at, "*");
+    uint32_t before = 0;
+    uint32_t first = 0;
+
+    *offset = task;
+    while (cairn_take_u32(at, &first)) {
+        uint32_t last = first;
+
+        (void)(cairn_take_text(at, "-") && cairn_take_u32(at, &last));
+        if (!is_found && task >= first && task <= last) {
+            is_found = true;
+            *offset = before + task - first;
+        }
+        before += last - first + 1;
+        *count = last >= *count ? last + 1 : *count;
+        (void)cairn_take_text(at, ",");
+    }
+    return is_found;
+}
+
+/* Single quotes and backslashes protect spaces and "%". */
+static void take_word(const char **at, uint32_t task, uint32_t offset, cairn_strings *words)
+{
+    cairn_pack word = {0};
+
+    for (bool is_quoted = false; **at != '\0' && **at != '\n' && (is_quoted || strchr(SPACES, **at) == NULL);) {
+        if (cairn_take_text(at, "'")) {
+            is_quoted = !is_quoted;
+        } else if (!is_quoted && (cairn_take_text(at, "%t") || cairn_take_text(at, "%o"))) {
+            cairn_pack_printf(&word, "%u", (*at)[-1] == 't' ? task : offset);
+        } else {
+            *at += !is_quoted && **at == '\\' && (*at)[1] != '\0';
+            cairn_pack_u8(&word, (uint8_t) * (*at)++);
+        }
+    }
+    cairn_strings_take(words, &word);
+}
+
+uint32_t translation_configured(const char *configuration, uint32_t task, cairn_strings *words)
+{
+    uint32_t count = 0;
+    uint32_t offset = 0;
+
+    for (const char *at = configuration; *at != '\0'; at += strcspn(at, "\n"), at += *at == '\n') {
+        at += strspn(at, SPACES);
+        if (!take_tasks(&at, task, &offset, &count) || words == NULL || words->count > 0) {
+            continue;
+        }
+        for (at += strspn(at, SPACES); strchr("#\n", *at) == NULL; at += strspn(at, SPACES)) {
+            if (!cairn_take_text(&at, "\\\n")) { /* the line is continued */
+                take_word(&at, task, offset, words);
+            }
+        }
+    }
+    return count;
+}

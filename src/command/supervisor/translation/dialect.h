@@ -1,0 +1,83 @@
+/* A dialect is all that is known of one launcher's command line. Another launcher needs another
+ * table, and a line in cairn_dialect_of. */
+#ifndef CAIRN_SUPERVISOR_TRANSLATION_DIALECT_H
+#define CAIRN_SUPERVISOR_TRANSLATION_DIALECT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* What becomes of an option. The survey (survey.h) gets all before OPTION_IMPLIED. */
+typedef enum cairn_option_role {
+    OPTION_SURVEYED,  /* the survey shows or has all its effect */
+    OPTION_CARRIED,   /* the mpirun that starts the companions gets it too */
+    OPTION_PARAMETER, /* the same, as a variable with the prefix `note` */
+    OPTION_EXCLUDE,   /* hosts to avoid */
+
+    /* These place ranks, and are dropped if the placement must be relaxed. */
+    OPTION_PLACE,
+    OPTION_COUNT,
+    OPTION_PER_NODE, /* the number of ranks on each host; 1 if it has no value */
+    OPTION_PER_PART, /* that number follows from the host's hardware */
+    OPTION_NODES,
+    OPTION_MAP, /* may imply one of those two, or name a file */
+    OPTION_HOSTS,
+    OPTION_HOSTFILE,
+
+    /* Cairn does these itself. */
+    OPTION_IMPLIED, /* it does so in any case */
+    OPTION_APP,
+    OPTION_MULTI,
+    OPTION_PATH,
+    OPTION_INPUT,
+    OPTION_OUTPUT,
+    OPTION_ERRORS,
+    OPTION_OPEN_MODE,
+    OPTION_LABEL,
+    OPTION_MERGE,
+    OPTION_STYLE, /* a list that may ask for those two */
+    OPTION_TIME,
+    OPTION_KILL,
+    OPTION_WAIT,
+    OPTION_MPI,
+
+    OPTION_INFORMS, /* the launcher starts nothing, so it is simply run */
+    OPTION_REFUSED  /* `note` says why */
+} cairn_option_role;
+
+#define VALUE_OPTIONAL (-1)
+
+typedef struct cairn_option_row {
+    cairn_option_role role;
+    int values;
+    const char *names; /* without dashes, each between two spaces */
+    const char *note;
+} cairn_option_row;
+
+/* A variable that stands for an option which Cairn does itself, or refuses. */
+typedef struct cairn_option_variable {
+    const char *name, *option;
+} cairn_option_variable;
+
+/* All lists end with a NULL name. */
+typedef struct cairn_dialect {
+    const char *name;
+    const cairn_option_row *options;
+    const cairn_option_variable *variables;
+    const char *const *placing;                /* prefixes of the variables that place ranks */
+    const char *rank_variable, *size_variable; /* of a task */
+    const char *count_option;
+    const char *const *always, *const *relaxed; /* more options for each survey, and for a relaxed one */
+    /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or two. */
+    bool uses_getopt;
+    /* Its tasks are a job step, which waits for resources and holds them. */
+    bool is_slurm;
+} cairn_dialect;
+
+extern const cairn_dialect cairn_dialect_mpirun, cairn_dialect_srun;
+
+static inline bool cairn_option_places(cairn_option_role role)
+{
+    return role >= OPTION_PLACE && role < OPTION_IMPLIED;
+}
+
+#endif

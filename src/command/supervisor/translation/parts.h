@@ -1,0 +1,76 @@
+/* The parts of the translation. A file calls only those above it:
+ *
+ *   dialect_*.c    the options of each launcher
+ *   call.c         parses the command line
+ *   present.c      the present allocation, and the names of earlier ones
+ *   survey.c       runs the script's launcher, with cairn-task for each program
+ *   count.c        how many ranks a request means when hosts are lost
+ *   command.c      the command line and the environment of a survey
+ *   streams.c      the options for input and output
+ *   table.c        completes what the tasks have reported
+ *   carrier.c      the options of the run that starts the companions
+ *   translation.c  which surveys are tried, and what their failure means */
+#ifndef CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
+#define CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
+
+#include "command/supervisor/launcher/layout.h"
+#include "command/supervisor/translation/call.h"
+#include "command/supervisor/translation/present.h"
+#include "command/supervisor/translation/survey.h"
+#include "command/supervisor/translation/translation.h"
+
+struct cairn_translation {
+    const cairn_step_request *request;
+    const char *step;
+    char dir[CAIRN_PATH_BYTES];  /* the script's */
+    char tool[CAIRN_PATH_BYTES]; /* cairn-task */
+    cairn_call call;
+    cairn_present present;
+    uint32_t *counts; /* of each program's ranks, if they are known before the survey */
+    cairn_launcher_survey survey;
+    bool is_relaxed;         /* the survey has ignored the options that place ranks */
+    cairn_step_task *stored; /* the table of an earlier start of this step */
+    uint32_t stored_count;
+
+    /* The run's options point to these. */
+    cairn_layout layout;
+    cairn_strings job, texts;
+    char hostfile[CAIRN_PATH_BYTES];
+};
+
+/* --- count.c --- */
+/* The ranks that a program would get on the whole allocation; 0: only its launcher can tell. */
+uint32_t translation_count(const cairn_translation *t, uint32_t program);
+/* Appends the hosts that a program's options name, as the script knows them. Returns their slots. */
+uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts);
+/* Appends the words for a task from the file of --multi-prog, if it has any. Returns the number of
+ * tasks that the file names. */
+uint32_t translation_configured(const char *configuration, uint32_t task, cairn_strings *words);
+
+/* --- command.c --- */
+#define TRANSLATION_NO_PROGRAM UINT32_MAX
+/* The script's environment, as that of a command. */
+void translation_environment(const cairn_translation *t, cairn_command *command);
+/* The survey's command. A relaxed one needs t->counts. The program `itself` is not replaced. */
+cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,
+                                 cairn_error *error);
+/* Whether tasks get the script's value of a variable that the survey has not had. */
+bool translation_restores(const cairn_translation *t, const char *variable);
+
+/* --- streams.c --- */
+/* Adds the fields for streams to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */
+cairn_status translation_add_streams(cairn_translation *t, cairn_error *error);
+void translation_set_streams(const cairn_translation *t, const cairn_step_task *first, cairn_run_options *options);
+/* Whether the launcher of a task is Open MPI 4's. */
+bool translation_is_orte(const cairn_step_task *task);
+
+/* --- table.c --- */
+/* Makes the surveyed tasks complete. CAIRN_E_INVALID: an option is refused. */
+cairn_status translation_complete(cairn_translation *t, cairn_error *error);
+
+/* --- carrier.c --- */
+/* Sets the run's options and this process's environment. */
+cairn_status translation_carry(cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
+                               cairn_run_options *options, cairn_error *error);
+
+#endif

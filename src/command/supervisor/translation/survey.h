@@ -1,0 +1,54 @@
+/* A survey is a run of the script's own launcher, with the script's options, in which cairn-task
+ * stands for each program. So the launcher itself counts, maps and binds the ranks, gives them their
+ * environment, and refuses what it would refuse without Cairn.
+ *
+ * A survey by srun is a job step. It waits for its resources, and holds them until it is ended. */
+#ifndef CAIRN_SUPERVISOR_TRANSLATION_SURVEY_H
+#define CAIRN_SUPERVISOR_TRANSLATION_SURVEY_H
+
+#include "command/supervisor/launcher/command.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/task.h"
+
+typedef enum cairn_survey_outcome {
+    SURVEY_DONE,
+    SURVEY_REFUSED,   /* by the launcher, with `status` */
+    SURVEY_DISTURBED, /* by a failure of Slurm, of a host or of DIR; another may succeed */
+    SURVEY_STOPPED    /* see cairn_survey_stop_status */
+} cairn_survey_outcome;
+
+/* All zeros is one that has not run. */
+typedef struct cairn_launcher_survey {
+    const char *step;
+    char directory[CAIRN_PATH_BYTES]; /* of the reports */
+    pid_t pid;
+    int input, pipes[2];
+    cairn_pack printed[2]; /* standard output without the notices, and standard error */
+    size_t scanned;        /* of standard output */
+    uint32_t notices;
+    int status;
+    cairn_step_task *tasks;
+    uint32_t count;
+} cairn_launcher_survey;
+
+/* Ends an earlier survey, and makes the directory for the next. */
+cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step, cairn_error *error);
+/* Runs the launcher in this process's directory, with the request's umask and limits. The command
+ * has its whole environment. With `holds`, the launcher runs on once all tasks have reported. */
+cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn_step_request *request,
+                                      const cairn_command *command, bool holds);
+/* Passes on what the launcher has printed, to descriptors 1 and 2. */
+void cairn_survey_print(const cairn_launcher_survey *survey);
+/* Releases the resources, and frees the tasks. */
+void cairn_survey_end(cairn_launcher_survey *survey);
+
+/* Whether the launcher was killed, or a task could not write to DIR. */
+bool cairn_survey_was_cut(const cairn_launcher_survey *survey);
+
+/* CAIRN_EXIT_STOPPED if the run is to stop; the signal that says so stays pending. The step's result
+ * if the script has ended it. Otherwise 0. */
+int cairn_survey_stop_status(const char *step);
+/* Waits, and returns false as soon as that is not 0. */
+bool cairn_survey_pause(const char *step, double seconds);
+
+#endif

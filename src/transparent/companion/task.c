@@ -1,0 +1,115 @@
+#include "transparent/companion/task.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/host.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/task.h"
+#include "transparent/companion/cores.h"
+
+#include <unistd.h>
+
+#define CPUS_MAX  8192
+#define SANITIZER "ASAN_OPTIONS"
+
+/* A companion serves one rank, and these last as long as it does. */
+static cairn_step_task task;
+static cairn_strings command, environment;
+
+/* A rank that was moved from a lost host has no cores of its own. */
+static void bind_to_cores(void)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    const char *const home = cairn_task_get(&task, TASK_HOST);
+    const char *at = cairn_task_get(&task, TASK_CPUS);
+    cpu_set_t cpus[CPUS_MAX / CPU_SETSIZE] = {0};
+
+    if (at == NULL || home == NULL || strcmp(home, cairn_host_name(host)) != 0) {
+        return;
+    }
+    for (uint32_t cpu; cairn_take_u32(&at, &cpu) && cairn_take_text(&at, ",");) {
+        CPU_SET_S(cpu, sizeof cpus, cpus);
+    }
+    cores_bind(cpus, sizeof cpus);
+}
+
+static void build_command(const companion *c)
+{
+    char self[CAIRN_PATH_BYTES];
+    char tools[CAIRN_PATH_BYTES];
+
+    command.has_failed = !cairn_proc_program(0, self);
+    cairn_strings_add(&command, "%s/" CAIRN_TASK_TOOL, command.has_failed ? "" : cairn_path_parent(tools, self));
+    cairn_strings_add(&command, "run");
+    for (size_t i = 0; i < task.count; i++) {
+        if (task.items[i][0] != TASK_VARIABLE && task.items[i][0] != TASK_CPUS) {
+            cairn_strings_add(&command, "%s", task.items[i]);
+        }
+    }
+    cairn_task_list(&task, TASK_VARIABLE, &environment);
+    for (const char *const *at = c->environment; *at != NULL; at++) {
+        if (cairn_starts_with(*at, SANITIZER "=")) { /* the supervisor has added to it */
+            cairn_strings_remove(&environment, SANITIZER);
+            cairn_strings_add(&environment, "%s", *at);
+        }
+    }
+}
+
+cairn_status task_adopt(companion *c, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_config_is_set(CONFIG_STEP)) {
+        return CAIRN_OK;
+    }
+    (void)cairn_rundir_path(path, c->process->dir, RUNDIR_TASK_TABLE, NULL);
+    const cairn_status status = cairn_task_read(path, c->rank, &task, NULL, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    bind_to_cores();
+    build_command(c);
+    if (command.has_failed || environment.has_failed || environment.count == 0) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's arguments and environment");
+    }
+    c->argv = (const char *const *)command.items;
+    c->environment = (const char *const *)environment.items;
+    return CAIRN_OK;
+}
+
+bool task_is_overdue(const companion *c, cairn_ending *ending)
+{
+    const char *at = cairn_task_get(&task, TASK_TIME_LIMIT);
+    uint32_t seconds;
+    uint32_t status;
+
+    if (!cairn_take_u32(&at, &seconds) || !cairn_take_spaces(&at) || !cairn_take_u32(&at, &status) ||
+        cairn_monotonic() - c->program.born_at < seconds) {
+        return false;
+    }
+    *ending = (cairn_ending){.status = (int)status, .is_own = true};
+    (void)snprintf(ending->text, sizeof ending->text, "the step has reached its time limit of %u s", seconds);
+    return true;
+}
+
+/* A task that failed before a rollback may succeed now. */
+bool task_ends_alone(const companion *c, int exit_status)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[16];
+
+    if (cairn_task_get(&task, TASK_ENDS_ALONE) == NULL) {
+        return false;
+    }
+    (void)cairn_rundir_numbered(path, c->process->dir, RUNDIR_TASK_STATUS, c->rank, NULL);
+    if (exit_status == 0 && access(path, F_OK) != 0) {
+        return true;
+    }
+    const int length = snprintf(text, sizeof text, "%d\n", exit_status);
+
+    return cairn_replace_file(path, text, (size_t)length, NULL) == CAIRN_OK;
+}

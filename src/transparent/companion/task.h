@@ -1,0 +1,16 @@
+/* In a step of a job script, each rank is a task of the script's launcher (rundir/steps/task.h). */
+#ifndef CAIRN_COMPANION_TASK_H
+#define CAIRN_COMPANION_TASK_H
+
+#include "transparent/companion/companion.h"
+
+/* Binds the companion to the task's cores, and replaces c->argv and c->environment. It does nothing
+ * in a run that has no tasks. */
+cairn_status task_adopt(companion *c, cairn_error *error);
+/* Whether the program has used up the step's time limit; then `ending` is set. */
+bool task_is_overdue(const companion *c, cairn_ending *ending);
+/* Records the program's exit status for the step's result. Returns true if the other tasks are to
+ * continue whatever it is. */
+bool task_ends_alone(const companion *c, int exit_status);
+
+#endif
