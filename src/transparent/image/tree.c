@@ -35,7 +35,10 @@ static void publish_journal(cairn_tree_control *control, const char *directory)
     char path[CAIRN_PATH_BYTES];
     struct stat origin;
 
-    if (directory != NULL && stat(cairn_path_join(path, directory, "origin"), &origin) == 0 &&
+    /* The links of a job script's journals may be as old as the whole run. */
+    if (directory != NULL &&
+        (lstat(cairn_path_join(path, directory, "parts/workdir"), &origin) == 0 ||
+         stat(cairn_path_join(path, directory, "origin"), &origin) == 0) &&
         cairn_path_absolute(path, directory, NULL) == CAIRN_OK) {
         (void)snprintf(control->kept_links.directory, sizeof control->kept_links.directory, "%s", path);
         control->kept_links.device = origin.st_dev;

@@ -1,10 +1,10 @@
 /* Open or mapped files whose names were removed. An image has a private copy of each, which is
  * wrong if another hard link or another host still reaches the file. */
 #include "foundation/base/array.h"
+#include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
-#include "foundation/rundir/paths.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -46,26 +46,12 @@ static uint32_t count_kept_in(const char *journal, uint64_t inode)
     return count;
 }
 
-static uint32_t count_kept_by_part(const char *dir, uint64_t inode)
-{
-    char runs[CAIRN_PATH_BYTES];
-    char journal[CAIRN_PATH_BYTES];
-    uint32_t count = 0;
-
-    (void)cairn_rundir_path(runs, dir, RUNDIR_TRANSPARENT, NULL);
-    CAIRN_DIR_EACH(run, runs) {
-        (void)cairn_rundir_of_run(journal, dir, run.name, RUNDIR_JOURNAL, NULL);
-        count += count_kept_in(journal, inode);
-    }
-    return count;
-}
-
 /* The hard links by which the journals of all ranks keep a file, and those of all parts of a job
  * script. */
 static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
 {
-    char steps[CAIRN_PATH_BYTES];
-    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint32_t count = 0;
 
     if (state->device != journal->disk.shared_device) {
         return 0;
@@ -73,11 +59,11 @@ static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
     if (journal->sharing == NULL) {
         return count_kept_in(journal->directory, state->inode);
     }
-    uint32_t count = count_kept_by_part(journal->sharing->dir, state->inode);
-
-    (void)cairn_rundir_path(steps, journal->sharing->dir, RUNDIR_STEPS, NULL);
-    CAIRN_DIR_EACH(entry, steps) {
-        count += count_kept_by_part(cairn_path_join(step, steps, entry.name), state->inode);
+    CAIRN_DIR_EACH(entry, journal->sharing->claims) {
+        if (cairn_starts_with(entry.name, "part-")) {
+            (void)cairn_path_format(path, NULL, "%s/%s/journal", journal->sharing->claims, entry.name);
+            count += count_kept_in(path, state->inode);
+        }
     }
     return count;
 }

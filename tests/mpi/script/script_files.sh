@@ -136,6 +136,19 @@ EOF
     expect_text "$err" 'shared has another size' "$what"
 fi
 
+if afresh "the hard links of other journals are not counted" <<'EOF'; then
+use() { gzip second && rm scratch && gate removed; }
+ln first second && rm first
+exec 3>>scratch
+step use
+EOF
+    seq 9 >"$work/first" && give "$work/first"
+    start
+    reach removed && take_snapshot && open_gates removed && expect_end
+    [ -e "$work/second.gz" ] || fail "$what: gzip has seen another link"
+    expect_silence
+fi
+
 turns() {
     afresh "$1" <<'EOF' || return 0
 add() {

@@ -4,7 +4,9 @@
  * remove one that is over. A client of NFS lists a directory anew when it has created a name there.
  *
  * The directory part-N has the notes to a part, as symbolic links to their paths:
- *   NOTE.LABEL.KEY */
+ *   NOTE.LABEL.KEY
+ * Its link "journal" leads to the part's journal, whose link "parts" leads to RUNDIR_CLAIMS. So the
+ * hard links that any part keeps can be counted. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"

@@ -67,6 +67,15 @@ static int find_workdirs(jn_sharing *sharing)
     return 0;
 }
 
+/* DIR may have been moved. Without the link, a file that the journal keeps shows a name too many. */
+static void replace_link(const char *directory, const char *name, const char *target)
+{
+    char link[CAIRN_PATH_BYTES];
+
+    (void)unlink(cairn_path_join(link, directory, name));
+    (void)!symlink(target, link);
+}
+
 cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
@@ -101,6 +110,10 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     const cairn_status status = cairn_make_directories(sharing->own, error);
     const int failure = status == CAIRN_OK ? find_workdirs(sharing) : 0;
 
+    if (options->rank == 0) {
+        replace_link(sharing->own, "journal", journal->directory);
+        replace_link(journal->directory, "parts", sharing->claims);
+    }
     return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : status;
 }
 

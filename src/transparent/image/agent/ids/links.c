@@ -7,15 +7,16 @@
 #include <string.h>
 
 #define KEPT         "kept-"
+#define PART         "part-"
 #define INODE_DIGITS 16
 
-static bool keeps(long journal, const char *directory, uint64_t inode)
+static uint64_t keeps(long journal, const char *directory, uint64_t inode)
 {
     char path[128];
     const size_t length = strlen(directory);
 
     if (strncmp(directory, KEPT, strlen(KEPT)) != 0 || length + INODE_DIGITS + 2 > sizeof path) {
-        return false;
+        return 0;
     }
     char *at = stpcpy(stpcpy(path, directory), "/");
     for (int shift = 4 * (INODE_DIGITS - 1); shift >= 0; shift -= 4) {
@@ -25,9 +26,10 @@ static bool keeps(long journal, const char *directory, uint64_t inode)
     return CAIRN_SYSTEM_CALL(SYS_faccessat, journal, path, F_OK) == 0;
 }
 
-static uint64_t count_kept(const char *directory, uint64_t inode)
+static uint64_t count_in(long base, const char *directory, uint64_t inode,
+                         uint64_t (*count_of)(long, const char *, uint64_t))
 {
-    const long journal = CAIRN_SYSTEM_CALL(SYS_open, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const long journal = CAIRN_SYSTEM_CALL(SYS_openat, base, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     _Alignas(struct dirent64) char entries[1024] = {0};
     uint64_t count = 0;
 
@@ -38,11 +40,39 @@ static uint64_t count_kept(const char *directory, uint64_t inode)
         for (long at = 0; at < bytes;) {
             const struct dirent64 *entry = (const struct dirent64 *)(const void *)(entries + at);
 
-            count += keeps(journal, entry->d_name, inode);
+            count += count_of(journal, entry->d_name, inode);
             at += entry->d_reclen;
         }
     }
     (void)CAIRN_SYSTEM_CALL(SYS_close, journal);
+    return count;
+}
+
+static uint64_t count_kept_by_part(long parts, const char *name, uint64_t inode)
+{
+    char path[64];
+
+    if (strncmp(name, PART, strlen(PART)) != 0 || strlen(name) + sizeof "/journal" > sizeof path) {
+        return 0;
+    }
+    (void)stpcpy(stpcpy(path, name), "/journal");
+    return count_in(parts, path, inode, keeps);
+}
+
+/* The journal of a job script or a step has the link "parts", below which all their journals are
+ * (journal/claims/board.c). */
+static uint64_t count_kept_by_all(const char *directory, uint64_t inode)
+{
+    const long own = CAIRN_SYSTEM_CALL(SYS_open, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const long parts = CAIRN_SYSTEM_CALL(SYS_openat, own, "parts", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    (void)CAIRN_SYSTEM_CALL(SYS_close, own);
+    if (parts < 0) {
+        return count_in(AT_FDCWD, directory, inode, keeps);
+    }
+    const uint64_t count = count_in(parts, ".", inode, count_kept_by_part);
+
+    (void)CAIRN_SYSTEM_CALL(SYS_close, parts);
     return count;
 }
 
@@ -56,7 +86,7 @@ uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, in
         return links;
     }
     cairn_agent_defer();
-    const uint64_t kept = count_kept(control->kept_links.directory, inode);
+    const uint64_t kept = count_kept_by_all(control->kept_links.directory, inode);
     cairn_agent_allow();
     return kept <= links ? links - kept : links;
 }
