@@ -5,6 +5,7 @@
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/shield.h"
 #include "transparent/image/agent/system_v.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/vdso.h"
@@ -297,5 +298,6 @@ __attribute__((constructor)) static void start(void)
         cairn_cut_claim();
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }
+    cairn_shield_lower();
     errno = error_number;
 }

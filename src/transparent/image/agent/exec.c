@@ -2,6 +2,7 @@
  * signal is ignored from just before, until the new program's agent is ready, or for good if it has
  * none. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/shield.h"
 #include "transparent/image/introduce.h"
 
 #include <alloca.h>
@@ -55,15 +56,22 @@ static bool has_bad_pointer(char *const environment[])
 static int execute(const char *path, char *const argv[], char *const environment[], bool searches)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
+    uint64_t mask = 0;
 
     path = cairn_paths_translate(path, buffer);
     environment = WITH_LIBRARIES(path, environment);
-    if (!searches) {
-        return cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &mask, 8);
+    (void)cairn_agent_set_mask(cairn_shield_mask(mask, path, searches));
+    if (searches) {
+        const cairn_kernel_action old = ignore_signal();
+
+        (void)CAIRN_NEXT(execvpe)(path, argv, environment);
+        (void)after_failure(&old);
+    } else {
+        (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
     }
-    const cairn_kernel_action old = ignore_signal();
-    (void)CAIRN_NEXT(execvpe)(path, argv, environment);
-    return after_failure(&old);
+    (void)cairn_agent_set_mask(mask);
+    return -1;
 }
 
 CAIRN_WRAPPER int execve(const char *path, char *const argv[], char *const environment[])

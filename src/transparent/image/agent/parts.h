@@ -16,6 +16,7 @@
  *     forks.c      _Fork and clone                  exec.c      keeps the signal from a new program
  *     shell.c      system and popen                 preload.c   keeps LD_PRELOAD complete
  *     plain.c      programs that need no MPI        launchers.c mpirun and srun
+ *     shield.c     signals during an exec
  *
  * System V objects:
  *

@@ -2,6 +2,7 @@
  * it, and a program may be in them for its whole run: a driver in system, a dump through gzip in
  * popen. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/shield.h"
 
 #include <fcntl.h>
 #include <pthread.h>
@@ -79,7 +80,7 @@ static _Noreturn void run_child(const shell_start *start, char *const *environme
     const char *const argv[] = {"sh", "-c", start->command, NULL};
 
     prepare_child(start);
-    (void)cairn_agent_set_mask(start->mask != NULL ? *start->mask : mask);
+    (void)cairn_agent_set_mask(cairn_shield_mask(start->mask != NULL ? *start->mask : mask, SHELL, false));
     (void)cairn_exec(SYS_execve, (const long[6]){(long)SHELL, (long)argv, (long)environment});
     *failure = errno;
     _exit(127);

@@ -2,6 +2,7 @@
  * tells the owner of a child that was killed, which a wrapper script would turn into an exit
  * status. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/shield.h"
 
 #include <pthread.h>
 #include <spawn.h>
@@ -80,12 +81,35 @@ __asm__(".pushsection .text\n"
         ".size vfork, . - vfork\n"
         ".popsection\n");
 
-static int spawn(__typeof__(&posix_spawn) next, pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
+/* Returns `given`, or `copy` with another signal mask. After actions, a relative path may name
+ * another file; it is nearly always the same. */
+static const posix_spawnattr_t *shield(const posix_spawnattr_t *given, const char *path, bool searches,
+                                       posix_spawnattr_t *copy)
+{
+    sigset_t set = {0};
+    short flags = 0;
+
+    *copy = given != NULL ? *given : (posix_spawnattr_t){0};
+    (void)posix_spawnattr_getflags(copy, &flags);
+    (void)((flags & POSIX_SPAWN_SETSIGMASK) != 0 ? posix_spawnattr_getsigmask(copy, &set)
+                                                 : CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &set, 8));
+    const uint64_t mask = set.__val[0];
+
+    set.__val[0] = cairn_shield_mask(mask, path, searches);
+    (void)posix_spawnattr_setsigmask(copy, &set);
+    (void)posix_spawnattr_setflags(copy, (short)(flags | POSIX_SPAWN_SETSIGMASK));
+    return set.__val[0] != mask ? copy : given;
+}
+
+static int spawn(bool searches, pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
                  const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
+    const __typeof__(&posix_spawn) next = searches ? CAIRN_NEXT(posix_spawnp) : CAIRN_NEXT(posix_spawn);
+    posix_spawnattr_t shielded;
     pid_t real = 0;
 
+    attributes = shield(attributes, path, searches, &shielded);
     environment = CAIRN_WITH_LIBRARIES(path, environment);
     cairn_before_child();
     const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
@@ -99,13 +123,13 @@ static int spawn(__typeof__(&posix_spawn) next, pid_t *pid, const char *path, co
 CAIRN_WRAPPER int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
                               const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
 {
-    return spawn(CAIRN_NEXT(posix_spawn), pid, path, actions, attributes, argv, environment);
+    return spawn(false, pid, path, actions, attributes, argv, environment);
 }
 
 CAIRN_WRAPPER int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
                                const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
 {
-    return spawn(CAIRN_NEXT(posix_spawnp), pid, file, actions, attributes, argv, environment);
+    return spawn(true, pid, file, actions, attributes, argv, environment);
 }
 
 /* ---------------------------------------------------------------- waiting */
@@ -162,6 +186,9 @@ static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struc
     (void)pthread_setcanceltype(cancel_type, NULL);
     const wait_result own = exchange(&outer);
     const int code = own.info.si_code;
+    if (code == CLD_KILLED) {
+        cairn_shield_note_death(own.info.si_pid, own.info.si_status);
+    }
     if (cairn_self.control != NULL && restores == cairn_self.restores && (options & WNOWAIT) == 0 &&
         (code == CLD_EXITED || code == CLD_KILLED || code == CLD_DUMPED)) {
         cairn_self.control->sent[own.info.si_pid] = 0; /* for the next process with this id */
