@@ -23,6 +23,7 @@ static const char *const lone_settings[] = {
     "OMPI_MCA_btl=self",
     "OMPI_MCA_coll=self,basic,libnbc",
     "OMPI_MCA_shmem=mmap",
+    "OMPI_MCA_sharedfp=^sm",
     "OMPI_MCA_accelerator=null",
     "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io",
     NULL};

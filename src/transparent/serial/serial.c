@@ -37,6 +37,19 @@ static void *find(const char *name)
     return symbol;
 }
 
+/* Open MPI would read the setting for shared file pointers only at the first MPI_File_open, and then
+ * complain that it has no session directory. */
+static void settle_file_pointers(void)
+{
+    void *const framework = find("ompi_sharedfp_base_framework");
+    int (*read_settings)(void *, int) = NULL;
+
+    *(void **)&read_settings = find("mca_base_framework_register");
+    if (framework != NULL && read_settings != NULL) {
+        (void)read_settings(framework, 0);
+    }
+}
+
 /* `provided` is NULL for the functions that have no such parameter. */
 static int init(const char *name, int *argc, char ***argv, int required, int *provided)
 {
@@ -58,6 +71,7 @@ static int init(const char *name, int *argc, char ***argv, int required, int *pr
     const int code = provided != NULL ? next.with_threads(argc, argv, required, provided) : next.plain(argc, argv);
     is_within = false;
     if (is_lone) {
+        settle_file_pointers();
         (void)lone_settings_undo(removed);
     }
     return code;
