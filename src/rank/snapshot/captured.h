@@ -70,6 +70,10 @@ typedef struct cairn_capturer {
 CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, const char *name,
                                                      const cairn_capturer *capturer, void *context);
 
+/* For the functions of a capturer that run in the job's thread: whether the job is known to stop
+ * once a snapshot is committed. */
+bool cairn_captured_is_last(const cairn_process *process);
+
 /* The source that `load` got is not needed any more. A new launch reports only now that it has
  * restarted. */
 void cairn_captured_unload(cairn_process *process);

@@ -187,6 +187,7 @@ static cairn_status capture(void *context, cairn_capture *into)
         hold_returned(c);
         return refuse(c, &error);
     }
+    own->has_image = true;
     own->are_slices_lent = lent_bytes > own->image_bytes;
     if (c->program.tree != NULL) {
         cairn_tree_files_free(exchange_files(c, cairn_tree_take_files(c->program.tree)));

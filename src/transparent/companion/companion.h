@@ -54,9 +54,12 @@ typedef struct program {
     int child_signal;             /* of the last crash of another of its processes; 0: none */
     double missed_at;             /* when its MPI process was found gone without a trace; 0: it was not */
     /* Its age is the time that it has run for in the history that was not rolled back. */
-    double born_at;          /* cairn_monotonic() at which it was 0 */
-    uint32_t frozen_samples; /* in a row that found one of its processes stopped */
-    _Atomic size_t memory;   /* bytes of an image, about */
+    double born_at;           /* cairn_monotonic() at which it was 0 */
+    uint32_t frozen_samples;  /* in a row that found one of its processes stopped */
+    pid_t without_agent;      /* in a script's last sample; 0: no process was */
+    bool is_script_after_all; /* it is refused for calling a launcher */
+    bool is_unfiltered;       /* that process had none in the sample before, either */
+    _Atomic size_t memory;    /* bytes of an image, about */
 } program;
 
 /* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's
@@ -88,6 +91,9 @@ typedef struct hold {
     atomic_bool is_lent;          /* the snapshot still reads its image or its slices of windows */
     atomic_bool are_slices_lent;  /* they are not wholly copied when all have recorded */
     bool has_saved_files;
+    bool has_image;          /* the capture has succeeded */
+    bool is_for_stop;        /* the snapshot is the last one, so the program is not resumed */
+    bool has_been_for_stop;  /* in an earlier attempt */
     int timer;               /* readable: call hold_review */
     cairn_tree_image *image; /* while it is lent */
     uint64_t image_bytes;

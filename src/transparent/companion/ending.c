@@ -1,7 +1,9 @@
 /* The ends of a rank other than success: its death, and the end of the whole run. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/rundir/paths.h"
 #include "rank/membership/membership.h"
 
 #include <inttypes.h>
@@ -44,6 +46,32 @@ void ending_write(const companion *c)
     }
 }
 
+/* A barrier. If the program has turned out to be a job script, and no snapshot is lost by that, all
+ * ranks then roll its files back, so that `cairn run` can start it again as one. */
+static cairn_status await_others(companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_snapshot_stats stats;
+    cairn_error error;
+
+    cairn_snapshot_get_stats(c->process, &stats);
+    uint64_t any[] = {c->program.is_script_after_all, c->snapshot > 0 || stats.attempts > 0};
+    const cairn_status status = cairn_allreduce(c->process, any, any, 2, CAIRN_U64, CAIRN_MAX);
+
+    if (status != CAIRN_OK || any[0] == 0 || any[1] != 0 ||
+        cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK) {
+        return status;
+    }
+    if (c->program.is_script_after_all &&
+        cairn_rundir_path(path, c->process->dir, RUNDIR_IS_SCRIPT, NULL) == CAIRN_OK &&
+        cairn_replace_file(path, "", 0, NULL) == CAIRN_OK && c->ending.text[0] != '\0') {
+        (void)snprintf(
+            c->ending.text, sizeof c->ending.text,
+            "the program has called a launcher, so it is a job script (--script); its files are rolled back");
+    }
+    return cairn_barrier(c->process);
+}
+
 /* A rank that was taken for dead may see its program fail, since the journal refuses its calls. It
  * must not end the run, and it passes no barrier. Without spares there is no such rank, so nothing
  * that happens to the others can undo the ending. */
@@ -56,13 +84,14 @@ cairn_status ending_confirm(companion *c)
     if (cairn_streams_sync(c->streams, &error) != CAIRN_OK && c->exit_status != cairn_exit_code(error.status)) {
         fprintf(stderr, "cairn: the last output of rank %u may be lost: %s\n", c->rank, error.text);
     }
-    const bool writes_late = p->recover || c->exit_status == 0; /* status 0: all must have synced */
+    /* With status 0 all must have synced. */
+    const bool writes_late = p->recover || c->exit_status == 0 || c->program.is_script_after_all;
 
     if (!writes_late) {
         ending_write(c);
     }
     (void)cairn_set_deadline(p, ENDING_SECONDS);
-    const cairn_status status = cairn_barrier(p);
+    const cairn_status status = await_others(c);
     if (status == CAIRN_OK && writes_late) {
         ending_write(c);
     } else if (status != CAIRN_OK) {

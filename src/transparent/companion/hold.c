@@ -2,7 +2,7 @@
  * files carry information between ranks, and no marker travels with it. A program that has one of
  * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped
  * files are copied. Any program stays stopped while the snapshot reads from it what was not
- * copied. */
+ * copied, and for good after the last snapshot of a stop: what it did then would be done twice. */
 #include "transparent/companion/companion.h"
 
 #include "foundation/os/time.h"
@@ -26,7 +26,7 @@ static void cease_waiting_for_others(companion *c)
 
     own->is_on = false;
     own->has_saved_files = own->has_saved_files || (c->is_stopped_for_it && cairn_journal_save_mapped(c->journal));
-    if (c->is_stopped_for_it && own->has_saved_files && !own->is_lent) {
+    if (c->is_stopped_for_it && own->has_saved_files && !own->is_lent && !own->is_for_stop) {
         c->is_stopped_for_it = false;
         cairn_tree_resume(c->program.tree);
     }
@@ -35,6 +35,7 @@ static void cease_waiting_for_others(companion *c)
 void hold_release(companion *c)
 {
     set_timer(c, 0);
+    c->hold.is_for_stop = false;
     cease_waiting_for_others(c);
     c->hold.are_slices_lent = false;
 }
@@ -43,6 +44,11 @@ void hold_after_cut(companion *c)
 {
     c->hold.has_all_recorded = false;
     c->hold.has_saved_files = false;
+    /* If the attempt is repeated, the obstacle of another rank may last until this one has run. */
+    c->hold.is_for_stop =
+        cairn_captured_is_last(c->process) && c->hold.has_image && (c->count == 1 || !c->hold.has_been_for_stop);
+    c->hold.has_been_for_stop = cairn_captured_is_last(c->process);
+    c->hold.has_image = false;
     c->hold.is_on =
         c->is_stopped_for_it && (cairn_windows_hold(c->windows) || cairn_tree_holds_locks(c->program.tree) ||
                                  cairn_journal_has_mapped(c->journal));

@@ -127,6 +127,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->state = c->saved.state;
     own->has_exited = own->state != PROGRAM_RUNS;
     own->exited_at = 0;
+    own->is_script_after_all = false;
     own->child_signal = 0;
     own->missed_at = 0;
     own->frozen_samples = 0;
@@ -229,6 +230,9 @@ void program_sample(companion *c)
         memory += cairn_proc_private_bytes(pids[i]);
         is_frozen = is_frozen || (cairn_proc_read_stat(pids[i], pids[i], &stat) == CAIRN_OK && stat.state == 'T');
     }
+    if (c->is_script) {
+        script_sample(c, pids, count);
+    }
     free(pids);
     own->memory = memory;
     own->frozen_samples = is_frozen ? own->frozen_samples + 1 : 0;
@@ -294,6 +298,7 @@ static bool may_have_obeyed(const companion *c)
 
 static program_state refused(program *own)
 {
+    own->is_script_after_all = cairn_tree_is_script_after_all(own->tree);
     own->failure = (cairn_ending){.status = cairn_tree_refusal_status(own->tree)};
     (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
     return PROGRAM_FAILED;
@@ -362,6 +367,9 @@ static program_state judge_script(companion *c)
     }
     if (cairn_tree_refusal(own->tree) != NULL) {
         return refused(own);
+    }
+    if (script_may_have_obeyed(c)) {
+        return killed(own, SIGTERM);
     }
     if (!own->has_exited) {
         return PROGRAM_RUNS;

@@ -6,7 +6,10 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/script_signal.h"
+#include "transparent/image/control.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -66,6 +69,41 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
     return status;
 }
 
+/* ---------------------------------------------------------------- signals */
+
+void script_serve(companion *c)
+{
+    if (c->program.state == PROGRAM_RUNS && c->program.tree != NULL && !c->is_stopped_for_it) {
+        const int signal = cairn_script_signal_take(c->process->dir);
+
+        if (signal > 0) {
+            cairn_tree_signal(c->program.tree, signal);
+        }
+    }
+}
+
+/* Every process lacks the agent for a moment when it starts. */
+void script_sample(companion *c, const pid_t *pids, size_t count)
+{
+    program *const own = &c->program;
+    pid_t found = 0;
+
+    if (!c->has_signal_filter || cairn_signal_has_arrived(SIGTERM)) {
+        return;
+    }
+    for (size_t i = 0; i < count && found == 0; i++) {
+        found =
+            cairn_proc_has_mapped(pids[i], "/memfd:" CAIRN_CONTROL_NAME) || cairn_proc_has_ended(pids[i]) ? 0 : pids[i];
+    }
+    own->is_unfiltered = found != 0 && found == own->without_agent;
+    own->without_agent = found;
+}
+
+bool script_may_have_obeyed(const companion *c)
+{
+    return c->program.is_unfiltered && cairn_signal_has_arrived(SIGTERM);
+}
+
 /* ---------------------------------------------------------------- the end */
 
 /* Whether its standard input is a pipe within the script, as that of the tee in `exec > >(tee log)`. */
@@ -108,7 +146,7 @@ bool script_end_leftovers(companion *c)
         /* In a namespace the tree has a second keeper. */
         if (cairn_proc_has_ended(pids[i]) ||
             !cairn_file_read_line(cairn_proc_path(path, pids[i], "comm"), name, sizeof name) ||
-            strcmp(name, "cairn-keeper") == 0 || !cairn_pid_open(&handle, pids[i])) {
+            strcmp(name, CAIRN_KEEPER_NAME) == 0 || !cairn_pid_open(&handle, pids[i])) {
             continue;
         }
         if (!is_filter(c, pids[i]) && now > own->exited_at + LEFTOVER_SECONDS) {

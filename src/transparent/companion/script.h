@@ -7,6 +7,14 @@
 /* Starts the script with the command and the environment that the supervisor has. */
 cairn_status script_start(companion *c, const cairn_tree_options *options, cairn_error *error);
 
+/* Call it a few times a second: passes requested signals on. */
+void script_serve(companion *c);
+/* Once a second, with its processes. */
+void script_sample(companion *c, const pid_t *pids, size_t count);
+/* Whether the batch system's SIGTERM may have reached a command that has no signal filter, which
+ * might then end with any status and leave its work undone. */
+bool script_may_have_obeyed(const companion *c);
+
 /* The script has exited. Ends the processes that it has left, as a batch system does, but lets
  * those that read from a pipe pass their input on. Returns whether any is left. */
 bool script_end_leftovers(companion *c);

@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
+#include "transparent/companion/script.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -266,6 +267,9 @@ static cairn_status tick(loop *l)
     note_commit(c);
     obstacles_review(c);
     stacks_serve(c);
+    if (c->is_script) {
+        script_serve(c);
+    }
     cairn_status status = tell_warning(c);
     if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && look_review(&l->look, c)) {
         status = tell_obstacle(l);

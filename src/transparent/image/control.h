@@ -179,7 +179,8 @@ typedef struct cairn_tree_control {
     struct {
         char dir[4096]; /* "": the program is none */
         int32_t is_step;
-    } script; /* as in cairn_tree_options */
+    } script;                            /* as in cairn_tree_options */
+    _Atomic int32_t is_script_after_all; /* the refusal is that of a launcher */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -334,6 +334,14 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
     return true;
 }
 
+void cairn_tree_signal(cairn_tree *tree, int signal)
+{
+    tree->control->sent[tree->control->program] |= cairn_sent_bit(signal);
+    /* The signal filter lets a queued signal pass. The keeper does not reap the program, so its id is
+     * never reused. */
+    (void)sigqueue(tree->program, signal, (union sigval){0});
+}
+
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal)
 {
     return (cairn_tree_control_sent_to(tree->control, tree->control->program) & cairn_sent_bit(signal)) != 0;
@@ -352,6 +360,11 @@ const char *cairn_tree_refusal(const cairn_tree *tree)
 int cairn_tree_refusal_status(const cairn_tree *tree)
 {
     return tree->control->refusal_status != 0 ? tree->control->refusal_status : CAIRN_EXIT_USAGE;
+}
+
+bool cairn_tree_is_script_after_all(const cairn_tree *tree)
+{
+    return tree->control->is_script_after_all;
 }
 
 pid_t cairn_tree_pid(const cairn_tree *tree)

@@ -123,6 +123,8 @@ void cairn_tree_files_free(cairn_tree_files *files);
 int cairn_tree_descriptor(const cairn_tree *tree);
 /* If the program has ended, sets its status as waitpid does. */
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
+/* Signals the program, as one of its own processes would. */
+void cairn_tree_signal(cairn_tree *tree, int signal);
 /* Whether a process of the tree has sent this signal to the program, or to a group. */
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
@@ -131,6 +133,8 @@ bool cairn_tree_has_library_failed(const cairn_tree *tree);
 const char *cairn_tree_refusal(const cairn_tree *tree);
 /* The exit status that goes with that text. */
 int cairn_tree_refusal_status(const cairn_tree *tree);
+/* Whether the program is refused because it has called a launcher, as only a job script may. */
+bool cairn_tree_is_script_after_all(const cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

@@ -10,11 +10,16 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
+#include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 #include "protocols/snapshot/interval.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define CONTINUE       RUN_CONTINUE
 #define DIR_HEADROOM   128 /* for the names of the files in DIR */
@@ -105,8 +110,8 @@ static int resolve_script(command_line *line)
                       "of ranks",
                       options->ranks);
     }
-    line->implies_script =
-        options->transparent && !options->script && options->step == 0 && options->ranks <= 1 && is_script(options);
+    line->implies_script = line->implies_script || (options->transparent && !options->script && options->step == 0 &&
+                                                    options->ranks <= 1 && is_script(options));
     options->script = options->script || line->implies_script;
     if (options->script) {
         options->ranks = 1;
@@ -388,12 +393,34 @@ static int describe(command_line *line)
     return CONTINUE;
 }
 
-int run_start(const run_settings *settings)
+/* Whether the ranks have found that the job is a script, and have rolled its files back. Standard
+ * input is then ready to be read again. */
+static bool may_start_as_script(const cairn_run_options *options)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    struct stat input;
+
+    if (cairn_rundir_path(path, options->dir, RUNDIR_IS_SCRIPT, NULL) != CAIRN_OK || unlink(path) != 0 ||
+        cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
+        return false;
+    }
+    (void)cairn_rundir_of_run(path, options->dir, record->run, RUNDIR_KEPT_INPUT, NULL);
+    cairn_run_record_free(record);
+    int kept = fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    const bool has_input = kept < 0 || dup2(kept, STDIN_FILENO) == STDIN_FILENO;
+
+    cairn_close(&kept);
+    return has_input;
+}
+
+/* Sets *is_script if the job is to be started again as one. */
+static int start(const run_settings *settings, bool *is_script)
 {
     static int (*const steps[])(command_line *) = {
         resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin, resolve_launcher,
         check_snapshots, check_transparent, check_undo_files, check_others,   describe};
-    command_line line = {.settings = *settings};
+    command_line line = {.settings = *settings, .implies_script = *is_script};
     int status = CONTINUE;
 
     for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
@@ -404,11 +431,25 @@ int run_start(const run_settings *settings)
         const cairn_run_options options = of_run->script ? cairn_script_options(of_run) : *of_run;
 
         status = cairn_supervise(&options);
+        *is_script = status == CAIRN_EXIT_USAGE && options.transparent && !options.script &&
+                     may_start_as_script(&options) && settings->run.ranks <= 1;
     }
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);
     free(line.resume_arguments);
     return status;
+}
+
+int run_start(const run_settings *settings)
+{
+    bool is_script = false;
+    const int status = start(settings, &is_script);
+
+    if (!is_script) {
+        return status;
+    }
+    fprintf(stderr, "cairn: %s: starting again with --script\n", settings->usage->name);
+    return start(settings, &is_script);
 }
 
 int cairn_cli_run(int argc, char **argv)

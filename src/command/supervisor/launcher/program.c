@@ -116,9 +116,15 @@ bool cairn_is_interpreted(const char *executable)
 
 bool cairn_is_launcher_name(const char *name)
 {
-    return cairn_starts_with(name, "mpirun.") || cairn_starts_with(name, "mpiexec.") || strcmp(name, "mpirun") == 0 ||
-           strcmp(name, "mpiexec") == 0 || strcmp(name, "orterun") == 0 || strcmp(name, "prterun") == 0 ||
-           strcmp(name, "srun") == 0;
+    static const char *const names[] = {"mpirun",       "mpiexec",       "mpirun.openmpi", "mpiexec.openmpi",
+                                        "mpirun.mpich", "mpiexec.mpich", "mpiexec.hydra",  "orterun",
+                                        "prterun",      "srun"};
+    bool found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
+        found = found || strcmp(name, names[i]) == 0;
+    }
+    return found;
 }
 
 /* ---------------------------------------------------------------- diagnosis */

@@ -25,6 +25,11 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
     return own->hooks->begin(own->context, attempt);
 }
 
+bool cairn_captured_is_last(const cairn_process *p)
+{
+    return p->checkpoint->stop_heard_at > 0.0;
+}
+
 cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_state *state, uint64_t *lent_bytes,
                                 cairn_error *error)
 {

@@ -172,6 +172,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
                "not through another launcher");
     }
     if (control->script.dir[0] == '\0') {
+        cairn_self.control->is_script_after_all = true;
         refuse(CAIRN_EXIT_USAGE, name,
                "was called by a rank of a transparent run: to run a job script, whose launchers become steps, use "
                "`cairn run --transparent --script`");
