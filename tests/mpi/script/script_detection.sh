@@ -1,0 +1,67 @@
+#!/bin/bash
+# When `cairn run --transparent` takes its job for a script. test_script_detect.c has the texts.
+# shellcheck disable=SC2016 # the scripts are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/script/phases.bash
+. "$(dirname "$0")/phases.bash"
+
+expect_script() {
+    grep -q '"script": true' "$1/run.json" || fail "$what: the run is no script"
+}
+
+afresh "a launcher as the job, with DIR named after its program"
+run "${as_user[@]}" "$cairn" run --transparent -- mpirun -n 2 solver
+expect_code 0 "$what"
+expect_script "$work/cairn-solver"
+[ -s "$work/log.1" ] || fail "$what: there was no rank 1"
+
+afresh "numbers of ranks that contradict a script"
+run_transparent -n 2 -- mpirun -n 2 solver
+expect_code 2 "$what"
+expect_text "$err" 'leave -n to it' "$what"
+run_transparent -n 2 --script -- solver
+expect_code 2 "$what"
+expect_text "$err" 'the script runs once' "$what"
+
+afresh "a wrapper that mentions mpirun has ranks, and its run stays one of ranks"
+write wrapper <<'SCRIPT'
+#!/bin/sh
+# mpirun -n 2 wrapper
+echo "use mpirun; rank ${OMPI_COMM_WORLD_RANK:?}" >>ranks
+exec gate 1
+SCRIPT
+begin_transparent -- wrapper
+reach 1 && stop_script
+run_transparent --script -- wrapper
+expect_code 2 "$what"
+expect_text "$work/ranks" "rank 0" "$what"
+expect_text "$err" 'was started with --transparent -n [0-9]+, without --script' "$what"
+echo 'mpirun solver' >>"$room/bin/wrapper"
+open_gates
+run_transparent -- wrapper
+expect_code 0 "$what"
+
+afresh "a launcher that the text does not show"
+echo 'mpirun -n 2 solver' | write hidden
+write outer <<'SCRIPT'
+#!/bin/bash
+cat >>input
+echo once >>count
+. hidden
+SCRIPT
+input=$room/pipe && mkfifo "$input"
+echo line >"$input" &
+run_transparent -- outer
+input=/dev/null
+expect_code 0 "$what"
+expect_script "$dir"
+expect_text "$err" 'starting again with --script' "$what"
+[ "$(cat "$work/input" "$work/count" | xargs)" = "line once" ] || fail "$what: the files were not rolled back"
+
+afresh "the same after a snapshot, which is not given up"
+begin_transparent -n 1 --interval off -- bash -c 'gate 1; . hidden'
+reach 1 && take_snapshot
+open_gates && finish
+expect_code 2 "$what"
+expect_count "$err" '--script' 1
+report

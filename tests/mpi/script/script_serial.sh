@@ -1,0 +1,98 @@
+#!/bin/bash
+# The commands of a job script that have no launcher, its environment, its file and its end.
+# shellcheck disable=SC2016 # the scripts are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/script/phases.bash
+. "$(dirname "$0")/phases.bash"
+
+expect_launches() {
+    grep -q "\"launches\": $1," "$dir/run.json" || fail "$what: not $1 launches"
+}
+
+what="the environment, the cores and the streams are the user's, in an allocation with other hosts"
+allocation=(SLURM_JOB_ID=7 SLURM_JOBID=7 'SLURM_JOB_NODELIST=far[1-2]' 'SLURM_NODELIST=far[1-2]' SLURM_NTASKS=8
+    'SLURM_TASKS_PER_NODE=4(x2)' SLURM_PROCID=0 CAIRN_TEST_ODD=$'a\nb' OMPI_MCA_hwloc_base_binding_policy=core)
+write view <<'SCRIPT'
+#!/bin/bash
+env -0 | grep -zv '^LD_PRELOAD=' | sort -z >environment
+grep -E '^(Cpus_allowed|SigBlk|Umask):' /proc/self/status
+[ ! -t 1 ] || echo terminal
+SCRIPT
+for command in squeue sinfo scontrol srun; do
+    printf '#!/bin/sh\nexit 1\n' | write "$command"
+done
+as_user+=("${allocation[@]}" OMPI_MCA_pml=ob1)
+run_plainly view
+begin_transparent --script --spares 1 -- view
+expect_reference
+as_user=("${as_user[@]:0:${#as_user[@]}-${#allocation[@]}-1}")
+rm "$room/bin/"{squeue,sinfo,scontrol,srun}
+
+write serial <<SCRIPT
+#!/bin/bash
+ulimit -c 0
+mkdir one two
+(cd one && exec "${steps[0]}" "$gates" 4 >output) &
+(cd two && exec "${steps[0]}" "$gates" 4 >output) &
+for action in abort=3 exit=0 finalize=5 raise=11; do
+    { solver "0@1:\$action"; } 2>/dev/null
+    echo " \$action: \$((\$? != 0))"
+done
+for phase in 1 2 3 4; do
+    until [ "\$(cat one/output two/output | grep -c "^phase \$phase")" -eq 2 ]; do sleep 0.05; done
+    gate \$phase
+done
+wait
+"$(reachable "$tools/plain_alone")"
+SCRIPT
+survives "MPI programs without a launcher, which fail or run at once" 0 serial
+expect_launches 4
+
+afresh "a command that is killed from outside is not the script's to see"
+begin_script bash -c 'gate 1 || echo seen >>seen; echo end'
+reach 1 && take_snapshot && kill_program 0 gate
+open_gates && finish
+expect_code 0 "$what"
+[ ! -e "$work/seen" ] || fail "$what: the script has seen it"
+expect_launches 2
+
+afresh "a script that ends by its own signal is not restarted"
+run_transparent --script -- bash -c 'trap "kill 0" EXIT; sleep 1000 &'
+expect_code 143 "$what"
+expect_launches 1
+
+afresh "what a script leaves in the background ends, and its filters finish"
+run_transparent --script -- bash -c 'exec > >(tac | tee log); sleep 1000 & setsid sleep 1000 & seq 3; exit 4'
+expect_code 4 "$what"
+[ "$(cat "$out" "$work/log" | xargs)" = "3 2 1 3 2 1" ] || show=$out fail "$what: the output is incomplete"
+expect_none_left "$what"
+
+afresh "a static command runs, and is reported once"
+echo '#include <unistd.h>
+int main(int argc, char **argv) { while (access(argv[argc - 1], F_OK) != 0) usleep(10000); return 0; }' |
+    cc -static -x c -o "$room/bin/static" - || give_up "cannot link statically"
+begin_script bash -c 'echo "phase 1:"; static "$1/1"; gate 2' bash "$gates"
+reach 1 && await "the command" program_of 0 static && kill -USR1 "$pid" && await_text "$err" 'statically linked'
+reach 2 && take_snapshot
+open_gates && finish
+expect_code 0 "$what"
+expect_count "$err" 'statically linked' 1
+
+for change in 'echo "echo new" >job' 'echo "echo new" >new && mv new job' 'rm job'; do
+    afresh "the file of a stopped script: $change"
+    printf '#!/bin/bash\n#SBATCH -n 1\ngate 1\necho old\n' >"$work/job" && chmod +x "$work/job" && give "$work/job"
+    cp -p "$work/job" "$room/original"
+    begin_transparent -- ./job
+    reach 1 && stop_script
+    (cd "$work" && eval "$change")
+    open_gates
+    run_transparent -- ./job
+    expect_code 66 "$what"
+    expect_text "$err" "$work/job" "$what"
+done
+what="it resumes when the file is back"
+cp -p "$room/original" "$work/job"
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_code 0 "$what"
+expect_count "$out" '^old$' 1
+report

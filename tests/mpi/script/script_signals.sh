@@ -1,0 +1,86 @@
+#!/bin/bash
+# A job script at a stop, and the signals of a batch system.
+# shellcheck disable=SC2016 # the scripts are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/script/phases.bash
+. "$(dirname "$0")/phases.bash"
+
+afresh "nothing happens after the last snapshot of a stop"
+command=(bash -c 'exec 3>>count; for ((i = 1; ; i++)); do
+    echo "$i" >&3; [ "$i" -ne 1 ] || echo "phase 1:"; [ ! -e "$1/1" ] || break; done' bash "$gates")
+begin_script "${command[@]}"
+reach 1 && stop_script
+lines=$(wc -l <"$work/count")
+open_gates
+begin_script "${command[@]}" && finish
+expect_code 0 "$what"
+# A rollback would have removed lines. The resumed script adds one at most.
+[ "$(wc -l <"$work/count")" -ge "$lines" ] || fail "$what: $lines lines at the stop, $(wc -l <"$work/count") at the end"
+
+# CAIRN_TERM is what `cairn run` sets under Slurm.
+export CAIRN_TERM=$patience
+
+# This library holds a new program before its agent has started, where a signal used to kill it.
+afresh "SIGTERM to commands that are just starting"
+echo '#include <stdlib.h>
+#include <unistd.h>
+__attribute__((constructor)) static void wait(void) { while (access(getenv("GATE"), F_OK) != 0) usleep(10000); }' |
+    cc -shared -fPIC -x c -o "$room/libslow.so" - || give_up "cannot build a library"
+echo 'int main(void) { return 0; }' | cc -x c -o "$room/bin/slow" - -x none -Wl,--no-as-needed "$room/libslow.so"
+write starts <<'SCRIPT'
+#!/bin/bash
+{ slow; echo "execve $?"; } &
+{ env slow; echo "execvp $?"; } &
+{ make -sf <(printf 'all:\n\tslow\n'); echo "posix_spawn $?"; } &
+{ awk 'BEGIN { exit system("exec slow") }'; echo "system $?"; } &
+wait
+timeout 0.01 sleep 1000
+echo "timeout $?"
+SCRIPT
+slow_commands() {
+    local id
+    for id in $(processes_of 0); do
+        ! grep -q libslow "/proc/$id/maps" || echo "$id"
+    done 2>/dev/null
+}
+have_all_started() { [ "$(slow_commands | wc -l)" -eq 4 ]; }
+GATE=$gates/1 begin_script starts
+await "four commands" have_all_started
+processes_of 0 | xargs kill -TERM
+open_gates && finish
+expect_code 0 "$what"
+expect_count "$out" ' 0$' 4
+expect_count "$out" '^timeout 124$' 1
+grep -q '"launches": 1,' "$dir/run.json" || fail "$what: the script was restarted"
+
+afresh "the script does not see that SIGTERM has killed a static command"
+echo '#include <unistd.h>
+int main(int argc, char **argv) { while (access(argv[argc - 1], F_OK) != 0) usleep(10000); return 0; }' |
+    cc -static -x c -o "$room/bin/static" - || give_up "cannot link statically"
+begin_script bash -c 'gate 1; echo "phase 2:"; static "$1/2" || echo failed; timeout 0.01 static none; echo "$?"' \
+    bash "$gates"
+reach 1 && take_snapshot
+reach 2 && await "the command" program_of 0 static
+victim=$(program_of 0 static) script=$(program_of 0) keeper=$(keeper_of 0)
+kill -STOP "$keeper" "$(companion_of 0)" # so that the script has time to act
+kill -TERM "$victim"
+is_parked() { [ ! -d "/proc/$victim" ] && grep -q '^SigBlk:.fffffff' "/proc/$script/status"; }
+await "the script's wait" is_parked
+kill -CONT "$keeper" "$(companion_of 0)"
+open_gates && finish
+expect_code 0 "$what"
+expect_no_text "$out" failed "$what"
+expect_no_text "$err" Terminated "$what"
+expect_count "$out" '^124$' 1
+
+afresh "the user's own signal reaches the script's trap, also after a restore"
+command=(bash -c 'trap "echo trapped" USR1; gate 1; gate 2 & wait; wait; trap - USR1; gate 3 & wait')
+begin_script "${command[@]}"
+reach 1 && stop_script
+begin_script "${command[@]}"
+reach 2 && kill -USR1 "$(program_of 0)" && : >"$dir/status/signal-$(kill -l USR1)" && await_text "$out" '^trapped'
+reach 3 && : >"$dir/status/signal-$(kill -l USR1)"
+finish
+expect_code $((128 + $(kill -l USR1))) "$what"
+expect_count "$out" '^trapped' 1
+report

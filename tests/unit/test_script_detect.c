@@ -1,0 +1,93 @@
+/* Which commands `cairn run --transparent` takes for job scripts. */
+#include "command/cli/run/detect.h"
+#include "foundation/base/array.h"
+#include "foundation/os/child.h"
+#include "support/snapshots.h"
+#include "support/unit.h"
+
+typedef struct sample {
+    bool is_script;
+    const char *text;
+} sample;
+
+static void check_texts(const char *interpreter, const sample *samples, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (run_is_script(CAIRN_ARGV(interpreter, "-c", samples[i].text)) != samples[i].is_script) {
+            printf("wrongly judged: %s\n", samples[i].text);
+            CU_FAIL("a text");
+        }
+    }
+}
+
+static void shells(void)
+{
+    static const sample samples[] = {
+        {true, "mpirun -n 2 prog"},
+        {true, "#!/bin/bash\n#SBATCH -n 4\nprog"},
+        {true, "cd x && /opt/ompi/bin/mpiexec prog"},
+        {true, "for i in 1 2; do\n  time OMP_NUM_THREADS=2 srun prog $i &\ndone"},
+        {true, "if timeout -s 9 1h \"$MPI_HOME\"/bin/mpirun prog; then :; fi"},
+        {true, "x=$(mpirun.openmpi prog)"},
+        {true, "RUN=\"mpirun -n 4\"\n$RUN prog"},
+        {true, "${MPIRUN:-mpirun} prog"},
+        {true, "echo \"it's $#\" # isn't\nA=1 \\\n  mpirun prog"},
+        {true, "cat <<'END' >in\nit's\nEND\nmpirun prog"},
+        {false, "# mpirun -n 4 wrapper\nexec prog \"$@\" # or mpirun prog"},
+        {false, "echo use mpirun; echo 'usage:\nmpirun prog'; exec prog"},
+        {false, "cat <<-END\n\tmpirun -n 4 $0\n\tEND\nexec prog"},
+        {false, "command -v mpirun; ls $(which mpirun); mpirun_like prog"},
+        {false, "## SBATCH\n##SBATCH -n 4\nprog"},
+        {false, "exec prog >mpirun.log 2>&1"},
+        {false, "LOG=mpirun.log; exec prog"},
+        {false, "echo \"unclosed \\"},
+        {false, "cat <<"},
+        {false, ""},
+    };
+    check_texts("bash", samples, CAIRN_COUNT_OF(samples));
+}
+
+static void python(void)
+{
+    static const sample samples[] = {
+        {true, "import subprocess\nsubprocess.run(['mpirun', '-n', '2', 'prog'])"},
+        {true, "import os\nos.system(f\"srun -n {n} prog\")"},
+        {false, "\"\"\"mpirun -n 4 python this.py\"\"\"\nimport subprocess"},
+        {false, "import subprocess # 'mpirun prog'"},
+        {false, "print('mpirun -n 4 python this.py')"},
+        {false, "import subprocess\nfrom mpi4py import MPI\nprint('mpirun -n 4 python this.py')"},
+    };
+    check_texts("python3", samples, CAIRN_COUNT_OF(samples));
+}
+
+static bool file_is_script(const char *text, const char *const *job)
+{
+    FILE *const file = fopen("job", "we");
+
+    CU_ASSERT_TRUE_FATAL(file != NULL && fputs(text, file) >= 0 && fclose(file) == 0);
+    return run_is_script(job);
+}
+
+static void commands(void)
+{
+    char dir[PATH_ROOM];
+
+    sample_folder(dir);
+    CU_ASSERT_EQUAL_FATAL(chdir(dir), 0);
+    CU_ASSERT_TRUE(run_is_script(CAIRN_ARGV("env", "A=1", "nice", "-n", "5", "srun", "prog")));
+    CU_ASSERT_FALSE(run_is_script(CAIRN_ARGV("echo", "mpirun")));
+    CU_ASSERT_TRUE(file_is_script("#!/usr/bin/env bash\nmpirun prog\n", CAIRN_ARGV("./job")));
+    CU_ASSERT_TRUE(file_is_script("mpirun prog\n", CAIRN_ARGV("bash", "-eo", "pipefail", "job")));
+    CU_ASSERT_FALSE(file_is_script("mpirun prog\n", CAIRN_ARGV("./job")));
+    CU_ASSERT_FALSE(file_is_script("#SBATCH\n", CAIRN_ARGV("python3", "-m", "solver", "job")));
+    CU_ASSERT_TRUE(file_is_script("all:\n\t@mpirun prog\n", CAIRN_ARGV("make", "-f", "job")));
+    CU_ASSERT_TRUE(file_is_script("RUN ?= srun\nall:\n\t$(RUN) prog\n", CAIRN_ARGV("make", "-C", dir, "-f", "job")));
+    CU_ASSERT_FALSE(file_is_script("all:\n\tcc prog.c\n", CAIRN_ARGV("make", "-f", "job")));
+    CU_ASSERT_STRING_EQUAL(run_name_of(CAIRN_ARGV("mpirun", "-n", "2", "--wdir", "/", "/bin/cat", "sh")), "cat");
+    CU_ASSERT_STRING_EQUAL(run_name_of(CAIRN_ARGV("mpirun", "-n", "2", "none-such")), "mpirun");
+    CU_ASSERT_STRING_EQUAL(run_name_of(CAIRN_ARGV("env", "cat")), "env");
+    CU_ASSERT_EQUAL(chdir("/"), 0);
+    sample_remove(dir);
+}
+
+UNIT_MAIN("script_detect", {"shells", shells}, {"Python", python}, {"commands and files", commands})
