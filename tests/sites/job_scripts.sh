@@ -87,20 +87,6 @@ preemption() {
     await 60 "a preemption" for_all has_restarted 1 || report
 }
 
-# Only munged is spared, which has no state.
-power_off() {
-    local all
-    cut_off "$1"
-    mapfile -t all < <(below "${host_of[$1]}" | grep -vxF "$(pgrep -x -P "${host_of[$1]}" munged)")
-    kill -KILL "${all[@]}" 2>/dev/null
-}
-
-power_on() {
-    on "$1" find "$room/local/slurmd" /dev/shm -mindepth 1 -delete
-    heal "$1"
-    start_daemon "$1"
-}
-
 # A host of the first job loses its power, and later comes back.
 lost_node() {
     local hosts host
