@@ -29,6 +29,7 @@ for subject in "${subjects[@]}"; do
     command -v "${needs[$subject]}" >/dev/null || skip "there is no ${needs[$subject]} here"
 done
 export OMP_NUM_THREADS=1
+began=$SECONDS
 cluster "${names[@]}" "${rough[@]}" || report
 
 # submit_script SUBJECT ROUNDS COMMAND...: prints the job's id. The plain job gets the same path as
