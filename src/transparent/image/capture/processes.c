@@ -1,7 +1,9 @@
 /* Describes the processes of a stopped tree and their threads. */
 #include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
+#include "transparent/image/descriptors/sharing.h"
 
+#include <errno.h>
 #include <linux/kcmp.h>
 #include <sched.h>
 #include <sys/resource.h>
@@ -150,6 +152,9 @@ static cairn_status read_directory(const cairn_image_capture *capture, size_t in
 
     if (readlink(cairn_proc_path(link, member->live, "cwd"), process->directory, sizeof process->directory - 1) < 0) {
         return cairn_capture_fail_reading(capture, index, "working directory");
+    }
+    if (cairn_sharing_is_on() && (stat(link, &open_one) == 0 ? open_one.st_nlink == 0 : errno == ESTALE)) {
+        return CAIRN_OK; /* as after `srun rm -r "$PWD"` */
     }
     /* A directory that cannot be reached by its name could not be entered again. */
     if (stat(link, &open_one) != 0 || stat(process->directory, &named) != 0 || named.st_ino != open_one.st_ino) {

@@ -1,4 +1,4 @@
-/* What directories.c and unnamed.c do for one description. */
+/* What directories.c, sharing.c and unnamed.c do for one description. */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_FILES_H
 #define CAIRN_IMAGE_DESCRIPTORS_FILES_H
 
@@ -7,6 +7,11 @@
 /* directories.c. The second corrects the position of a description that has just been opened. */
 cairn_status cairn_fd_describe_directory(const fd_entry *entry, fd_object *object, cairn_error *error);
 cairn_status cairn_fd_find_position(cairn_descriptors *model, fd_description *description, cairn_error *error);
+
+/* sharing.c. Completes the description of a regular file in a job script or a step. */
+void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object);
+/* Opens what the process would have now of a file that another part has changed, or returns -1. */
+int cairn_fd_open_shared(const fd_object *object, int flags);
 
 /* After cairn_fd_make_unnamed. Returns -1 with errno set. */
 int cairn_fd_open_unnamed(const cairn_descriptors *model, const fd_description *description);

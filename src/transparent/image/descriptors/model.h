@@ -66,6 +66,7 @@ typedef struct fd_object {
         struct {
             uint64_t mode, check, size, modified_ns, inode;
             cairn_digest digest;
+            uint64_t born_ns; /* only in a job script or its steps */
         } named;
         struct {
             uint64_t process, in_task;
@@ -99,8 +100,8 @@ typedef struct fd_object {
             uint64_t mask;
         } signal;
     };
-    /* A pipe's bytes, an unnamed file's extents as offset and length, or what sockets/stored.c and
-     * terminals.c describe. */
+    /* A pipe's bytes, an unnamed file's extents as offset and length, the end of an input
+     * (sharing.c), or what sockets/stored.c and terminals.c describe. */
     cairn_pack content;
     const uint8_t *stored; /* the bytes of those extents, in a section before version 3; or NULL */
     fd_socket *socket;     /* of FD_SOCKET, and otherwise NULL */

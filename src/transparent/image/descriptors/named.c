@@ -129,13 +129,15 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
     if (!S_ISREG(entry->mode) || only_path || of_kernel) {
         return CAIRN_OK;
     }
-    if (!written) {
-        return describe_input(scan, entry, object, error);
+    const cairn_status status = written ? CAIRN_OK : describe_input(scan, entry, object, error);
+
+    if (written) {
+        object->named.check =
+            cairn_fs_kind_of(cairn_fs_type_at(entry->link)) == CAIRN_FS_LOCAL ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
+        object->named.inode = entry->inode;
     }
-    object->named.check =
-        cairn_fs_kind_of(cairn_fs_type_at(entry->link)) == CAIRN_FS_LOCAL ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
-    object->named.inode = entry->inode;
-    return CAIRN_OK;
+    cairn_fd_describe_shared(entry, object);
+    return status;
 }
 
 static cairn_status check_input(const fd_object *object, const struct stat *about, int fd, cairn_error *error)
@@ -218,6 +220,14 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, object->path));
         description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     }
+    const int why = errno;
+    const int shared = cairn_fd_open_shared(object, flags);
+
+    if (shared >= 0) {
+        cairn_close(&description->fd);
+        description->fd = shared;
+        return CAIRN_OK;
+    }
     if (description->fd >= 0) {
         const cairn_status status = check(model, object, description->fd, error);
 
@@ -226,7 +236,6 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         }
         return status == CAIRN_E_MISMATCH && cairn_mapped_files_is_restored(object->path) ? CAIRN_OK : status;
     }
-    const int why = errno;
     if (why == EMFILE || why == ENFILE || why == ENOMEM || why == EIO) {
         return cairn_fail_errno(error, why, object->path, "open it for the program");
     }

@@ -5,6 +5,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/namespace.h"
+#include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/cpu.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
@@ -116,6 +117,20 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
 
 /* ---------------------------------------------------------------- each process */
 
+static void enter_directory(cairn_batch *batch, const char *directory)
+{
+    char substitute[CAIRN_PATH_BYTES];
+    const bool is_removed = cairn_sharing_replace_directory(directory, substitute);
+    const char *path = is_removed ? substitute : directory;
+
+    cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, path, strlen(path) + 1);
+    CAIRN_BATCH_CALL(batch, directory, SYS_chdir, CAIRN_LOADER_SCRATCH);
+    if (is_removed) {
+        (void)cairn_batch_execute(batch);
+        (void)rmdir(substitute);
+    }
+}
+
 static void load_process(cairn_image_restore *restore, size_t index, size_t running_index, const pid_t *pids)
 {
     const cairn_image_process *saved = &restore->image.processes[index];
@@ -123,8 +138,7 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
     cairn_batch *batch = &restore->batch;
 
     cairn_batch_select(batch, process->socket);
-    cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, saved->directory, sizeof saved->directory);
-    CAIRN_BATCH_CALL(batch, saved->directory, SYS_chdir, CAIRN_LOADER_SCRATCH);
+    enter_directory(batch, saved->directory);
     const uint64_t vdso = cairn_restore_memory(restore, index);
     cairn_restore_executable(restore, index);
     cairn_restore_limit(process->pid, RLIMIT_NOFILE, (const uint64_t[]){RLIM_INFINITY, RLIM_INFINITY});

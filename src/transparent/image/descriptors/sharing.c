@@ -1,0 +1,192 @@
+#include "transparent/image/descriptors/sharing.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/descriptors/files.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TAIL_BYTES 4096 /* of an input that is too large to be kept whole */
+#define DELETED    " (deleted)"
+
+static struct {
+    bool (*is_shared)(void *context, const char *path); /* NULL: the tree is no part */
+    void *context;
+} run;
+
+void cairn_sharing_begin(bool (*is_shared)(void *context, const char *path), void *context)
+{
+    run.is_shared = is_shared;
+    run.context = context;
+}
+
+bool cairn_sharing_is_on(void)
+{
+    return run.is_shared != NULL;
+}
+
+static bool is_shared(const char *path)
+{
+    return run.is_shared != NULL && run.is_shared(run.context, path);
+}
+
+bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES])
+{
+    const size_t length = strlen(path);
+    const bool was_removed = length > strlen(DELETED) && strcmp(path + length - strlen(DELETED), DELETED) == 0;
+
+    (void)cairn_path_join(substitute, "/tmp", "cairn-removed-XXXXXX");
+    return cairn_sharing_is_on() && access(path, F_OK) != 0 && errno == ENOENT && (was_removed || is_shared(path)) &&
+           mkdtemp(substitute) != NULL;
+}
+
+/* ---------------------------------------------------------------- at a capture */
+
+/* Returns the inode, or 0. *born is 0 where the file system does not tell it. */
+static uint64_t identify(int directory, const char *path, uint64_t *born)
+{
+    struct statx about;
+
+    if (statx(directory, path, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_BTIME, &about) != 0) {
+        return 0;
+    }
+    *born = (about.stx_mask & STATX_BTIME) != 0
+                ? ((uint64_t)about.stx_btime.tv_sec * 1000000000) + about.stx_btime.tv_nsec
+                : 0;
+    return about.stx_ino;
+}
+
+/* The job's log is the output of the supervisor, which is an ancestor of a script's companion. */
+static bool is_log(const fd_entry *entry)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    for (pid_t process = getppid(); process > 1;) {
+        for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+            if (stat(cairn_proc_path(path, process, "fd/%d", fd), &about) == 0 && about.st_ino == entry->inode &&
+                about.st_dev == entry->device) {
+                return true;
+            }
+        }
+        char *status = cairn_proc_read(process, "status", NULL);
+        const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
+
+        process = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : 0;
+        free(status);
+    }
+    return false;
+}
+
+void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object)
+{
+    const uint64_t size = object->named.size;
+
+    if (!cairn_sharing_is_on()) {
+        return;
+    }
+    (void)identify(AT_FDCWD, object->path, &object->named.born_ns);
+    object->named.inode = entry->inode;
+    if (object->named.check != FD_CHECK_TIME && object->named.check != FD_CHECK_DIGEST) {
+        return;
+    }
+    if (is_log(entry)) {
+        object->named.check = FD_CHECK_NOTHING;
+        return;
+    }
+    const size_t bytes = object->named.check == FD_CHECK_DIGEST || size < TAIL_BYTES ? size : TAIL_BYTES;
+    uint8_t *tail = bytes > 0 ? cairn_pack_extend(&object->content, bytes) : NULL;
+    int fd = tail != NULL ? cairn_fd_open_entry(entry, O_RDONLY) : -1;
+
+    if (fd < 0 || cairn_pread_all(fd, tail, bytes, size - bytes) != (ssize_t)bytes) {
+        object->content.bytes = 0;
+    }
+    cairn_close(&fd);
+}
+
+/* ---------------------------------------------------------------- at a restore */
+
+static bool is_original(const fd_object *object, int directory, const char *path)
+{
+    uint64_t born = 0;
+
+    return identify(directory, path, &born) == object->named.inode && born == object->named.born_ns;
+}
+
+/* As after `mv log log.1`. Without a time of birth, a new file with the inode would pass for it. */
+static int open_renamed(const fd_object *object, int flags)
+{
+    char parent[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, cairn_path_parent(parent, object->path)) {
+        if (object->named.born_ns != 0 && is_original(object, entry.fd, entry.name)) {
+            return cairn_fd_open_own(cairn_path_join(path, parent, entry.name), flags, object->named.mode);
+        }
+    }
+    return -1;
+}
+
+/* A file that has come back from a copy has another inode, and is known by its former end. */
+static bool has_only_grown(const fd_object *object)
+{
+    const cairn_pack *tail = &object->content;
+    char *found = malloc(tail->bytes + 1);
+    int fd = cairn_fd_open(object->path, O_RDONLY);
+    const bool has =
+        found != NULL && fd >= 0 &&
+        (object->named.size == 0 ||
+         (tail->bytes > 0 &&
+          cairn_pread_all(fd, found, tail->bytes, object->named.size - tail->bytes) == (ssize_t)tail->bytes &&
+          memcmp(found, tail->data, tail->bytes) == 0));
+
+    cairn_close(&fd);
+    free(found);
+    return has;
+}
+
+/* The process would have kept the file without its name. */
+static int open_nameless(const fd_object *object, int flags)
+{
+    int copy = memfd_create("cairn-removed", MFD_CLOEXEC);
+    const int fd = copy >= 0 && cairn_write_all(copy, object->content.data, object->content.bytes)
+                       ? cairn_fd_reopen(copy, flags & ~O_DIRECT)
+                       : -1;
+
+    cairn_close(&copy);
+    return fd;
+}
+
+int cairn_fd_open_shared(const fd_object *object, int flags)
+{
+    const bool is_input = object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST;
+    char substitute[CAIRN_PATH_BYTES];
+    struct stat about;
+    int fd = -1;
+
+    if (S_ISDIR(object->named.mode) && cairn_sharing_replace_directory(object->path, substitute)) {
+        fd = cairn_fd_open(substitute, flags);
+        (void)rmdir(substitute);
+    }
+    if (!S_ISREG(object->named.mode) || object->named.inode == 0 || !is_shared(object->path)) {
+        return fd;
+    }
+    if (is_original(object, AT_FDCWD, object->path)) {
+        return cairn_fd_open_own(object->path, flags, object->named.mode);
+    }
+    if ((fd = open_renamed(object, flags)) >= 0) {
+        return fd;
+    }
+    if (stat(object->path, &about) == 0 && S_ISREG(about.st_mode) && (!is_input || has_only_grown(object))) {
+        return cairn_fd_open_own(object->path, flags, object->named.mode);
+    }
+    const bool is_whole = is_input && object->content.bytes == object->named.size;
+
+    return is_whole || !cairn_fd_reads((uint32_t)flags) ? open_nameless(object, flags) : -1;
+}

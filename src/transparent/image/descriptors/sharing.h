@@ -1,0 +1,18 @@
+/* A job script and its steps are parts of one run, and each is restored alone. A file that one part
+ * has open may since have been changed, replaced or removed by another, which is no foreign change. */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_SHARING_H
+#define CAIRN_IMAGE_DESCRIPTORS_SHARING_H
+
+#include "foundation/base/limits.h"
+
+#include <stdbool.h>
+
+/* Declares that the trees of this process are such a part. `is_shared` says whether another part
+ * may have changed a path. */
+void cairn_sharing_begin(bool (*is_shared)(void *context, const char *path), void *context);
+bool cairn_sharing_is_on(void);
+/* If a directory was removed, before the capture or by another part, this creates an empty one to
+ * stand for it. The caller enters or opens that, and removes it. */
+bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES]);
+
+#endif
