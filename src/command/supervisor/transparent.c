@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/session.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <errno.h>
@@ -136,6 +137,9 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identit
         run->options->transparent ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
 
     status = status == CAIRN_OK && run->options->transparent ? keep_input(run, identity, input, error) : status;
+    if (status == CAIRN_OK && run->options->script) {
+        status = cairn_session_begin(run->options->dir, run->record->run, error);
+    }
     if (status == CAIRN_OK) {
         status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options, run->console, error);
     }

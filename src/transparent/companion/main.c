@@ -10,6 +10,7 @@
 #include "rank/membership/stacks.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/task.h"
+#include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 
 #include <errno.h>
@@ -84,6 +85,16 @@ static bool is_of_job(void *context, pid_t process)
     return process != 0;
 }
 
+static bool is_shared(void *context, const char *path)
+{
+    const companion *const c = context;
+    const cairn_part_change change = cairn_journal_changed_by_part(c->journal, path);
+
+    /* A step would repeat its work on other input. */
+    return change == CAIRN_PART_APPENDED || (change == CAIRN_PART_CHANGED && c->is_script) ||
+           cairn_journal_has_scratch_of_part(c->journal, path);
+}
+
 static bool is_restored(void *context, const char *path)
 {
     return cairn_journal_restores(((companion *)context)->journal, path);
@@ -136,6 +147,9 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
     cairn_mapped_files_trust(is_restored, c);
+    if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
+        cairn_sharing_begin(is_shared, c);
+    }
     return cairn_journal_open(&c->journal, &options, error);
 }
 
@@ -186,12 +200,13 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
 }
 
 /* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
- * status 0 finishes a run too. */
+ * status 0 finishes a run too. A script may use a step's temporary files whatever its status is. */
 static void sync_if_finished(companion *c)
 {
     cairn_error error;
 
-    if ((!c->is_ending || c->exit_status == 0) && cairn_journal_sync(c->journal, &error) != CAIRN_OK) {
+    if (((!c->is_ending || c->exit_status == 0) && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
+        cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;
         fail(c, &error);
     }
@@ -210,10 +225,10 @@ static cairn_status run(companion *c)
         }
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
         cairn_journal_unwatch(c->journal);
-        obstacles_flush_warning(c);
         if (status == CAIRN_OK) {
             sync_if_finished(c);
         }
+        obstacles_flush_warning(c);
         if (status == CAIRN_OK && c->is_ending) {
             status = ending_confirm(c);
         }

@@ -155,6 +155,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
             jn_channel_close(&journal->channel);
         }
     }
+    jn_scratch_track_written(journal);
     retire_segment(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
@@ -186,6 +187,8 @@ void cairn_journal_close(cairn_journal *journal)
     (void)pthread_mutex_destroy(&journal->lock);
     jn_track_compact(&journal->temporary, true);
     jn_catalog_free(&journal->temporary.catalog);
+    jn_scratch_forget(&journal->temporary.scratch);
+    cairn_strings_free(&journal->temporary.scratch.site_directories);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
     free(journal->held);

@@ -82,6 +82,13 @@ typedef enum cairn_part_change { CAIRN_PART_UNCHANGED, CAIRN_PART_APPENDED, CAIR
  * script may have done to it since, or to a directory above it. */
 cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path);
 
+/* The same for a job script or a step: whether another part was the last to change this temporary
+ * file, and has removed it or has done so before the run was resumed. */
+bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path);
+/* After cairn_journal_unwatch, when a step ends for good: saves the temporary files that the rank
+ * has changed since its last cut. It does nothing in other runs. */
+cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error);
+
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
  * call cairn_journal_attach with the journal before it executes anything, while it still has this
  * process's descriptors. The call is async-signal-safe, and returns 0 or an errno. */

@@ -140,6 +140,9 @@ typedef struct jn_plan {
     /* Whether a copy will stand for what the snapshot has at this path, if it is gone. May be
      * NULL. */
     bool (*has_copy)(void *context, const char *path);
+    /* Whether a copy has already taken the place of whatever the entries say about this path. May
+     * be NULL. */
+    bool (*is_superseded)(void *context, const char *path);
 
     jn_fault fault;      /* why a call has failed */
     jn_fault lost;       /* foreign changes that not even `force` rolls back */

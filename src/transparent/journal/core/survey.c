@@ -118,6 +118,22 @@ static bool has_copy(const jn_plan *plan, char *path)
     return has;
 }
 
+/* Leaves a slot to the copy that has taken its place. Its old node may have moved elsewhere. */
+static bool supersede(jn_plan *plan, uint32_t at)
+{
+    jn_slot *slot = &plan->slots[at];
+    char *path = plan->is_superseded != NULL ? jn_slot_path(plan, at) : NULL;
+    const bool is_superseded = path != NULL && plan->is_superseded(plan->context, path);
+
+    free(path);
+    if (is_superseded && slot->is_changed && slot->target != 0) {
+        plan->nodes[slot->target].is_target = false;
+        plan->nodes[slot->target].is_born = true;
+    }
+    slot->is_changed &= !is_superseded;
+    return is_superseded;
+}
+
 /* Whether a JN_NAME with JN_BY_PATH has announced what a slot holds now. */
 static bool is_announced(const jn_plan *plan, uint32_t at, const jn_state *state)
 {
@@ -155,7 +171,12 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     const jn_id id = jn_id_in(plan->files, jn_volume_flags(plan, parent), parent->id, slot->name, &state);
 
     const bool is_unrecorded = slot->is_open && slot->first_item == 0;
+    const bool leads_on = !slot->is_changed && S_ISDIR(state.mode) && slot->seen != 0 &&
+                          jn_table_get(&plan->by_id, id.volume, id.inode) == slot->seen;
 
+    if (!leads_on && supersede(plan, at)) {
+        return true;
+    }
     if (is_unrecorded) {
         if (state.mode == 0 || !jn_fits_open_slot(plan, id, &state)) {
             return true;
@@ -262,6 +283,13 @@ static bool locate(jn_plan *plan)
         ok = jn_list_open_slots(plan, plan->order[i]);
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
             ok = locate_in(plan, at);
+        }
+    }
+    for (uint32_t at = 1; ok && at <= plan->slot_count; at++) {
+        const jn_node *parent = &plan->nodes[plan->slots[at].parent];
+
+        if (plan->slots[at].is_changed && parent->state.mode == 0 && reach_of(plan, parent) == JN_HERE) {
+            (void)supersede(plan, at);
         }
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {

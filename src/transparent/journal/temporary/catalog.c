@@ -42,7 +42,7 @@ cairn_status jn_temporary_begin(cairn_journal *journal, cairn_journal_position p
     temporary->failure = 0;
     temporary->position = position;
     temporary->generation = generation;
-    if (!journal->options.saves_temporary) {
+    if (!journal->options.saves_temporary || temporary->scratch.is_on) {
         return CAIRN_OK;
     }
     if (temporary->hosts == NULL && (temporary->hosts = malloc(bytes)) == NULL) {

@@ -218,6 +218,9 @@ cairn_status jn_temporary_save(cairn_journal *journal, uint64_t attempt, cairn_e
     if (!journal->options.saves_temporary) {
         return CAIRN_OK;
     }
+    if (temporary->scratch.is_on) {
+        return jn_scratch_save(journal, attempt, error) == CAIRN_OK ? CAIRN_OK : (error->status = CAIRN_E_STATE);
+    }
     for (size_t i = 0; i < journal->open_files.count; i++) {
         (void)jn_track(journal, journal->open_files.items[i].path, JN_USAGE_HOLDS);
     }

@@ -345,6 +345,9 @@ bool cairn_journal_restores(cairn_journal *journal, const char *path)
     struct statx about;
     uint64_t key;
 
+    if (journal->temporary.scratch.is_on) {
+        return jn_scratch_restores(journal, path);
+    }
     (void)jn_catalog_read(journal, NULL); /* the undo has reported a failure */
     const uint32_t flags = jn_catalog_find(journal, path);
 

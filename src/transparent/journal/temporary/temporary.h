@@ -6,6 +6,7 @@
  *   save.c     writes them at a cut
  *   catalog.c  reads what all ranks have written, and decides what this host gets
  *   supply.c   creates it
+ *   scratch/   takes the place of the last three in a job script and its steps
  *
  * A rank copies a file at its own cut, while other ranks may still change it. But these copy it
  * too, and none continues before all have. So the last copy is the snapshot's. */
@@ -14,6 +15,7 @@
 
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
+#include "transparent/journal/temporary/scratch/scratch.h"
 
 typedef enum jn_usage {
     JN_USAGE_REMOVES = 0,
@@ -70,10 +72,13 @@ typedef struct jn_temporary {
     uint64_t generation;
     uint64_t *hosts; /* of each rank */
     jn_catalog catalog;
+
+    jn_scratch scratch;
 } jn_temporary;
 
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);
+bool jn_is_temporary(const cairn_journal *journal, const char *path);
 /* Returns whether it is a temporary file. Accepts NULL. */
 bool jn_track(cairn_journal *journal, const char *path, jn_usage usage);
 /* Drops the paths that have been set to NULL, or all. */
@@ -82,7 +87,7 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all);
 int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key);
 /* The job has just made this node, and may replace it if it meets it again on a host that it had
  * left. */
-void jn_own(const cairn_journal *journal, const char *path);
+void jn_own(cairn_journal *journal, const char *path);
 void jn_read_owned(const cairn_journal *journal, jn_table *keys);
 
 /* save.c */

@@ -29,6 +29,7 @@ void jn_temporary_open(cairn_journal *journal)
         temporary->variable[0] = '\0';
     }
     temporary->is_directory_local = files->classify(files->context, journal->directory, &flags) == 0 && flags == 0;
+    jn_scratch_open(journal);
 }
 
 /* Output does not become temporary because the working directory is. */
@@ -58,6 +59,11 @@ static bool is_temporary(const cairn_journal *journal, const char *path, bool *i
     return is_local;
 }
 
+bool jn_is_temporary(const cairn_journal *journal, const char *path)
+{
+    return is_temporary(journal, path, &(bool){false});
+}
+
 static uint64_t digest_of(const cairn_journal *journal, const char *path)
 {
     return journal->disk.files.digest(path, strlen(path));
@@ -84,6 +90,9 @@ bool jn_track(cairn_journal *journal, const char *path, jn_usage usage)
     }
     if (!is_temporary(journal, path, &item.is_private)) {
         return false;
+    }
+    if (temporary->scratch.is_on) {
+        jn_scratch_announce(journal, path);
     }
     item.path = jn_copy(path);
     if (item.path == NULL || !CAIRN_RESERVE(temporary->items, temporary->capacity, temporary->count + 1) ||
@@ -142,12 +151,16 @@ int jn_identify(const cairn_journal *journal, const char *path, struct statx *ab
 }
 
 /* The list is not synced. A node that it lacks is taken for foreign, which is safe. */
-void jn_own(const cairn_journal *journal, const char *path)
+void jn_own(cairn_journal *journal, const char *path)
 {
     char list[CAIRN_PATH_BYTES];
     struct statx about;
     uint64_t key;
 
+    if (journal->temporary.scratch.is_on) {
+        jn_scratch_own(journal, path);
+        return;
+    }
     if (jn_identify(journal, path, &about, &key) != 0 ||
         cairn_path_format(list, NULL, "%s/" OWNED "%" PRIu32, journal->directory, journal->options.rank) != CAIRN_OK) {
         return;

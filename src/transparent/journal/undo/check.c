@@ -28,7 +28,14 @@ static int read_payload(void *context, const jn_item *item, void *data)
 
 static bool has_copy(void *context, const char *path)
 {
-    return (jn_catalog_find(((const jn_undo *)context)->journal, path) & JN_COMES_BACK) != 0;
+    cairn_journal *journal = ((const jn_undo *)context)->journal;
+
+    return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0;
+}
+
+static bool is_superseded(void *context, const char *path)
+{
+    return jn_scratch_is_superseded(((const jn_undo *)context)->journal, path);
 }
 
 /* A copy of the journal describes the files of the original, whose run may still need them. */
@@ -152,7 +159,8 @@ static cairn_status check(jn_undo *u)
                            .context = u,
                            .read_payload = read_payload,
                            .reach = reach,
-                           .has_copy = has_copy};
+                           .has_copy = has_copy,
+                           .is_superseded = journal->temporary.scratch.is_stale ? is_superseded : NULL};
     char text[sizeof u->error->text];
 
     u->plan = blank;
@@ -181,6 +189,9 @@ static cairn_status check(jn_undo *u)
     jn_trust_caches(&journal->disk);
     if (!is_possible) {
         return jn_explain(u);
+    }
+    if (journal->temporary.scratch.is_on) { /* they go when the run meets that host again */
+        u->plan.skipped.count = 0;
     }
     jn_warn_of_plan(u);
     return CAIRN_OK;

@@ -207,7 +207,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
 
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
+    status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_before(&u) : status;
     status = status == CAIRN_OK ? run(&u) : status;
+    status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_after(&u) : status;
     jn_trust_caches(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);
@@ -219,6 +221,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
+    free(u.scratch_words);
     free(values);
     return status;
 }

@@ -5,6 +5,7 @@
  *   hosts.c      agreements of the ranks
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
+ *   scratch.c    the temporary files of a job script
  *   run.c        the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
 #define CAIRN_JOURNAL_UNDO_UNDO_H
@@ -24,6 +25,7 @@ typedef struct jn_undo {
     size_t source; /* that is being read */
     jn_plan plan;
     jn_writer *log;
+    uint64_t *scratch_words;
     cairn_status status; /* of this rank */
     cairn_error *error;
 } jn_undo;
@@ -55,5 +57,9 @@ cairn_status jn_check_undo(jn_undo *u);
 
 /* unclaimed.c: precedes the first change of a file. */
 cairn_status jn_save_unclaimed(jn_undo *u);
+
+/* scratch.c: these are collective, and come before and after all else. */
+cairn_status jn_scratch_before(jn_undo *u);
+cairn_status jn_scratch_after(jn_undo *u);
 
 #endif

@@ -1,0 +1,391 @@
+/* A list and `base` are a u32 version, a u64 (for `base`, the number of its last list), the items,
+ * and a u64 digest of all that. An item is its numbers, and two texts: its path and its target. */
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/format.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define VERSION      1
+#define HEAD_BYTES   12
+#define LOCK_SECONDS 0.005 /* between two attempts */
+
+/* ---------------------------------------------------------------- the state of the parts */
+
+static const char *dir_of(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t part)
+{
+    (void)cairn_rundir_numbered(path, scratch->dir, RUNDIR_STEP, part, NULL);
+    return part == 0 ? scratch->dir : path;
+}
+
+bool jn_part_has_ended(const jn_scratch *scratch, uint64_t part)
+{
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    if (part == 0) {
+        return false;
+    }
+    (void)cairn_rundir_child(path, dir_of(step, scratch, part), RUNDIR_STEP_RESULT, 0, NULL);
+    if (access(path, F_OK) != 0) {
+        cairn_fs_refresh(AT_FDCWD, step);
+    }
+    return access(path, F_OK) == 0;
+}
+
+/* The oldest and the newest committed snapshot of a part, or zeros. */
+static jn_range committed(const jn_scratch *scratch, uint64_t part)
+{
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    const char *dir = dir_of(step, scratch, part);
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    jn_range found = {0};
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOTS, NULL);
+    cairn_fs_refresh(AT_FDCWD, path);
+    (void)cairn_rundir_list(path, RUNDIR_SNAPSHOT, &numbers, &count, NULL);
+    for (size_t i = 0; i < count; i++) {
+        if (cairn_rundir_numbered(path, dir, RUNDIR_COMMIT, numbers[i], NULL) == CAIRN_OK && access(path, F_OK) == 0) {
+            found = (jn_range){numbers[i], jn_max(found.to, numbers[i])};
+        }
+    }
+    free(numbers);
+    return found;
+}
+
+bool jn_list_counts(const jn_scratch_log *log, jn_list_name name)
+{
+    const jn_scratch *scratch = &log->journal->temporary.scratch;
+
+    return name.part == scratch->part
+               ? name.attempt <= scratch->attempt
+               : jn_part_has_ended(scratch, name.part) || name.attempt <= committed(scratch, name.part).to;
+}
+
+static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
+{
+    char step[CAIRN_PATH_BYTES];
+    uint64_t floor = 0;
+
+    (void)cairn_floor_read(dir_of(step, scratch, name.part), &floor, NULL);
+    return name.attempt <= floor || jn_part_has_ended(scratch, name.part) ||
+           name.attempt <= committed(scratch, name.part).from;
+}
+
+/* ---------------------------------------------------------------- files */
+
+static const char *list_path(char path[static CAIRN_PATH_BYTES], const jn_scratch_log *log, jn_list_name name)
+{
+    (void)cairn_path_format(path, NULL, "%s/list-%" PRIu64 "-%" PRIu64 "-%" PRIu64, log->directory, name.number,
+                            name.part, name.attempt);
+    return path;
+}
+
+static bool is_list(const char *at, jn_list_name *name)
+{
+    return cairn_take_text(&at, "list-") && cairn_take_u64(&at, &name->number) && cairn_take_text(&at, "-") &&
+           cairn_take_u64(&at, &name->part) && cairn_take_text(&at, "-") && cairn_take_u64(&at, &name->attempt) &&
+           *at == '\0';
+}
+
+static cairn_status write_items(const jn_scratch_log *log, const char *path, uint64_t folded,
+                                const jn_scratch_items *set, cairn_error *error)
+{
+    cairn_pack pack = {0};
+
+    cairn_pack_u32(&pack, VERSION);
+    cairn_pack_u64(&pack, folded);
+    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
+        if (item->mode != 0 || folded == 0) {
+            for (size_t i = 0; i < CAIRN_COUNT_OF(item->words); i++) {
+                cairn_pack_u64(&pack, item->words[i]);
+            }
+            cairn_pack_text(&pack, item->path, strlen(item->path) + 1);
+            cairn_pack_text(&pack, jn_item_target(item), strlen(jn_item_target(item)) + 1);
+        }
+    }
+    cairn_pack_u64(&pack, cairn_digest_of(pack.data, pack.bytes).low);
+    const cairn_status status = cairn_pack_ok(&pack)
+                                    ? cairn_lock_replace_file(log->lock, path, pack.data, pack.bytes, error)
+                                    : jn_scratch_no_memory(error);
+    free(pack.data);
+    return status;
+}
+
+static const char *take_string(cairn_unpack *in)
+{
+    size_t bytes = 0;
+    const char *text = (const char *)cairn_unpack_text(in, &bytes);
+
+    in->bad = in->bad || bytes == 0 || text[bytes - 1] != '\0';
+    return in->bad ? "" : text;
+}
+
+static cairn_status read_items(const char *path, jn_scratch_items *set, cairn_error *error)
+{
+    char *data = NULL;
+    size_t bytes = 0;
+    cairn_status status = cairn_file_read(path, SIZE_MAX, &data, &bytes, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    cairn_unpack in = {.data = (uint8_t *)data, .bytes = bytes - jn_min(bytes, sizeof(uint64_t))};
+    cairn_unpack seal = {.data = in.data, .bytes = bytes, .at = in.bytes};
+
+    in.bad = cairn_unpack_u64(&seal) != cairn_digest_of(data, in.bytes).low;
+    status = cairn_format_check(path, cairn_unpack_u32(&in), VERSION, error);
+    (void)cairn_unpack_u64(&in);
+    while (status == CAIRN_OK && cairn_unpack_left(&in) > 0) {
+        jn_scratch_item item = {0};
+
+        for (size_t i = 0; i < CAIRN_COUNT_OF(item.words); i++) {
+            item.words[i] = cairn_unpack_u64(&in);
+        }
+        const char *name = take_string(&in);
+        const char *target = take_string(&in);
+
+        in.bad = in.bad || name[0] != '/';
+        status = in.bad || jn_items_put(set, &item, name, target) ? CAIRN_OK : jn_scratch_no_memory(error);
+    }
+    free(data);
+    return in.bad ? cairn_fail(error, CAIRN_E_CORRUPT, "%s, a list of temporary files, is damaged", path) : status;
+}
+
+/* ---------------------------------------------------------------- a log */
+
+const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place)
+{
+    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64, scratch->root, place);
+    return path;
+}
+
+bool jn_log_exists(const jn_scratch *scratch, uint64_t place)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_list_name name;
+    uint64_t part = 0;
+
+    CAIRN_DIR_EACH(entry, jn_place_path(path, scratch, place)) {
+        if (is_list(entry.name, &name) || strcmp(entry.name, "base") == 0 || jn_is_announcement(entry.name, &part)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool jn_is_announcement(const char *name, uint64_t *part)
+{
+    return cairn_take_text(&name, "open-") && cairn_take_u64(&name, part);
+}
+
+static int oldest_first(const void *left, const void *right)
+{
+    return -cairn_descending_u64(left, right); /* a name begins with its number */
+}
+
+static cairn_status find_lists(jn_scratch_log *log, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char head[HEAD_BYTES + 1];
+    cairn_names names;
+    jn_list_name name;
+
+    cairn_fs_refresh(AT_FDCWD, log->directory);
+    if (cairn_file_read_start(cairn_path_join(path, log->directory, "base"), head, sizeof head) == HEAD_BYTES) {
+        log->folded = cairn_unpack_u64(&(cairn_unpack){.data = (uint8_t *)head, .bytes = HEAD_BYTES, .at = 4});
+    }
+    cairn_status status = cairn_dir_list(log->directory, NULL, &names, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < names.count; i++) {
+        if (!is_list(names.names[i], &name) || name.number <= log->folded) {
+            continue;
+        }
+        if (CAIRN_RESERVE(log->lists, log->capacity, log->count + 1)) {
+            log->lists[log->count++] = name;
+        } else {
+            status = jn_scratch_no_memory(error);
+        }
+    }
+    cairn_names_free(&names);
+    if (log->count > 0) {
+        qsort(log->lists, log->count, sizeof *log->lists, oldest_first);
+    }
+    return status;
+}
+
+cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    *log = (jn_scratch_log){.journal = journal};
+    cairn_status status =
+        cairn_make_directories(jn_place_path(log->directory, &journal->temporary.scratch, place), error);
+
+    cairn_path_join(path, log->directory, "lock");
+    while (status == CAIRN_OK && log->lock == NULL) {
+        status = cairn_lock_take(&log->lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
+        if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+            cairn_sleep(LOCK_SECONDS);
+            status = CAIRN_OK;
+        }
+    }
+    return status == CAIRN_OK ? find_lists(log, error) : status;
+}
+
+void jn_log_close(jn_scratch_log *log)
+{
+    cairn_lock_release(log->lock);
+    free(log->lists);
+    *log = (jn_scratch_log){0};
+}
+
+cairn_status jn_log_read_list(const jn_scratch_log *log, jn_list_name name, jn_scratch_items *set, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return read_items(list_path(path, log, name), set, error);
+}
+
+static cairn_status read_base(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status = read_items(cairn_path_join(path, log->directory, "base"), set, error);
+
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}
+
+cairn_status jn_log_read(const jn_scratch_log *log, bool all, jn_scratch_items *set, cairn_error *error)
+{
+    cairn_status status = read_base(log, set, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < log->count; i++) {
+        status = all || jn_list_counts(log, log->lists[i]) ? jn_log_read_list(log, log->lists[i], set, error) : status;
+    }
+    return status;
+}
+
+cairn_status jn_log_append(jn_scratch_log *log, uint64_t part, uint64_t attempt, const jn_scratch_items *set,
+                           cairn_error *error)
+{
+    const jn_list_name name = {(log->count > 0 ? log->lists[log->count - 1].number : log->folded) + 1, part, attempt};
+    char path[CAIRN_PATH_BYTES];
+
+    if (set->count == 0) {
+        return CAIRN_OK;
+    }
+    if (!CAIRN_RESERVE(log->lists, log->capacity, log->count + 1)) {
+        return jn_scratch_no_memory(error);
+    }
+    const cairn_status status = write_items(log, list_path(path, log, name), 0, set, error);
+
+    log->lists[log->count] = name;
+    log->count += status == CAIRN_OK;
+    return status;
+}
+
+cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
+{
+    const jn_scratch *scratch = &log->journal->temporary.scratch;
+    char path[CAIRN_PATH_BYTES];
+    const size_t before = log->count;
+    uint64_t part = 0;
+
+    log->count = 0;
+    for (size_t i = 0; i < before; i++) {
+        if (log->lists[i].part != scratch->part || log->lists[i].attempt <= scratch->attempt) {
+            log->lists[log->count++] = log->lists[i];
+        } else if (unlink(list_path(path, log, log->lists[i])) != 0) {
+            return cairn_fail_errno(error, errno, path, "remove");
+        }
+    }
+    CAIRN_DIR_EACH(entry, log->directory) {
+        if (jn_is_announcement(entry.name, &part) && part == scratch->part) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+    return log->count < before ? cairn_sync_directory(log->directory, error) : CAIRN_OK;
+}
+
+static cairn_status note_packs(jn_table *packs, jn_scratch_items *set, cairn_error *error)
+{
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < set->count; i++) {
+        ok = set->items[i].stored == 0 || jn_table_set(packs, set->items[i].pack, 0, 1);
+    }
+    jn_items_free(set);
+    return ok ? CAIRN_OK : jn_scratch_no_memory(error);
+}
+
+cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
+{
+    jn_scratch_items set = {0};
+    jn_table packs = {0};
+    cairn_status status = read_base(log, &set, error);
+
+    status = status == CAIRN_OK ? note_packs(&packs, &set, error) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < log->count; i++) {
+        status = jn_log_read_list(log, log->lists[i], &set, error);
+        status = status == CAIRN_OK ? note_packs(&packs, &set, error) : status;
+    }
+    status = status == CAIRN_OK ? cairn_lock_verify(log->lock, error) : status;
+    CAIRN_DIR_EACH(entry, log->directory) {
+        const char *at = entry.name;
+        jn_list_name name;
+        uint64_t id = 0;
+
+        if (status == CAIRN_OK && (is_list(at, &name) ? name.number <= log->folded
+                                                      : cairn_take_text(&at, "pack-") && cairn_take_hex(&at, &id) &&
+                                                            jn_table_get(&packs, id, 0) == 0)) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+    jn_items_free(&set);
+    free(packs.cells);
+    return status;
+}
+
+cairn_status jn_log_shorten(jn_scratch_log *log, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_scratch_items set = {0};
+    size_t folds = 0;
+
+    while (folds < log->count && is_permanent(&log->journal->temporary.scratch, log->lists[folds])) {
+        folds++;
+    }
+    if (folds == 0) {
+        return CAIRN_OK;
+    }
+    const uint64_t last = log->lists[folds - 1].number;
+    cairn_status status = read_base(log, &set, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < folds; i++) {
+        status = jn_log_read_list(log, log->lists[i], &set, error);
+    }
+    cairn_path_join(path, log->directory, "base");
+    status = status == CAIRN_OK ? write_items(log, path, last, &set, error) : status;
+    jn_items_free(&set);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    log->folded = last;
+    log->count -= folds;
+    memmove(log->lists, log->lists + folds, log->count * sizeof *log->lists);
+    return jn_log_collect(log, error);
+}

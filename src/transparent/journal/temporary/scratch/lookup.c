@@ -1,0 +1,145 @@
+/* What an undo, and the restore after it, ask about a path. */
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+
+enum { COMES_BACK, OMITTED_KEY }; /* the second word of a key in `paths` */
+
+static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t place)
+{
+    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
+        const bool is_omitted = (item->flags & JN_ITEM_OMITTED) != 0;
+        const size_t length = strlen(item->path);
+
+        for (size_t at = 1; at <= length; at++) {
+            if (at == length ? !is_omitted : item->path[at] == '/') {
+                (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
+            }
+        }
+        (void)(is_omitted && jn_table_set(&scratch->paths, item->key, OMITTED_KEY, 1));
+        if (place > scratch->last_place && place < JN_NAMED_PLACE && S_ISREG(item->mode) &&
+            scratch->homeless[0] == '\0' && jn_part_has_ended(scratch, item->part)) {
+            (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
+        }
+    }
+}
+
+/* A log that cannot be read is reported when its place is rebuilt. */
+void jn_scratch_load_paths(cairn_journal *journal)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+
+    if (scratch->has_paths) {
+        return;
+    }
+    scratch->has_paths = true;
+    CAIRN_DIR_EACH(entry, scratch->root) {
+        const char *at = entry.name;
+        jn_scratch_items set = {0};
+        jn_scratch_log log = {0};
+        uint64_t place = 0;
+
+        if (cairn_take_hex(&at, &place) && *at == '\0' && jn_log_exists(scratch, place) &&
+            jn_log_open(&log, journal, place, NULL) == CAIRN_OK && jn_log_read(&log, false, &set, NULL) == CAIRN_OK) {
+            add_paths(scratch, &journal->disk.files, &set, place);
+        }
+        jn_log_close(&log);
+        jn_items_free(&set);
+    }
+}
+
+bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key)
+{
+    return jn_table_get(&journal->temporary.scratch.paths, key, OMITTED_KEY) != 0;
+}
+
+const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+    jn_scratch_log log = {0};
+
+    if (!scratch->has_view && jn_log_exists(scratch, scratch->place) &&
+        jn_log_open(&log, journal, scratch->place, NULL) == CAIRN_OK) {
+        (void)jn_log_read(&log, false, &scratch->view, NULL);
+    }
+    jn_log_close(&log);
+    scratch->has_view = true;
+    return jn_items_find(&scratch->view, path, strlen(path));
+}
+
+static bool comes_back(cairn_journal *journal, const char *path)
+{
+    const jn_scratch_item *item = jn_scratch_find(journal, path);
+
+    if (item != NULL) {
+        return (item->flags & JN_ITEM_OMITTED) == 0;
+    }
+    jn_scratch_load_paths(journal);
+    return jn_table_get(&journal->temporary.scratch.paths, journal->disk.files.digest(path, strlen(path)),
+                        COMES_BACK) != 0;
+}
+
+/* The script is rolled back before its host is rebuilt, and a step afterwards. */
+bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+    struct statx about;
+    uint64_t key = 0;
+
+    if (!scratch->is_stale || scratch->part == 0) {
+        return false;
+    }
+    if (!scratch->has_made) {
+        scratch->has_made = true;
+        (void)jn_scratch_read_made(journal, &scratch->made, NULL, NULL);
+    }
+    const bool is_present = jn_is_temporary(journal, path) && jn_identify(journal, path, &about, &key) == 0;
+
+    if (!is_present) {
+        const jn_scratch_item *item = jn_scratch_find(journal, path);
+
+        return item != NULL && (item->flags & JN_ITEM_OMITTED) == 0;
+    }
+    const jn_scratch_item *item = jn_scratch_find(journal, path);
+
+    return jn_table_get(&scratch->made, key, 0) != 0 && (item == NULL || (item->flags & JN_ITEM_OMITTED) == 0);
+}
+
+bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+
+    return (scratch->is_stale || scratch->has_moved) &&
+           (comes_back(journal, path) || jn_scratch_is_superseded(journal, path));
+}
+
+bool jn_scratch_restores(cairn_journal *journal, const char *path)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    const jn_scratch_item *item = jn_scratch_find(journal, path);
+    struct statx about;
+    uint64_t key = 0;
+
+    return item != NULL && item->mode != 0 && jn_identify(journal, path, &about, &key) == 0 &&
+           (jn_item_is_alike(item, &about) || (item->flags & JN_ITEM_SETTLED) == 0 || scratch->is_stale);
+}
+
+bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    const jn_scratch_item *item = scratch->is_on ? jn_scratch_find(journal, path) : NULL;
+
+    return item != NULL && item->part != scratch->part && (scratch->is_stale || item->mode == 0);
+}
+
+void jn_scratch_forget(jn_scratch *scratch)
+{
+    jn_items_free(&scratch->view);
+    free(scratch->paths.cells);
+    free(scratch->made.cells);
+    scratch->paths = scratch->made = (jn_table){0};
+    scratch->has_view = scratch->has_paths = scratch->has_made = false;
+    scratch->homeless[0] = '\0';
+}

@@ -1,0 +1,165 @@
+/* Which place this host is, and what the script has found at its first start. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/allocations.h"
+#include "foundation/rundir/steps/session.h"
+#include "foundation/rundir/steps/step.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define BUDGET_MIB 4096 /* for each host */
+
+void jn_scratch_open(cairn_journal *journal)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+    const char *dir = cairn_config_text(CONFIG_DIR);
+
+    if (!journal->options.saves_temporary || dir == NULL) {
+        return;
+    }
+    if (cairn_config_flag(CONFIG_SCRIPT)) {
+        scratch->is_on = cairn_path_absolute(scratch->dir, dir, NULL) == CAIRN_OK;
+    } else if (cairn_config_flag(CONFIG_STEP)) {
+        scratch->is_on = cairn_step_locate(dir, scratch->dir, &scratch->part);
+    }
+    scratch->budget = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, BUDGET_MIB) * (1 << 20));
+    scratch->first_live = 1;
+}
+
+/* Ranks are placed by the order of the hosts, so their files are too. Without an allocation, the
+ * script names its hosts itself. */
+static cairn_status find_place(jn_scratch *scratch, const cairn_session *session, const jn_files *files,
+                               cairn_error *error)
+{
+    const uint32_t count = cairn_allocations_count(scratch->dir);
+    const char *node = getenv("SLURMD_NODENAME");
+    char name[CAIRN_HOST_NAME_BYTES];
+    cairn_strings allocation = {0};
+    cairn_strings hosts = {0};
+    const cairn_status status =
+        count > 0 ? cairn_allocations_read(scratch->dir, count - 1, &allocation, error) : CAIRN_OK;
+
+    cairn_task_list(&allocation, TASK_NODE, &hosts);
+    const size_t first = cairn_host_index(&hosts, session->host);
+    size_t index = cairn_host_index(&hosts, cairn_host_name(name));
+
+    index = index == hosts.count && node != NULL ? cairn_host_index(&hosts, node) : index;
+    scratch->last_place = JN_SCRIPT_PLACE + hosts.count - (first < hosts.count);
+    scratch->place = strcmp(name, session->host) == 0 ? JN_SCRIPT_PLACE
+                     : index < hosts.count            ? JN_SCRIPT_PLACE + index + (index < first)
+                                                      : files->host | JN_NAMED_PLACE;
+    cairn_strings_free(&allocation);
+    cairn_strings_free(&hosts);
+    return status;
+}
+
+static void add_if_local(cairn_journal *journal, cairn_pack *origin, const char *path)
+{
+    struct stat about;
+
+    if (path[0] == '/' && strlen(path) < CAIRN_PATH_BYTES && stat(path, &about) == 0 && S_ISDIR(about.st_mode) &&
+        about.st_uid == geteuid() && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL &&
+        jn_is_temporary(journal, path)) {
+        cairn_pack_bytes(origin, path, strlen(path) + 1);
+    }
+}
+
+static void add_if_named(cairn_journal *journal, cairn_pack *origin, char *const *variables, const char *job)
+{
+    for (; *variables != NULL; variables++) {
+        const char *value = strchr(*variables, '=');
+
+        if (value != NULL && strstr(cairn_path_base(value), job) != NULL) {
+            add_if_local(journal, origin, value + 1);
+        }
+    }
+}
+
+/* A site's prolog makes a directory for the job, and names it in a variable or in its manual. */
+static void add_site_directories(cairn_journal *journal, cairn_pack *origin)
+{
+    static const char *const usual[] = {"/tmp", "/scratch", "/scratch/local", "/local", "/local/scratch", "/lscratch"};
+    char path[CAIRN_PATH_BYTES];
+    cairn_strings first = {0};
+
+    (void)cairn_allocations_read(journal->temporary.scratch.dir, 0, &first, NULL);
+    const char *job = cairn_task_getenv(&first, "SLURM_JOB_ID");
+
+    add_if_local(journal, origin, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "");
+    if (job != NULL) {
+        add_if_named(journal, origin, environ, job);
+        add_if_named(journal, origin, first.items, job);
+    }
+    for (size_t i = 0; job != NULL && i < CAIRN_COUNT_OF(usual); i++) {
+        add_if_local(journal, origin, cairn_path_join(path, usual[i], job));
+    }
+    cairn_strings_free(&first);
+}
+
+/* `origin` has paths, each with a NUL: the working directory, TMPDIR, and the site's directories. */
+static cairn_status write_origin(cairn_journal *journal, const char *path, cairn_error *error)
+{
+    const jn_temporary *temporary = &journal->temporary;
+    cairn_pack origin = {0};
+    cairn_status status = cairn_make_directories(temporary->scratch.root, error);
+
+    cairn_pack_bytes(&origin, temporary->work, strlen(temporary->work) + 1);
+    cairn_pack_bytes(&origin, temporary->variable, strlen(temporary->variable) + 1);
+    add_site_directories(journal, &origin);
+    status = status == CAIRN_OK && !cairn_pack_ok(&origin) ? jn_scratch_no_memory(error) : status;
+    status = status == CAIRN_OK ? cairn_replace_file(path, origin.data, origin.bytes, error) : status;
+    free(origin.data);
+    return status;
+}
+
+/* All parts must agree on what is temporary, wherever the script has started them. */
+static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
+{
+    jn_temporary *temporary = &journal->temporary;
+    char path[CAIRN_PATH_BYTES];
+    char *data = NULL;
+    size_t bytes = 0;
+    size_t index = 0;
+
+    cairn_path_join(path, temporary->scratch.root, "origin");
+    cairn_status status =
+        temporary->scratch.part == 0 && access(path, F_OK) != 0 ? write_origin(journal, path, error) : CAIRN_OK;
+
+    status = status == CAIRN_OK ? cairn_file_read(path, SIZE_MAX, &data, &bytes, error) : status;
+    for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1, index++) {
+        if (index < 2) {
+            (void)snprintf(index == 0 ? temporary->work : temporary->variable, CAIRN_PATH_BYTES, "%s", at);
+        } else {
+            cairn_strings_add(&temporary->scratch.site_directories, "%s", at);
+        }
+    }
+    free(data);
+    return status;
+}
+
+cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+    cairn_session session;
+
+    if (scratch->session != 0) {
+        return CAIRN_OK;
+    }
+    cairn_status status = cairn_session_read(scratch->dir, &session, error);
+
+    if (status == CAIRN_OK) {
+        (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
+        (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
+        status = read_origin(journal, error);
+    }
+    status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;
+    scratch->session = status == CAIRN_OK ? session.id : 0;
+    return status;
+}

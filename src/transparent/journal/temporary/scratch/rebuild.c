@@ -1,0 +1,421 @@
+/* Makes a host's disks match a log. It replaces or removes only nodes that the run has made, and
+ * it can be repeated. */
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define OWNER_ALL 0700
+
+/* The start of the file `rebuilt`. The jn_list_name of each list that has counted follows. */
+typedef struct rebuilt_head {
+    uint64_t session, boot, host;
+} rebuilt_head;
+
+typedef struct rebuilding {
+    jn_scratch_log *log;
+    cairn_journal *journal;
+    const jn_files *files;
+    jn_scratch_items *set;
+    bool force, was_here; /* the place has had this host in its last session too */
+    jn_table made;
+    jn_table twins; /* the index plus 1 of the first name of a file with several, by key */
+    cairn_error *error;
+} rebuilding;
+
+typedef enum finding { MISSING, KEPT, OWN, FOREIGN } finding;
+
+cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
+{
+    char what[sizeof error->text];
+    char text[sizeof what + 100];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    if (!force) {
+        return cairn_fail(error, CAIRN_E_BUSY, "%s, or create %s/force to resume all the same", what,
+                          journal->directory);
+    }
+    (void)snprintf(text, sizeof text,
+                   "warning: %s; as `force` demands, the run continues, but its results may be wrong", what);
+    journal->options.warn(journal->options.context, text);
+    return CAIRN_OK;
+}
+
+/* KEPT: a file that the run has not made, or has no copy of. Its journals roll that back. */
+static finding examine(const rebuilding *r, const jn_scratch_item *item, struct statx *about)
+{
+    const bool is_omitted = (item->flags & JN_ITEM_OMITTED) != 0;
+    uint64_t key = 0;
+    const int failure = jn_identify(r->journal, item->path, about, &key);
+
+    if (failure != 0) {
+        return failure == EACCES && is_omitted ? KEPT : MISSING;
+    }
+    if (!is_omitted && jn_table_get(&r->made, key, 0) != 0) {
+        return OWN;
+    }
+    return (key == item->key && r->was_here) || jn_item_is_alike(item, about) ? KEPT : FOREIGN;
+}
+
+static cairn_status check(const rebuilding *r, const jn_scratch_item *item)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    struct statx about;
+    const finding found = examine(r, item, &about);
+
+    if ((item->flags & JN_ITEM_OMITTED) != 0 && found != KEPT) {
+        return jn_scratch_object(r->journal, r->force, r->error,
+                                 "%.200s %s on %.40s, and snapshots lack that temporary file (see "
+                                 "CAIRN_TEMPORARY_SIZE). Resume where it is, copy it with `cp -p`",
+                                 item->path, found == MISSING ? "is missing" : "is another file",
+                                 cairn_host_name(host));
+    }
+    return item->mode == 0 || found != FOREIGN
+               ? CAIRN_OK
+               : jn_scratch_object(r->journal, r->force, r->error,
+                                   "%.200s on %.40s is not the job's, which needs that name. Move it away", item->path,
+                                   cairn_host_name(host));
+}
+
+static bool is_wanted(const rebuilding *r, const char *path)
+{
+    const jn_scratch_item *item = jn_items_find(r->set, path, strlen(path));
+
+    return item != NULL && item->mode != 0;
+}
+
+/* Removes what the run has made in a directory, and the set lacks. A part that was killed may have
+ * made an empty node without a record. The only copy of another place's file stays. */
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+static void sweep(const rebuilding *r, const char *directory, bool is_own)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct statx about;
+    uint64_t key = 0;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (jn_identify(r->journal, cairn_path_join(path, directory, entry.name), &about, &key) != 0) {
+            continue;
+        }
+        const bool is_made = jn_table_get(&r->made, key, 0) != 0;
+        const bool is_directory = S_ISDIR(about.stx_mode);
+
+        if (is_made && is_directory) {
+            (void)r->files->set_mode(r->files->context, path, (about.stx_mode & 07777) | OWNER_ALL);
+            sweep(r, path, true);
+        }
+        if ((is_made || (is_own && (is_directory || about.stx_size == 0))) && !is_wanted(r, path) &&
+            jn_is_temporary(r->journal, path) && !jn_scratch_is_only_copy(r->journal, key)) {
+            (void)r->files->remove(r->files->context, path);
+        }
+    }
+}
+
+/* Those that the run did not create may be missing too, such as the batch system's TMPDIR. */
+static int make_parents(char *path)
+{
+    int failure = 0;
+
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        failure = failure != 0 || access(path, F_OK) == 0 ? failure : mkdir(path, OWNER_ALL) == 0 ? 0 : errno;
+        *slash = '/';
+    }
+    return failure;
+}
+
+static bool is_right(const rebuilding *r, const jn_scratch_item *item, const jn_scratch_item *twin,
+                     const struct statx *about)
+{
+    struct stat first;
+
+    if (twin != NULL) {
+        return lstat(twin->path, &first) == 0 && first.st_ino == about->stx_ino;
+    }
+    return jn_item_is_alike(item, about) &&
+           (!S_ISREG(item->mode) ||
+            ((about->stx_nlink == 1 || (item->flags & JN_ITEM_LINKED) != 0) && jn_pack_matches(r->journal, item)));
+}
+
+static int make_way(const rebuilding *r, const jn_scratch_item *item, finding found)
+{
+    char aside[CAIRN_PATH_BYTES];
+
+    if (found == MISSING) {
+        return make_parents(item->path);
+    }
+    if (found == OWN) {
+        return r->files->remove(r->files->context, item->path);
+    }
+    (void)cairn_path_format(aside, NULL, "%s.cairn-aside-%" PRIx64, item->path, r->journal->temporary.scratch.session);
+    return r->files->rename(r->files->context, item->path, aside);
+}
+
+static cairn_status create(rebuilding *r, const jn_scratch_item *item)
+{
+    const jn_files *files = r->files;
+    const uint32_t first = (item->flags & JN_ITEM_LINKED) != 0 ? jn_table_get(&r->twins, item->key, 0) : 0;
+    const jn_scratch_item *twin = first != 0 ? &r->set->items[first - 1] : NULL;
+    char host[CAIRN_HOST_NAME_BYTES];
+    struct statx about;
+    const finding found = examine(r, item, &about);
+    cairn_status status = CAIRN_OK;
+
+    if ((item->flags & JN_ITEM_LINKED) != 0 && twin == NULL &&
+        !jn_table_set(&r->twins, item->key, 0, (uint32_t)(item - r->set->items) + 1)) {
+        return jn_scratch_no_memory(r->error);
+    }
+    if (found == KEPT) {
+        return CAIRN_OK;
+    }
+    const bool stays = found == OWN && is_right(r, item, twin, &about);
+    int failure = stays ? 0 : make_way(r, item, found);
+
+    if (failure == 0 && !stays) {
+        failure = twin != NULL ? files->link(files->context, twin->path, item->path)
+                               : files->make(files->context, item->path, (item->mode & S_IFMT) | OWNER_ALL,
+                                             jn_item_target(item));
+    }
+    if (failure == 0 && !stays && twin == NULL) {
+        jn_scratch_own(r->journal, item->path);
+        status = S_ISREG(item->mode) ? jn_pack_extract(r->log, item, r->error) : CAIRN_OK;
+        failure = S_ISREG(item->mode) ? files->set_time(files->context, item->path, (int64_t)item->mtime) : 0;
+    }
+    if (failure == 0 && !S_ISLNK(item->mode) && !S_ISDIR(item->mode)) {
+        failure = files->set_mode(files->context, item->path, item->mode & 07777);
+    }
+    return failure == 0 ? status
+                        : cairn_fail(r->error, CAIRN_E_BUSY,
+                                     "the temporary %s %s cannot be restored on %s: %s. The script remembers that "
+                                     "name, so resume where it can be created",
+                                     S_ISDIR(item->mode) ? "directory" : "file", item->path, cairn_host_name(host),
+                                     strerror(failure));
+}
+
+/* The run's nodes in `parents` that the set lacks are removed too. */
+static cairn_status apply(rebuilding *r, const jn_scratch_items *parents)
+{
+    cairn_status status = jn_items_sort(r->set) ? CAIRN_OK : jn_scratch_no_memory(r->error);
+    const jn_scratch_item *items = r->set->items;
+    struct statx about;
+    uint64_t key = 0;
+
+    for (size_t i = 0; status == CAIRN_OK && i < r->set->count; i++) {
+        status = check(r, &items[i]);
+    }
+    for (size_t i = 0; status == CAIRN_OK && parents != NULL && i < parents->count; i++) {
+        const char *path = parents->items[i].path;
+
+        if (jn_identify(r->journal, path, &about, &key) == 0 && jn_table_get(&r->made, key, 0) == 0) {
+            sweep(r, path, false);
+        }
+    }
+    for (size_t i = r->set->count; status == CAIRN_OK && i-- > 0;) {
+        if (items[i].mode == 0 && examine(r, &items[i], &about) == OWN) {
+            (void)r->files->remove(r->files->context, items[i].path);
+        }
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < r->set->count; i++) {
+        status = items[i].mode != 0 && (items[i].flags & JN_ITEM_OMITTED) == 0 ? create(r, &items[i]) : CAIRN_OK;
+    }
+    status = status == CAIRN_OK ? jn_scratch_read_made(r->journal, &r->made, NULL, r->error) : status;
+    for (size_t i = r->set->count; status == CAIRN_OK && i-- > 0;) {
+        if (S_ISDIR(items[i].mode) && examine(r, &items[i], &about) == OWN) {
+            (void)r->files->set_mode(r->files->context, items[i].path, items[i].mode & 07777);
+        }
+    }
+    jn_disk_forget(&r->journal->disk);
+    free(r->twins.cells);
+    return status;
+}
+
+cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error)
+{
+    cairn_journal *journal = log->journal;
+    rebuilding r = {log, journal, &journal->disk.files, set, force, true, .error = error};
+    cairn_status status = set->count > 0 ? jn_scratch_read_made(journal, &r.made, NULL, error) : CAIRN_OK;
+
+    status = status == CAIRN_OK && set->count > 0 ? apply(&r, NULL) : status;
+    free(r.made.cells);
+    return status;
+}
+
+/* ---------------------------------------------------------------- once in a session */
+
+/* Sets *lists, which is to be freed, unless it is NULL. */
+static rebuilt_head read_rebuilt(const jn_scratch *scratch, char **lists, size_t *bytes)
+{
+    char path[CAIRN_PATH_BYTES];
+    rebuilt_head head = {0};
+    char *data = NULL;
+    size_t size = 0;
+
+    cairn_path_join(path, jn_place_path(path, scratch, scratch->place), "rebuilt");
+    if (cairn_file_read(path, SIZE_MAX, &data, &size, NULL) == CAIRN_OK && size >= sizeof head) {
+        memcpy(&head, data, sizeof head);
+    }
+    if (lists != NULL) {
+        *lists = data;
+        *bytes = size;
+    } else {
+        free(data);
+    }
+    return head;
+}
+
+static bool is_current(const jn_scratch *scratch, rebuilt_head head)
+{
+    return head.session == scratch->session && head.boot == cairn_place_host();
+}
+
+/* What a killed step has left was saved only if a part has run on its host since. */
+static cairn_status check_killed(const rebuilding *r)
+{
+    char path[CAIRN_PATH_BYTES];
+    char first[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+    uint64_t part = 0;
+
+    CAIRN_DIR_EACH(entry, r->log->directory) {
+        if (status != CAIRN_OK || !jn_is_announcement(entry.name, &part) ||
+            !jn_part_has_ended(&r->journal->temporary.scratch, part)) {
+            continue;
+        }
+        (void)cairn_file_read_start(cairn_path_join(path, r->log->directory, entry.name), first, sizeof first);
+        status = jn_scratch_object(r->journal, r->force, r->error,
+                                   "step %" PRIu64 " was killed before its last changes to temporary files such as "
+                                   "%.200s could be saved. Start the run over",
+                                   part, first);
+        (void)(status == CAIRN_OK && unlink(path));
+    }
+    return status;
+}
+
+/* Another host than the script's may never have had them. */
+static cairn_status make_site_directories(const rebuilding *r)
+{
+    const jn_scratch *scratch = &r->journal->temporary.scratch;
+    char host[CAIRN_HOST_NAME_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < scratch->site_directories.count; i++) {
+        const char *directory = scratch->site_directories.items[i];
+
+        cairn_path_join(path, directory, "");
+        const int failure = make_parents(path);
+
+        if (failure != 0 && scratch->place == JN_SCRIPT_PLACE) {
+            status = jn_scratch_object(r->journal, r->force, r->error,
+                                       "the script remembers the directory %.200s of its first job, which cannot be "
+                                       "created on %.40s: %s. Have it created",
+                                       directory, cairn_host_name(host), strerror(failure));
+        }
+    }
+    return status;
+}
+
+static cairn_status rebuild(rebuilding *r, const jn_scratch_items *parents)
+{
+    const jn_scratch *scratch = &r->journal->temporary.scratch;
+    const rebuilt_head head = {scratch->session, cairn_place_host(), r->files->host};
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack pack = {0};
+    cairn_status status = check_killed(r);
+
+    if (status == CAIRN_OK && scratch->part == 0 && scratch->homeless[0] != '\0') {
+        status = jn_scratch_object(r->journal, r->force, r->error,
+                                   "a step has left %.200s on the own disk of a host for which this allocation has no "
+                                   "successor. Resume with as many hosts as before",
+                                   scratch->homeless);
+    }
+    status = status == CAIRN_OK ? make_site_directories(r) : status;
+    status = status == CAIRN_OK ? jn_log_read(r->log, false, r->set, r->error) : status;
+    cairn_pack_bytes(&pack, &head, sizeof head);
+    for (size_t i = 0; i < r->log->count; i++) {
+        if (jn_list_counts(r->log, r->log->lists[i])) {
+            cairn_pack_bytes(&pack, &r->log->lists[i], sizeof r->log->lists[i]);
+        }
+    }
+    status = status == CAIRN_OK ? apply(r, parents) : status;
+    if (status == CAIRN_OK) {
+        cairn_path_join(path, r->log->directory, "rebuilt");
+        status = cairn_pack_ok(&pack) ? cairn_lock_replace_file(r->log->lock, path, pack.data, pack.bytes, r->error)
+                                      : jn_scratch_no_memory(r->error);
+    }
+    free(pack.data);
+    return status;
+}
+
+cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    jn_scratch_items parents = {0};
+    jn_scratch_items set = {0};
+    jn_scratch_log log = {0};
+    rebuilding r = {&log, journal, &journal->disk.files, &set, force, .error = error};
+
+    if (is_current(scratch, read_rebuilt(scratch, NULL, NULL))) {
+        return CAIRN_OK;
+    }
+    cairn_status status = jn_scratch_read_made(journal, &r.made, &parents, error);
+
+    if (r.made.count > 0 || scratch->part == 0) {
+        jn_scratch_load_paths(journal);
+    }
+    status = status == CAIRN_OK ? jn_log_open(&log, journal, scratch->place, error) : status;
+    const rebuilt_head head = read_rebuilt(scratch, NULL, NULL);
+
+    r.was_here = head.host == r.files->host;
+    status = status == CAIRN_OK && !is_current(scratch, head) ? rebuild(&r, &parents) : status;
+    jn_log_close(&log);
+    jn_items_free(&parents);
+    jn_items_free(&set);
+    free(r.made.cells);
+    return status;
+}
+
+cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
+{
+    const jn_scratch *scratch = &log->journal->temporary.scratch;
+    jn_scratch_items doubtful = {0};
+    jn_scratch_items view = {0};
+    cairn_status status = CAIRN_OK;
+    char *used = NULL;
+    size_t bytes = 0;
+
+    (void)read_rebuilt(scratch, &used, &bytes);
+    for (const jn_list_name *name = log->lists; status == CAIRN_OK && name < log->lists + log->count; name++) {
+        const bool was_used = used != NULL && memmem(used, bytes, name, sizeof *name) != NULL;
+
+        if (name->part == scratch->part && was_used != jn_list_counts(log, *name)) {
+            status = jn_log_read_list(log, *name, &doubtful, error);
+        }
+    }
+    status = status == CAIRN_OK && doubtful.count > 0 ? jn_log_read(log, false, &view, error) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < doubtful.count; i++) {
+        const char *path = doubtful.items[i].path;
+        const jn_scratch_item *right = jn_items_find(&view, path, strlen(path));
+
+        if (!jn_items_put(&doubtful, right != NULL ? right : &(jn_scratch_item){0}, path,
+                          right != NULL ? jn_item_target(right) : "")) {
+            status = jn_scratch_no_memory(error);
+        }
+    }
+    status = status == CAIRN_OK ? jn_scratch_supply(log, &doubtful, force, error) : status;
+    jn_items_free(&doubtful);
+    jn_items_free(&view);
+    free(used);
+    return status;
+}

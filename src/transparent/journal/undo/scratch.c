@@ -1,0 +1,167 @@
+/* The temporary files of a job script and its steps, before and after the undo of a part. The file
+ * `places` of the part's journal describes its last launch, as u64: the session, the attempt at which
+ * files have last moved with ranks, and the place of each rank. */
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <unistd.h>
+
+enum { STATUS, FORCE, SESSION, MOVED_AT, OLD_PLACES }; /* the present places follow the old ones */
+
+static void read_last_launch(const jn_undo *u, uint64_t *words)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *data = NULL;
+    size_t bytes = 0;
+
+    words[FORCE] = access(cairn_path_join(path, u->journal->directory, "force"), F_OK) == 0;
+    if (cairn_file_read(cairn_path_join(path, u->journal->directory, "places"), SIZE_MAX, &data, &bytes, NULL) ==
+            CAIRN_OK &&
+        bytes == (OLD_PLACES - SESSION + (size_t)u->ranks) * sizeof *words) {
+        memcpy(words + SESSION, data, bytes);
+    }
+    free(data);
+}
+
+static cairn_status write_launch(const jn_undo *u, uint64_t *words)
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    char path[CAIRN_PATH_BYTES];
+
+    if (words[SESSION] == scratch->session && !scratch->has_moved) {
+        return CAIRN_OK;
+    }
+    words[SESSION] = scratch->session;
+    memcpy(words + OLD_PLACES, scratch->places, u->ranks * sizeof *words);
+    return cairn_replace_file(cairn_path_join(path, u->journal->directory, "places"), words + SESSION,
+                              (OLD_PLACES - SESSION + (size_t)u->ranks) * sizeof *words, u->error);
+}
+
+/* The lowest rank with this place, or `ranks`. */
+static uint32_t first_at(const jn_undo *u, const uint64_t *places, uint64_t place)
+{
+    uint32_t rank = 0;
+
+    while (rank < u->ranks && places[rank] != place) {
+        rank++;
+    }
+    return rank;
+}
+
+cairn_status jn_scratch_before(jn_undo *u)
+{
+    jn_scratch *scratch = &u->journal->temporary.scratch;
+    const size_t count = OLD_PLACES + (2 * (size_t)u->ranks);
+    uint64_t *words = u->scratch_words = calloc(count, sizeof *words);
+    uint64_t value = 0;
+
+    if (words == NULL) {
+        return jn_scratch_no_memory(u->error);
+    }
+    jn_scratch_forget(scratch);
+    scratch->has_undone = false;
+    scratch->attempt = u->sources.position.attempt;
+    scratch->places = words + OLD_PLACES + u->ranks;
+    u->status = jn_scratch_locate(u->journal, u->error);
+    scratch->places[u->rank] = scratch->place;
+    if (u->rank == 0) {
+        read_last_launch(u, words);
+    }
+    const cairn_status status = jn_agree(u, words, count);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    scratch->is_leader = first_at(u, scratch->places, scratch->place) == u->rank;
+    scratch->is_stale = words[SESSION] != 0 && words[SESSION] != scratch->session;
+    scratch->has_moved =
+        words[SESSION] != 0 && memcmp(words + OLD_PLACES, scratch->places, u->ranks * sizeof *words) != 0;
+    if (u->rank == 0 && scratch->attempt < words[MOVED_AT]) {
+        u->status = jn_scratch_object(u->journal, words[FORCE] != 0, u->error,
+                                      "temporary files have moved to other hosts after this snapshot, and cannot roll "
+                                      "back to it. Start the run over");
+    } else if (scratch->is_leader && scratch->part != 0) {
+        u->status = jn_scratch_rebuild(u->journal, words[FORCE] != 0, u->error);
+    }
+    return jn_agree(u, &value, 1);
+}
+
+/* Gives up the part's lists that are newer than its snapshot. */
+static cairn_status roll_back(const jn_undo *u, uint64_t place)
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    jn_scratch_log log;
+
+    if (!jn_log_exists(scratch, place)) {
+        return CAIRN_OK;
+    }
+    cairn_status status = jn_log_open(&log, u->journal, place, u->error);
+
+    if (status == CAIRN_OK && scratch->is_stale && place == scratch->place) {
+        status = jn_scratch_correct(&log, u->force, u->error);
+    }
+    status = status == CAIRN_OK ? jn_log_drop(&log, u->error) : status;
+    jn_log_close(&log);
+    return status;
+}
+
+static cairn_status hand_over(const jn_undo *u, uint64_t place)
+{
+    return jn_log_exists(&u->journal->temporary.scratch, place) ? jn_scratch_hand_over(u->journal, place, u->error)
+                                                                : CAIRN_OK;
+}
+
+/* Each place is served by its lowest rank, and one that the step has left by rank 0. */
+static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t place))
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    const uint64_t *old = u->scratch_words + OLD_PLACES;
+    uint64_t value = 0;
+
+    u->status = u->status == CAIRN_OK && scratch->is_leader ? serve(u, scratch->place) : u->status;
+    for (uint32_t rank = 0; u->status == CAIRN_OK && u->rank == 0 && scratch->has_moved && rank < u->ranks; rank++) {
+        if (first_at(u, old, old[rank]) == rank && first_at(u, scratch->places, old[rank]) == u->ranks) {
+            u->status = serve(u, old[rank]);
+        }
+    }
+    return jn_agree(u, &value, 1);
+}
+
+static cairn_status move_files(jn_undo *u)
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    const uint64_t *old = u->scratch_words + OLD_PLACES;
+    enum { HAS_FILES = 1, VALUES };
+    uint64_t values[VALUES] = {0};
+
+    for (uint32_t rank = 0; u->status == CAIRN_OK && scratch->is_leader && rank < u->ranks; rank++) {
+        if (scratch->places[rank] == scratch->place && old[rank] != scratch->place &&
+            (rank == 0 || old[rank] != old[rank - 1] || scratch->places[rank - 1] != scratch->place) &&
+            jn_log_exists(scratch, old[rank])) {
+            u->status = jn_scratch_take_over(u->journal, old[rank], u->force, u->error);
+            values[HAS_FILES] = 1;
+        }
+    }
+    const cairn_status status = jn_agree(u, values, VALUES);
+
+    u->scratch_words[MOVED_AT] = values[HAS_FILES] != 0 ? scratch->attempt : u->scratch_words[MOVED_AT];
+    return status == CAIRN_OK ? for_each_place(u, hand_over) : status;
+}
+
+cairn_status jn_scratch_after(jn_undo *u)
+{
+    jn_scratch *scratch = &u->journal->temporary.scratch;
+    uint64_t value = 0;
+
+    u->status = scratch->part == 0 ? jn_scratch_rebuild(u->journal, u->force, u->error) : CAIRN_OK;
+    cairn_status status = for_each_place(u, roll_back);
+
+    status = status == CAIRN_OK && scratch->has_moved ? move_files(u) : status;
+    u->status = status == CAIRN_OK && u->rank == 0 ? write_launch(u, u->scratch_words) : u->status;
+    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+    jn_scratch_forget(scratch);
+    scratch->has_undone = status == CAIRN_OK;
+    return status;
+}

@@ -1,0 +1,71 @@
+#!/bin/bash
+# The temporary files of a script and of its steps come back at a resume, whether their directory
+# was cleaned or not. What cannot come back refuses the resume. tests/cluster/scratch.sh has hosts.
+# shellcheck source=tests/mpi/script/scratch.bash
+. "$(dirname "$0")/scratch.bash"
+
+scratch=$room/state/tmp/job
+command=(--interval off -- "$job" "$gates" "$scratch")
+
+clean() {
+    rm -rf "${scratch%/*}"
+}
+
+# expect_refusal PATTERN
+expect_refusal() {
+    run_transparent "${command[@]}"
+    expect_code 66 "$what"
+    expect_text "$err" "$1" "$what"
+}
+
+copies_kib() {
+    du -sk "$dir"/transparent/*/journal/scratch | cut -f1
+}
+
+afresh "without Cairn"
+touch "$gates"/{1..6}
+run "${as_user[@]}" "$job" "$gates" "$scratch"
+keep_reference
+
+afresh "cleaned before, between, within and after steps"
+begin_transparent "${command[@]}"
+reach 1 && stop_job && clean
+begin_transparent "${command[@]}"
+reach 2 && lose_job && clean # the script's snapshot is older than the step's files
+mkdir -p "$scratch" && echo mine >"$scratch/input" && give "${scratch%/*}"
+expect_refusal "$scratch/input on .* is not the job's"
+[ "$(cat "$scratch/input")" = mine ] || fail "$what: the foreign file was changed"
+clean
+begin_transparent "${command[@]}"
+reach 3 && save_step 2
+reach 4 && lose_job && clean
+begin_transparent "${command[@]}"
+reach 5 && stop_job && clean
+begin_transparent "${command[@]}"
+reach 6 && stop_job && clean
+[ "$(copies_kib)" -lt 1000 ] || fail "$what: DIR has copies of removed files"
+begin_transparent "${command[@]}"
+expect_completion
+[ ! -e "$scratch" ] || fail "$what: the trap has not removed the directory"
+
+afresh "not cleaned, and a rank fails after the resume"
+begin_transparent "${command[@]}"
+reach 3 && save_step 2
+reach 4 && lose_job
+begin_transparent "${command[@]}"
+reach 5 && in_step 2 kill_program 1
+await_step 2 3
+expect_completion
+
+afresh "beyond the limit"
+export CAIRN_TEMPORARY_SIZE=1
+begin_transparent "${command[@]}"
+reach 2
+await_text "$err" "snapshots lack $scratch/of.[01]/large: .* raise CAIRN_TEMPORARY_SIZE"
+stop_job
+mv "$scratch/of.1/large" "$room/state/"
+expect_refusal "$scratch/of.1/large is missing"
+mv "$room/state/large" "$scratch/of.1/"
+begin_transparent "${command[@]}"
+expect_completion
+report
