@@ -85,14 +85,16 @@ static bool is_of_job(void *context, pid_t process)
     return process != 0;
 }
 
-static bool is_shared(void *context, const char *path)
+static cairn_sharing sharing_of(void *context, const char *path)
 {
     const companion *const c = context;
     const cairn_part_change change = cairn_journal_changed_by_part(c->journal, path);
 
-    /* A step would repeat its work on other input. */
-    return change == CAIRN_PART_APPENDED || (change == CAIRN_PART_CHANGED && c->is_script) ||
-           cairn_journal_has_scratch_of_part(c->journal, path);
+    if (change == CAIRN_PART_CHANGED && !c->is_script) { /* it would repeat its work on other input */
+        return CAIRN_SHARING_NAME;
+    }
+    return change != CAIRN_PART_UNCHANGED || cairn_journal_has_scratch_of_part(c->journal, path) ? CAIRN_SHARING_ALL
+                                                                                                 : CAIRN_SHARING_NONE;
 }
 
 static bool is_restored(void *context, const char *path)
@@ -148,7 +150,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .context = c};
     cairn_mapped_files_trust(is_restored, c);
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
-        cairn_sharing_begin(is_shared, c);
+        cairn_sharing_begin(sharing_of, c);
     }
     return cairn_journal_open(&c->journal, &options, error);
 }

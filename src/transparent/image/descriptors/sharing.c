@@ -16,24 +16,24 @@
 #define DELETED    " (deleted)"
 
 static struct {
-    bool (*is_shared)(void *context, const char *path); /* NULL: the tree is no part */
+    cairn_sharing (*sharing_of)(void *context, const char *path); /* NULL: the tree is no part */
     void *context;
 } run;
 
-void cairn_sharing_begin(bool (*is_shared)(void *context, const char *path), void *context)
+void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context)
 {
-    run.is_shared = is_shared;
+    run.sharing_of = sharing_of;
     run.context = context;
 }
 
 bool cairn_sharing_is_on(void)
 {
-    return run.is_shared != NULL;
+    return run.sharing_of != NULL;
 }
 
-static bool is_shared(const char *path)
+static cairn_sharing sharing_of(const char *path)
 {
-    return run.is_shared != NULL && run.is_shared(run.context, path);
+    return run.sharing_of != NULL ? run.sharing_of(run.context, path) : CAIRN_SHARING_NONE;
 }
 
 bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES])
@@ -42,8 +42,8 @@ bool cairn_sharing_replace_directory(const char *path, char substitute[static CA
     const bool was_removed = length > strlen(DELETED) && strcmp(path + length - strlen(DELETED), DELETED) == 0;
 
     (void)cairn_path_join(substitute, "/tmp", "cairn-removed-XXXXXX");
-    return cairn_sharing_is_on() && access(path, F_OK) != 0 && errno == ENOENT && (was_removed || is_shared(path)) &&
-           mkdtemp(substitute) != NULL;
+    return cairn_sharing_is_on() && access(path, F_OK) != 0 && errno == ENOENT &&
+           (was_removed || sharing_of(path) != CAIRN_SHARING_NONE) && mkdtemp(substitute) != NULL;
 }
 
 /* ---------------------------------------------------------------- at a capture */
@@ -174,11 +174,13 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
         fd = cairn_fd_open(substitute, flags);
         (void)rmdir(substitute);
     }
-    if (!S_ISREG(object->named.mode) || object->named.inode == 0 || !is_shared(object->path)) {
+    const cairn_sharing sharing = S_ISREG(object->named.mode) ? sharing_of(object->path) : CAIRN_SHARING_NONE;
+
+    if (sharing == CAIRN_SHARING_NONE) {
         return fd;
     }
     if (is_original(object, AT_FDCWD, object->path)) {
-        return cairn_fd_open_own(object->path, flags, object->named.mode);
+        return sharing == CAIRN_SHARING_ALL ? cairn_fd_open_own(object->path, flags, object->named.mode) : -1;
     }
     if ((fd = open_renamed(object, flags)) >= 0) {
         return fd;

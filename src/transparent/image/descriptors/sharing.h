@@ -7,9 +7,11 @@
 
 #include <stdbool.h>
 
-/* Declares that the trees of this process are such a part. `is_shared` says whether another part
- * may have changed a path. */
-void cairn_sharing_begin(bool (*is_shared)(void *context, const char *path), void *context);
+/* What another part may have changed of a path, without a refusal of the restore. */
+typedef enum cairn_sharing { CAIRN_SHARING_NONE, CAIRN_SHARING_NAME, CAIRN_SHARING_ALL } cairn_sharing;
+
+/* Declares that the trees of this process are such a part. */
+void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context);
 bool cairn_sharing_is_on(void);
 /* If a directory was removed, before the capture or by another part, this creates an empty one to
  * stand for it. The caller enters or opens that, and removes it. */

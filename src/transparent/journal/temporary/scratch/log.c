@@ -30,7 +30,7 @@ static const char *dir_of(char path[static CAIRN_PATH_BYTES], const jn_scratch *
     return part == 0 ? scratch->dir : path;
 }
 
-bool jn_part_has_ended(const jn_scratch *scratch, uint64_t part)
+bool jn_has_result(const jn_scratch *scratch, uint64_t part)
 {
     char step[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
@@ -73,7 +73,7 @@ bool jn_list_counts(const jn_scratch_log *log, jn_list_name name)
 
     return name.part == scratch->part
                ? name.attempt <= scratch->attempt
-               : jn_part_has_ended(scratch, name.part) || name.attempt <= committed(scratch, name.part).to;
+               : jn_has_result(scratch, name.part) || name.attempt <= committed(scratch, name.part).to;
 }
 
 static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
@@ -82,7 +82,7 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
     uint64_t floor = 0;
 
     (void)cairn_floor_read(dir_of(step, scratch, name.part), &floor, NULL);
-    return name.attempt <= floor || jn_part_has_ended(scratch, name.part) ||
+    return name.attempt <= floor || jn_has_result(scratch, name.part) ||
            name.attempt <= committed(scratch, name.part).from;
 }
 

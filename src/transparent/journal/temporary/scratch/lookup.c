@@ -20,7 +20,7 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
         }
         (void)(is_omitted && jn_table_set(&scratch->paths, item->key, OMITTED_KEY, 1));
         if (place > scratch->last_place && place < JN_NAMED_PLACE && S_ISREG(item->mode) &&
-            scratch->homeless[0] == '\0' && jn_part_has_ended(scratch, item->part)) {
+            scratch->homeless[0] == '\0' && jn_has_result(scratch, item->part)) {
             (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
         }
     }

@@ -301,7 +301,7 @@ static cairn_status record_killed(jn_scratch_log *log, cairn_error *error)
 
     CAIRN_DIR_EACH(entry, log->directory) {
         if (status == CAIRN_OK && jn_is_announcement(entry.name, &part) &&
-            jn_part_has_ended(&log->journal->temporary.scratch, part)) {
+            jn_has_result(&log->journal->temporary.scratch, part)) {
             status = record_announced(log, cairn_path_join(path, log->directory, entry.name), part, error);
         }
     }
@@ -323,7 +323,7 @@ static bool is_alone(jn_scratch *scratch)
         if (access(path, F_OK) != 0) {
             return true;
         }
-        if (step == scratch->part || jn_part_has_ended(scratch, step)) {
+        if (step == scratch->part || jn_has_result(scratch, step)) {
             scratch->first_live += step == scratch->first_live;
         } else if (cairn_rundir_child(path, path, RUNDIR_STEP_REQUEST, 0, NULL) != CAIRN_OK ||
                    access(path, F_OK) == 0) {

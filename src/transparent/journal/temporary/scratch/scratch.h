@@ -145,7 +145,7 @@ cairn_status jn_pack_extract(const jn_scratch_log *log, const jn_scratch_item *i
 
 /* log.c */
 const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
-bool jn_part_has_ended(const jn_scratch *scratch, uint64_t part);
+bool jn_has_result(const jn_scratch *scratch, uint64_t part);
 /* Whether anything was ever appended. It needs no lock. */
 bool jn_log_exists(const jn_scratch *scratch, uint64_t place);
 /* Waits for the lock. Close the log after a failure too. */
