@@ -62,13 +62,14 @@ static bool merges_errors(void)
 
 cairn_status request_describe(cairn_step_request *request, char **argv, cairn_error *error)
 {
+    const char *const launcher = getenv(CAIRN_STANDIN_LAUNCHER);
     struct rlimit limit;
 
     *request = (cairn_step_request){.workdir = getcwd(NULL, 0)};
     if (request->workdir == NULL) {
         return cairn_fail_errno(error, errno, "the working directory", "find its path");
     }
-    request->launcher = strdup(getenv(CAIRN_STANDIN_LAUNCHER));
+    request->launcher = launcher != NULL ? strdup(launcher) : NULL;
     request->merges_errors = merges_errors();
     request->terminals = (isatty(STDOUT_FILENO) ? 1U : 0) | (isatty(STDERR_FILENO) ? 2U : 0);
     request->time = cairn_wall_ms() / 1000;
@@ -78,8 +79,8 @@ cairn_status request_describe(cairn_step_request *request, char **argv, cairn_er
         cairn_strings_add(&request->arguments, "%s", *argv);
     }
     add_environment(&request->environment);
-    for (int resource = 0; resource < RLIM_NLIMITS && getrlimit(resource, &limit) == 0; resource++) {
-        cairn_strings_add(&request->limits, "%d=%llu", resource, (unsigned long long)limit.rlim_cur);
+    for (unsigned resource = 0; resource < RLIM_NLIMITS && getrlimit(resource, &limit) == 0; resource++) {
+        cairn_strings_add(&request->limits, "%u=%llu", resource, (unsigned long long)limit.rlim_cur);
     }
     return request->launcher != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
 }

@@ -39,7 +39,7 @@ static int await_signal(int stop_signal)
 /* A stop waits for the command until it is forced. */
 static cairn_status await_command(const char *step, pid_t pid, int *result)
 {
-    int wait_status = 0;
+    int wait_status = SIGKILL; /* if the wait fails */
 
     while (waitpid(pid, &wait_status, WNOHANG) == 0) {
         const int ending = cairn_step_pass_signals(step, pid);

@@ -150,9 +150,9 @@ cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_e
         struct rlimit limit;
 
         if (cairn_take_u32(&at, &resource) && cairn_take_text(&at, "=") && cairn_take_u64(&at, &soft) &&
-            resource < RLIM_NLIMITS && getrlimit((int)resource, &limit) == 0) {
+            resource < RLIM_NLIMITS && getrlimit(resource, &limit) == 0) {
             limit.rlim_cur = soft < limit.rlim_max ? soft : limit.rlim_max; /* the host may be another */
-            (void)setrlimit((int)resource, &limit);
+            (void)setrlimit(resource, &limit);
         }
     }
     (void)umask((mode_t)request->umask);
