@@ -179,6 +179,7 @@ PreemptType=preempt/partition_prio
 PreemptMode=REQUEUE
 PartitionName=main Nodes=$(IFS=, && echo "${names[*]}") Default=YES PriorityTier=1 MaxTime=INFINITE State=UP
 PartitionName=urgent Nodes=$(IFS=, && echo "${names[*]}") PriorityTier=2 PreemptMode=OFF MaxTime=INFINITE State=UP
+PartitionName=spare Nodes=${names[0]} PriorityTier=1 PreemptMode=CANCEL MaxTime=INFINITE State=UP
 PartitionName=rough Nodes=$(IFS=, && echo "${rough[*]}") PriorityTier=1 MaxTime=INFINITE State=UP
 CONF
     export SLURM_CONF=$room/slurm.conf XDG_STATE_HOME=$room/index

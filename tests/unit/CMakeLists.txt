@@ -32,6 +32,7 @@ if(TARGET unit_serve)
   target_link_libraries(unit_serve PRIVATE PkgConfig::CAIRN_MICROHTTPD)
 endif()
 target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
+target_compile_definitions(unit_sbatch PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 # These are in no library.
 target_compile_definitions(unit_output PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_steps PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")

@@ -27,11 +27,13 @@ like_sbatch() {
     expect_log wrap elsewhere log login.sh sbatch
     [ ! -s "$work/.said" ] || fail "$what: --quiet"
 
-    user cairn sbatch --test-only --wrap true 2>&1 | grep -q '^sbatch: Job [0-9]* to start at' || fail "$what: --test-only"
+    user cairn sbatch --test-only --wrap true 2>&1 | grep -q '^sbatch: Job [0-9]* to start at' ||
+        fail "$what: --test-only"
     user cairn sbatch --partition=none --wrap true 2>"$work/.said"
     [ $? -eq 1 ] && grep -q 'invalid partition' "$work/.said" || fail "$what: an error of sbatch"
     user cairn sbatch -N1 : -N1 login.sh 2>&1 | grep -q heterogeneous || fail "$what: a heterogeneous job"
-    user cairn sbatch --test-only --wrap 'ssh moss true' 2>&1 | grep -q 'warning: line 4 .ssh' || fail "$what: a warning"
+    user cairn sbatch --test-only --wrap 'ssh moss true' 2>&1 | grep -q 'warning: line 4 .ssh' ||
+        fail "$what: a warning"
     took "$what"
 }
 
@@ -64,7 +66,7 @@ requeued_script() {
 
 # Slurm ends the job within 30 s after its limit, unless it has stopped by itself.
 short_limit() {
-    begin_case "a limit of one minute, with the user's signals"
+    begin_case "a limit of one minute, with the user's signal"
     write_gated_script '#SBATCH -N1 -n2 --time=1 --signal=B:USR1@20' 'trap "echo trapped" USR1'
     sed -i 's/^mpirun.*/& \& until wait $!; do :; done/' "$work/job.sh"
     submit_script job.sh
@@ -73,6 +75,18 @@ short_limit() {
     open_gate
     expect_end COMPLETED
     expect_log before waiting trapped "step done" after
+    took "$what"
+}
+
+signal_to_steps() {
+    begin_case "the user's signal for the steps"
+    printf '%s\n' '#!/bin/bash' '#SBATCH -N1 --time=1 --signal=USR1@60' \
+        "mpirun -n 1 sh -c 'trap \"echo signalled; exit\" USR1; while :; do sleep 0.5; done'" 'echo after' \
+        'cairn sbatch -Q -o follower --wrap "echo submitted by the script"' >"$work/job.sh"
+    submit_script job.sh
+    expect_end COMPLETED
+    expect_log signalled after
+    await 60 "$what" grep -q 'submitted by the script' "$work/follower"
     took "$what"
 }
 
@@ -91,6 +105,7 @@ no_progress() {
 }
 
 beside short_limit
+beside signal_to_steps
 beside like_sbatch
 beside requeued_script
 beside no_progress

@@ -19,6 +19,7 @@ static void check_script(const cairn_strings *submission)
     } rules[] = {
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
         {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
+        {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
     };

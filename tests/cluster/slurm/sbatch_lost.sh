@@ -1,0 +1,42 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with common.sh
+# `cairn sbatch` loses its allocation: by a preemption, and with a node. These jobs need the cluster
+# for themselves.
+
+together
+
+# disturbed NAME OPTION...: the job runs, and continues once it has been disturbed.
+disturbed() {
+    begin_case "$1"
+    write_gated_script
+    submit_script --ntasks-per-node=1 "${@:2}" job.sh
+    local first=$id
+    await 60 "$what" says waiting || return
+    user sbatch --output=/dev/null --dependency="afterok:$first" --wrap 'cp slurm-*.out copy' >/dev/null
+    touch "$work.ready"
+    await_start 1 || return
+    open_gate
+    expect_end COMPLETED
+    expect_log before waiting "step done" after
+    await 60 "$what" cmp "$log" "$work/copy"
+    took "$what"
+}
+
+are_ready() {
+    [ "$(find "$room" -maxdepth 1 -name 'case-*.ready' | wc -l)" -eq "$1" ]
+}
+
+most=7
+# Slurm takes the first node of a job for its batch node. Only the partition "rough" loses one.
+beside disturbed "preempted and requeued" -N1 -w "${names[0]}"
+beside disturbed "preempted and cancelled" -p spare
+beside disturbed "preempted in a chain" -N1 -w "${names[0]}" --no-requeue
+beside disturbed "the batch node is lost" -p rough -N1 -x "${rough[2]}"
+beside disturbed "the only node of a chain is lost" -p rough -N1 -x "${rough[2]}" --no-requeue
+beside disturbed "the batch node is lost, with --no-kill" -p rough -N2 --no-kill
+beside disturbed "the batch node of a chain is lost, with --no-kill" -p rough -N2 --no-kill --no-requeue
+what="lost allocations"
+await 100 "$what" are_ready 7
+on head sbatch --output=/dev/null --partition=urgent --exclusive -w "${names[0]}" --wrap true >/dev/null
+power_off "${rough[0]}"
+together
+power_on "${rough[0]}"

@@ -1,0 +1,199 @@
+/* What `cairn sbatch` reads: sbatch's options, scripts, dependencies and the output of Slurm. */
+#include "command/cli/sbatch/clock.h"
+#include "command/cli/sbatch/dependency.h"
+#include "command/cli/sbatch/job_log.h"
+#include "command/cli/sbatch/request.h"
+#include "command/cli/sbatch/submission.h"
+#include "foundation/base/text.h"
+#include "support/unit.h"
+
+#include <math.h>
+
+/* `expected` has the items, each followed by a bar. */
+static void expect_list(const cairn_strings *list, const char *expected)
+{
+    char all[1000] = "";
+
+    for (size_t i = 0; i < list->count; i++) {
+        (void)cairn_text_append(all, sizeof all, "%s|", list->items[i]);
+    }
+    if (strcmp(all, expected) != 0) {
+        printf("\n%s instead of %s\n", all, expected);
+    }
+    CU_ASSERT_STRING_EQUAL(all, expected);
+}
+
+static void expect_words(const char *const *words, size_t script, const char *passed, const char *seen)
+{
+    batch_request request = {0};
+
+    CU_ASSERT_EQUAL(request_read_words(&request, words), script);
+    expect_list(&request.passed, passed);
+    expect_list(&request.seen, seen);
+    request_free(&request);
+}
+
+static void options_end_at_the_script(void)
+{
+    expect_words(CAIRN_ARGV("-N2", "-J", "job.sh", "job.sh", "--wait"), 3, "-N2|-J|job.sh|",
+                 "nodes=2|job-name=job.sh|");
+    expect_words(CAIRN_ARGV("--exclusive", "job.sh"), 1, "--exclusive|", "exclusive=|");
+    expect_words(CAIRN_ARGV("--time", "5", "--part=a", "job.sh"), 3, "--time|5|--part=a|", "time=5|partition=a|");
+    expect_words(CAIRN_ARGV("-koff", "-k", "job.sh"), 2, "-koff|-k|", "no-kill=|");
+    expect_words(CAIRN_ARGV("--of-a-site", "value", "--flag", "--", "-x"), 4, "--of-a-site|value|--flag|", "");
+}
+
+static void some_options_are_withheld(void)
+{
+    expect_words(CAIRN_ARGV("-vWHd", "afterok:1", "--sig=USR1", "--wait-all-nodes=1"), 4, "-v|--wait-all-nodes=1|",
+                 "verbose=|wait=|hold=|dependency=afterok:1|signal=USR1|wait-all-nodes=1|");
+    expect_words(CAIRN_ARGV("--no-requeue", "--requeue", "--array"), 3, "--no-requeue|--requeue|--array|", "requeue=|");
+}
+
+static void directives_keep_their_meaning(void)
+{
+    batch_request request = {0};
+
+    request_read_script(&request, "#!/bin/sh\n#SBATCH -N 2  # --hold\n\n  # indented\n#SBATCH -W -J 'a \"b' -o x\\#\n"
+                                  "#CAIRN --interval '1 m'\n#cairn dir=/\ndate\n#SBATCH --hold\n#PBS -q a\n");
+    expect_list(&request.passed, "#SBATCH -N 2  # --hold|#SBATCH -J \"a \\\"b\" -o \"x#\"|#PBS -q a|");
+    expect_list(&request.seen, "nodes=2|wait=|job-name=a \"b|output=x#|");
+    expect_list(&request.own, "--interval|1 m|");
+    CU_ASSERT_FALSE(request.is_heterogeneous);
+    request_read_script(&request, "#!/bin/sh\n#SBATCH hetjob\n");
+    CU_ASSERT_TRUE(request.is_heterogeneous);
+    request_free(&request);
+}
+
+static void variables_are_options(void)
+{
+    batch_request request = {0};
+
+    request_read_environment(&request, (char *[]){"SBATCH_ARRAY_INX=1-3", "SBATCH_NO_KILL=1", "SBATCH_HOLD=1", "A=b",
+                                                  "SLURM_JWT=secret", "SLURM_HINT=x", NULL});
+    expect_list(&request.seen, "array=1-3|no-kill=1|");
+    expect_list(&request.passed, "SBATCH_NO_KILL=1|SBATCH_HOLD=1|SLURM_HINT=x|");
+    request_free(&request);
+}
+
+static void scripts_and_signals_are_checked(void)
+{
+    batch_signal signal;
+
+    CU_ASSERT_PTR_NULL(request_check_script("#! /bin/sh", 10));
+    for (const char *const *text = CAIRN_ARGV("", "date\n", "#!\n", "#!/bin/sh\r\n"); *text != NULL; text++) {
+        CU_ASSERT_PTR_NOT_NULL(request_check_script(*text, strlen(*text)));
+    }
+    CU_ASSERT_PTR_NOT_NULL(request_check_script("#!/bin/sh\n\0", 11));
+    CU_ASSERT_TRUE(request_parse_signal("RB:sigusr1@300", &signal));
+    CU_ASSERT_TRUE(signal.number == SIGUSR1 && signal.seconds == 300 && signal.is_for_script);
+    CU_ASSERT_TRUE(request_parse_signal("12", &signal) && signal.seconds == 60 && !signal.is_for_script);
+    for (const char *const *text = CAIRN_ARGV("", "B:", "USR", "USR1@", "USR1@65536", "99"); *text != NULL; text++) {
+        CU_ASSERT_FALSE(request_parse_signal(*text, &signal));
+    }
+}
+
+static void fields_survive_in_a_script(void)
+{
+    cairn_strings fields = {0};
+    cairn_pack text = {0};
+
+    fields_set(&fields, "name", "a");
+    fields_set(&fields, "cairn", "/a b/cairn");
+    fields_set(&fields, "argument", "x\\n\n\r=\xff");
+    submission_wrap(&fields, &text);
+    cairn_strings_free(&fields);
+    CU_ASSERT_EQUAL(fields_parse(cairn_pack_string(&text), "#cairn ", "script", &fields, NULL), CAIRN_OK);
+    expect_list(&fields, "name=a|cairn=/a b/cairn|argument=x\\n\n\r=\xff|");
+    CU_ASSERT_EQUAL(fields_parse("format=2\n", "", "state", &fields, NULL), CAIRN_E_VERSION);
+    CU_ASSERT_EQUAL(fields_parse("job=1\n", "", "state", &fields, NULL), CAIRN_E_CORRUPT);
+    cairn_strings_free(&fields);
+    free(text.data);
+}
+
+static void the_stored_sample_is_read(void)
+{
+    cairn_strings submission = {0};
+
+    CU_ASSERT_EQUAL(submission_unwrap(CAIRN_SAMPLES "/queued.sbatch", &submission, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(fields_equal(&submission, "script", "#!/bin/sh") && fields_equal(&submission, "argument", "a\nb"));
+    CU_ASSERT_EQUAL(submission_lead(&submission), 120);
+    cairn_strings_free(&submission);
+}
+
+static void replace_12(dependency *term, void *context)
+{
+    (void)context;
+    if (term->id[0] == '\0' || strcmp(term->id, "12") == 0) {
+        (void)snprintf(term->id, sizeof term->id, term->is_array ? "99" : "13");
+    }
+}
+
+static void dependencies_are_rewritten(void)
+{
+    static const char *const cases[][2] = {
+        {"afterok:11:12,after:12+5", "afterok:11,afterok:13,after:12+5"},
+        {"12", "afterany:13"},
+        {"afterok:12(unfulfilled)?afternotok:12_*(failed)", "afterok:13?afternotok:99"},
+        {"singleton(unfulfilled)", "singleton,afterany:13"},
+        {"singleton,afterany:12", "singleton,afterany:13"},
+        {"singleton,afterany:13", NULL},
+        {"afterok:120,afterok:12_1", NULL},
+        {"afterok:12,afterok:", NULL},
+        {"(null)", NULL},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        cairn_pack result = {0};
+        const bool is_changed = dependency_rewrite(cases[i][0], replace_12, NULL, &result);
+
+        CU_ASSERT_STRING_EQUAL(is_changed ? (char *)result.data : "", cases[i][1] != NULL ? cases[i][1] : "");
+        free(result.data);
+    }
+}
+
+static void slurm_is_understood(void)
+{
+    static const char ended[] =
+        "abcslurmstepd-moss: error: *** JOB 7 ON moss CANCELLED AT 2024 DUE TO PREEMPTION ***\n";
+    char id[SLURM_ID_BYTES];
+    char cluster[SLURM_NAME_BYTES];
+    slurm_job job;
+
+    slurm_parse_job(
+        "JobId=7\n   Priority=0 Account=(null) QOS= JobState=COMPLETING Reason=None\n   Requeue=0 Restarts=3\n"
+        "   PreemptTime=None\n   ExcNodeList=a\n   NodeList=b[1-2]\n   WorkDir=/a b\n",
+        &job);
+    CU_ASSERT_TRUE(job.is_held && job.forbids_requeue && job.restarts == 3 && !job.is_interrupted);
+    CU_ASSERT_TRUE(job.account[0] == '\0' && job.qos[0] == '\0' && slurm_job_is_active(&job));
+    CU_ASSERT_STRING_EQUAL(job.nodes, "b[1-2]");
+    CU_ASSERT_STRING_EQUAL(job.workdir, "/a b");
+    slurm_parse_job("JobState=COMPLETING Reason=TimeLimit", &job);
+    CU_ASSERT_TRUE(job.is_interrupted);
+    CU_ASSERT_TRUE(slurm_parse_submitted("3 hours are left\nSubmitted batch job 17 on cluster b\n", id, cluster));
+    CU_ASSERT_TRUE(strcmp(id, "17") == 0 && strcmp(cluster, "b") == 0);
+    CU_ASSERT_FALSE(slurm_parse_submitted("3 hours are left\n", id, cluster));
+    CU_ASSERT_TRUE(slurm_is_id("12_3") && !slurm_is_id("12_") && !slurm_is_id("../1"));
+    CU_ASSERT_EQUAL(job_log_find_notice(ended, "7"), 3);
+    CU_ASSERT_EQUAL(job_log_find_notice(ended, "77"), strlen(ended));
+}
+
+static void short_jobs_have_time_to_compute(void)
+{
+    CU_ASSERT_EQUAL(job_clock_stop(&(job_clock){.end = 60, .lead = 120}), 45);
+    CU_ASSERT_EQUAL(job_clock_stop(&(job_clock){.end = 3600, .lead = 120}), 3480);
+    CU_ASSERT_TRUE(isinf(job_clock_stop(&(job_clock){.end = HUGE_VAL, .lead = 120})));
+    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 3600, .lead = 120, .signal_seconds = 300}), 3300);
+    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 3600, .lead = 120, .signal_seconds = 60}), 3450);
+    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 60, .lead = 120, .signal_seconds = 300}), 22.5);
+}
+
+UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
+          {"some options are withheld", some_options_are_withheld},
+          {"directives keep their meaning", directives_keep_their_meaning},
+          {"variables are options", variables_are_options},
+          {"scripts and signals are checked", scripts_and_signals_are_checked},
+          {"fields survive in a script", fields_survive_in_a_script},
+          {"the stored sample is read", the_stored_sample_is_read},
+          {"dependencies are rewritten", dependencies_are_rewritten}, {"Slurm is understood", slurm_is_understood},
+          {"short jobs have time to compute", short_jobs_have_time_to_compute})
