@@ -1,7 +1,7 @@
 /* What `cairn sbatch` reads: sbatch's options, scripts, dependencies and the output of Slurm. */
-#include "command/cli/sbatch/clock.h"
 #include "command/cli/sbatch/dependency.h"
-#include "command/cli/sbatch/job_log.h"
+#include "command/cli/sbatch/job/clock.h"
+#include "command/cli/sbatch/job/log.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/submission.h"
 #include "foundation/base/text.h"

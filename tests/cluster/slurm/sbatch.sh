@@ -95,7 +95,7 @@ no_progress() {
     # A process with a listening socket cannot be saved.
     printf '#!/usr/bin/env python3\nimport socket, time\ns = socket.create_server(("127.0.0.1", 0))\n%s\n' \
         'print("listening", flush=True); time.sleep(1000)' >"$work/job.sh"
-    submit_script --no-requeue --cairn-interval=off --cairn-grace=0 job.sh
+    submit_script --no-requeue --cairn-interval off --cairn-grace=0 job.sh
     local start
     for start in 0 1 2 3 4; do
         await_start "$start" && near_time_limit || return

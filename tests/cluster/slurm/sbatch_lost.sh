@@ -26,12 +26,13 @@ are_ready() {
 }
 
 most=7
-# Slurm takes the first node of a job for its batch node. Only the partition "rough" loses one.
+# The lightest node is chosen first, and as the first of a job's nodes it runs the batch script.
+on head scontrol update NodeName="${rough[1]},${rough[2]}" Weight=2
 beside disturbed "preempted and requeued" -N1 -w "${names[0]}"
 beside disturbed "preempted and cancelled" -p spare
 beside disturbed "preempted in a chain" -N1 -w "${names[0]}" --no-requeue
-beside disturbed "the batch node is lost" -p rough -N1 -x "${rough[2]}"
-beside disturbed "the only node of a chain is lost" -p rough -N1 -x "${rough[2]}" --no-requeue
+beside disturbed "the batch node is lost" -p rough -N1
+beside disturbed "the only node of a chain is lost" -p rough -N1 --no-requeue
 beside disturbed "the batch node is lost, with --no-kill" -p rough -N2 --no-kill
 beside disturbed "the batch node of a chain is lost, with --no-kill" -p rough -N2 --no-kill --no-requeue
 what="lost allocations"
@@ -39,4 +40,6 @@ await 100 "$what" are_ready 7
 on head sbatch --output=/dev/null --partition=urgent --exclusive -w "${names[0]}" --wrap true >/dev/null
 power_off "${rough[0]}"
 together
+on head scontrol update NodeName="${rough[1]},${rough[2]}" Weight=1
 power_on "${rough[0]}"
+await 60 "$what" node_is "${rough[0]}" idle

@@ -4,8 +4,8 @@
 #include "command/cli/run/remember.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/contents.h"
-#include "command/cli/sbatch/guard.h"
 #include "command/cli/sbatch/index.h"
+#include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/warnings.h"
 #include "foundation/base/array.h"
@@ -81,11 +81,26 @@ static int take_script(call *c, const char *name, const char *text, size_t bytes
     return CONTINUE;
 }
 
+/* sbatch looks in PATH too. */
+static const char *find_script(const char *name, char found[CAIRN_PATH_BYTES])
+{
+    const char *list = name != NULL && strchr(name, '/') == NULL && access(name, F_OK) != 0 ? getenv("PATH") : NULL;
+
+    for (; list != NULL && *list != '\0'; list += strcspn(list, ":"), list += *list == ':') {
+        (void)cairn_path_format(found, NULL, "%.*s/%s", (int)strcspn(list, ":"), list, name);
+        if (access(found, R_OK) == 0) {
+            return found;
+        }
+    }
+    return name;
+}
+
 /* The names of a wrapped command and of standard input are those that sbatch gives their jobs. */
 static int read_script(call *c)
 {
     const char *const command = fields_get(&c->line.seen, "wrap");
-    const char *const path = c->operands[0];
+    char found[CAIRN_PATH_BYTES];
+    const char *const path = find_script(c->operands[0], found);
     cairn_pack wrapped = {0};
     cairn_error error;
     char *text = NULL;
@@ -106,25 +121,6 @@ static int read_script(call *c)
     }
     free(text);
     return status;
-}
-
-/* sbatch looks for a script in PATH, too. */
-static int find_script(call *c)
-{
-    static char found[CAIRN_PATH_BYTES];
-    const char *list = getenv("PATH");
-    const char *const name = c->operands[0];
-
-    if (name != NULL && strchr(name, '/') == NULL && access(name, F_OK) != 0) {
-        for (; list != NULL && *list != '\0'; list += strcspn(list, ":"), list += *list == ':') {
-            (void)cairn_path_format(found, NULL, "%.*s/%s", (int)strcspn(list, ":"), list, name);
-            if (access(found, R_OK) == 0) {
-                *(const char **)c->operands = found;
-                break;
-            }
-        }
-    }
-    return read_script(c);
 }
 
 static int check_resumable(const char *dir)
@@ -188,7 +184,7 @@ static int recall_script(call *c)
 static int get_script(call *c)
 {
     c->resumes = fields_get(&c->line.seen, "resume") != NULL;
-    return c->line.is_heterogeneous ? CONTINUE : c->resumes ? recall_script(c) : find_script(c);
+    return c->line.is_heterogeneous ? CONTINUE : c->resumes ? recall_script(c) : read_script(c);
 }
 
 /* ---------------------------------------------------------------- the options */

@@ -66,7 +66,7 @@ void contents_progress(const char *dir, cairn_pack *text)
     for (uint64_t number = 1; find_step(step, dir, number); number++) {
         (void)cairn_rundir_child(request, step, RUNDIR_STEP_REQUEST, 0, NULL);
         if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
-            ended = ended + 1;
+            ended++;
         } else if (access(request, F_OK) == 0) {
             snapshots += newest_snapshot(step);
             has_live_step = true;

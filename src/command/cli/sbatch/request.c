@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/request.h"
 
+#include "command/cli/run/remember.h"
 #include "command/cli/sbatch/fields.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -33,15 +34,15 @@ static const char with_value[] =
 static const char withheld[] =
     " array begin dependency hold open-mode parsable quiet resume signal test-only wait wrap ";
 
-typedef struct option {
+typedef struct known_option {
     char name[NAME_BYTES]; /* "": unknown */
     bool has_value;
-} option;
+} known_option;
 
 /* Finds an option by its letter, or else by its name or the start of only that name. */
-static option find_option(char letter, const char *name, size_t length)
+static known_option find_option(char letter, const char *name, size_t length)
 {
-    option found = {0};
+    known_option found = {0};
     size_t matches = 0;
 
     for (int has_value = 0; has_value <= 1; has_value++) {
@@ -59,7 +60,7 @@ static option find_option(char letter, const char *name, size_t length)
             }
         }
     }
-    return matches == 1 ? found : (option){0};
+    return matches == 1 ? found : (known_option){0};
 }
 
 static bool is_withheld(const char *name)
@@ -71,7 +72,7 @@ static bool is_withheld(const char *name)
 }
 
 /* Returns whether sbatch is to get the option. It reports a missing value itself. */
-static bool note(batch_request *request, const option *known, const char *value)
+static bool note(batch_request *request, const known_option *known, const char *value)
 {
     if (known->name[0] == '\0' || (known->has_value && value == NULL)) {
         return true;
@@ -99,10 +100,13 @@ static size_t read_long(batch_request *request, const char *const *words)
     const char *const equals = strchr(name, '=');
 
     if (cairn_take_text(&name, "cairn-")) {
-        cairn_strings_add(&request->own, "--%s", name);
-        return 1;
+        const cairn_usage_row *const row = run_find_option(name);
+        const bool has_next = equals == NULL && row != NULL && row->value != NULL && words[1] != NULL;
+
+        cairn_strings_add(&request->own, "--%s%s%s", name, has_next ? "=" : "", has_next ? words[1] : "");
+        return 1 + has_next;
     }
-    const option known = find_option('\0', name, strcspn(name, "="));
+    const known_option known = find_option('\0', name, strcspn(name, "="));
     const bool takes_next =
         equals == NULL && words[1] != NULL && (known.name[0] != '\0' ? known.has_value : may_be_value(words[1]));
 
@@ -117,7 +121,7 @@ static size_t read_long(batch_request *request, const char *const *words)
 static size_t read_short(batch_request *request, const char *const *words)
 {
     for (const char *at = words[0] + 1; *at != '\0'; at++) {
-        const option known = find_option(*at, NULL, 0);
+        const known_option known = find_option(*at, NULL, 0);
         const bool takes_next = known.has_value && at[1] == '\0' && words[1] != NULL;
         const bool takes_rest = at[1] != '\0' && (known.has_value || *at == 'k' || known.name[0] == '\0');
 

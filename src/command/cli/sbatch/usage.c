@@ -11,9 +11,8 @@ static const cairn_usage_row rows[] = {
     USAGE_OPTION("cairn-interval", 0, 'i', "TIME", USAGE_TEXT, "time between snapshots"),
     USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
     USAGE_HELP('h'),
-    USAGE_PARAGRAPH("Any option of `cairn run` can be given with the prefix `cairn-` and an `=` before its value, in "
-                    "CAIRN_RUN_OPTIONS, or in a line `#CAIRN OPTIONS` among the script's #SBATCH lines. All other "
-                    "options are sbatch's."),
+    USAGE_PARAGRAPH("Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line "
+                    "`#CAIRN OPTIONS` among the script's #SBATCH lines. All other options are sbatch's."),
     USAGE_END,
 };
 

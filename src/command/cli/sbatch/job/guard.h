@@ -1,7 +1,7 @@
 /* With --no-kill, Slurm lets a job continue without any one of its nodes, even that of the batch
  * script, and then nothing is left to act. So a guard on another node watches that one. */
-#ifndef CAIRN_CLI_SBATCH_GUARD_H
-#define CAIRN_CLI_SBATCH_GUARD_H
+#ifndef CAIRN_CLI_SBATCH_JOB_GUARD_H
+#define CAIRN_CLI_SBATCH_JOB_GUARD_H
 
 #include <sys/types.h>
 

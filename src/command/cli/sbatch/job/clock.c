@@ -1,4 +1,4 @@
-#include "command/cli/sbatch/clock.h"
+#include "command/cli/sbatch/job/clock.h"
 
 #include <math.h>
 

@@ -1,4 +1,4 @@
-#include "command/cli/sbatch/guard.h"
+#include "command/cli/sbatch/job/guard.h"
 
 #include "command/cli/sbatch/chain.h"
 #include "command/supervisor/launcher/nodelist.h"

@@ -2,9 +2,9 @@
  * of an earlier release call it too, so its arguments must keep their meaning. */
 #include "command/cli/cli.h"
 #include "command/cli/sbatch/chain.h"
-#include "command/cli/sbatch/guard.h"
 #include "command/cli/sbatch/index.h"
-#include "command/cli/sbatch/job.h"
+#include "command/cli/sbatch/job/guard.h"
+#include "command/cli/sbatch/job/job.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 

@@ -1,4 +1,4 @@
-#include "command/cli/sbatch/job_log.h"
+#include "command/cli/sbatch/job/log.h"
 
 #include "command/cli/sbatch/submission.h"
 #include "foundation/os/file.h"

@@ -1,7 +1,7 @@
 /* When a job gets the user's --signal, and when it stops before its time limit. Times are those of
  * cairn_monotonic. */
-#ifndef CAIRN_CLI_SBATCH_CLOCK_H
-#define CAIRN_CLI_SBATCH_CLOCK_H
+#ifndef CAIRN_CLI_SBATCH_JOB_CLOCK_H
+#define CAIRN_CLI_SBATCH_JOB_CLOCK_H
 
 typedef struct job_clock {
     double began, end;     /* of the allocation; HUGE_VAL: it has no end */

@@ -1,0 +1,168 @@
+/* The beginning of a start: its DIR, whether the run is to continue, and its successor. */
+#include "command/cli/sbatch/job/start.h"
+
+#include "command/cli/sbatch/contents.h"
+#include "command/cli/sbatch/index.h"
+#include "command/cli/sbatch/job/log.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
+#include "foundation/usage/usage.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#define IDLE_STARTS_MAX 5
+
+static void choose_dir(job *j)
+{
+    const char *const given = fields_get(&j->submission, "dir");
+    const char *const task = strchr(j->start.id, '_');
+    char path[CAIRN_PATH_BYTES];
+
+    if (given != NULL) {
+        (void)cairn_path_format(j->dir, NULL, "%s", given);
+    } else {
+        (void)cairn_path_format(j->dir, NULL, "%s/%.*s", fields_get(&j->submission, "parent"),
+                                (int)strcspn(j->start.id, "_"), j->start.id);
+    }
+    if (task != NULL && fields_get(&j->submission, "continues") == NULL) {
+        (void)cairn_path_format(j->dir, NULL, "%s/%s", j->dir, task + 1);
+    }
+    (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
+    (void)cairn_make_directories(cairn_path_parent(path, j->log), &(cairn_error){0});
+}
+
+static cairn_status store_submission(job *j, cairn_error *error)
+{
+    const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
+    cairn_status status = is_new_run ? contents_check_free(j->dir, &j->submission, error) : CAIRN_OK;
+    cairn_pack script = {0};
+    char path[CAIRN_PATH_BYTES];
+
+    if (status == CAIRN_OK && is_new_run) {
+        /* A later start must not take the end of an earlier run for that of this one. */
+        if (contents_is_finished(j->dir) && cairn_rundir_path(path, j->dir, RUNDIR_RECORD, NULL) == CAIRN_OK) {
+            contents_remove_bulk(j->dir);
+            (void)(cairn_rundir_has(j->dir, RUNDIR_SNAPSHOTS) || unlink(path));
+        }
+        cairn_strings_free(&j->state);
+        job_log_truncate(&j->submission);
+        FIELDS_EACH(line, &j->submission, "script") {
+            cairn_pack_printf(&script, "%s\n", line);
+        }
+        status = fields_write_text(j->dir, RUNDIR_SBATCH_SCRIPT, &script, error);
+    }
+    free(script.data);
+    for (const char *const *name = CAIRN_ARGV("starts", "idle", "progress", "array", "task"); *name != NULL; name++) {
+        cairn_strings_remove(&j->state, *name);
+    }
+    if (getenv("SLURM_ARRAY_TASK_ID") != NULL) {
+        fields_set(&j->state, "task", "%s", getenv("SLURM_ARRAY_TASK_ID"));
+        fields_set(&j->state, "tasks", "%" PRIu64, cairn_leading_u64(getenv("SLURM_ARRAY_TASK_COUNT"), 1));
+        fields_set(&j->state, "array", "%.*s", (int)strcspn(j->start.id, "_"), j->start.id);
+    }
+    fields_set(&j->state, "token", "%s", fields_get(&j->submission, "token"));
+    return status == CAIRN_OK ? fields_write(j->dir, RUNDIR_SBATCH_SUBMISSION, &j->submission, error) : status;
+}
+
+/* A successor starts however the job before it has ended. Returns the exit status if the run is over. */
+static int check_predecessor(job *j)
+{
+    const char *const before = fields_get(&j->submission, "follows");
+    const char *const status = fields_get(&j->state, "status");
+    const bool is_new_link = before != NULL && !fields_equal(&j->state, "job", j->start.id);
+    slurm_job said;
+
+    if (is_new_link && (j->is_first_start || !fields_equal(&j->state, "job", before))) {
+        slurm_log(NULL, j->start.id, "not started: %s was removed, or another job has resumed its run", j->dir);
+        return CAIRN_EXIT_FAILURE;
+    }
+    if (!j->is_first_start && status != NULL && (is_new_link || strcmp(status, "0") == 0)) {
+        NOTE("not started: the run has ended with status %s", status);
+        return (int)cairn_leading_u64(status, CAIRN_EXIT_FAILURE);
+    }
+    if (is_new_link && fields_get(&j->state, "continues") == NULL && slurm_read_job(before, &said) &&
+        slurm_job_is(&said, "CANCELLED") && !said.is_interrupted) {
+        cairn_strings_remove(&j->state, "next");
+        return job_abandon(j, CAIRN_EXIT_STOPPED, "the job before this one was cancelled");
+    }
+    /* A supervisor waits for that of another job, and this one is on a node that was cut off. */
+    if (is_new_link && cairn_rundir_is_held(j->dir, false, NULL) &&
+        cairn_stop_read(j->dir, (char[128]){0}, 128) == CAIRN_STOP_NONE) {
+        (void)cairn_stop_write(j->dir, CAIRN_STOP_YIELD, &(cairn_error){0});
+    }
+    return CONTINUE;
+}
+
+/* A task of an array also has an id of its own, unless it has taken that of the array. */
+static void add_ids(job *j)
+{
+    const char *const own = getenv("SLURM_JOB_ID");
+    const char *const array = getenv("SLURM_ARRAY_JOB_ID");
+    const bool has_two = array != NULL && (strcmp(own, array) != 0 || fields_get(&j->submission, "continues") != NULL);
+
+    for (const char *const *id = CAIRN_ARGV(j->start.id, has_two ? own : NULL); *id != NULL; id++) {
+        cairn_strings_add(&j->state, "link=%s", *id);
+        index_add(fields_get(&j->submission, "index"), *id, j->dir);
+    }
+}
+
+static void note_start(job *j)
+{
+    const char *const nodes = getenv("SLURM_JOB_NODELIST");
+    const uint64_t starts = fields_number(&j->state, "starts");
+    cairn_pack progress = {0};
+
+    if (!fields_equal(&j->state, "job", j->start.id)) {
+        add_ids(j);
+    }
+    job_log_remove_notice(&j->submission, fields_get(&j->state, "own-id"));
+    job_log_note_paths(&j->state);
+    contents_progress(j->dir, &progress);
+    const bool is_idle = fields_equal(&j->state, "progress", cairn_pack_string(&progress));
+    fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
+    fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
+    fields_set(&j->state, "job", "%s", j->start.id);
+    fields_set(&j->state, "own-id", "%s", getenv("SLURM_JOB_ID"));
+    fields_set(&j->state, "restarts", "%" PRIu64, j->start.restarts);
+    fields_set(&j->state, "starts", "%" PRIu64, starts + 1);
+    for (const char *const *name = CAIRN_ARGV("next", "continues", "status"); *name != NULL; name++) {
+        cairn_strings_remove(&j->state, *name);
+    }
+    NOTE("start %" PRIu64 " on %s", starts, nodes != NULL ? nodes : "this host");
+    free(progress.data);
+}
+
+cairn_status job_begin(job *j, cairn_error *error)
+{
+    slurm_job said;
+
+    choose_dir(j);
+    cairn_status status = fields_read(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
+    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+        return status;
+    }
+    j->is_first_start = !fields_equal(&j->state, "token", fields_get(&j->submission, "token"));
+    j->exit_status = check_predecessor(j);
+    status = j->exit_status == CONTINUE && j->is_first_start ? store_submission(j, error) : CAIRN_OK;
+    if (status != CAIRN_OK || j->exit_status != CONTINUE) {
+        return status;
+    }
+    note_start(j);
+    status = job_save(j, error);
+    if (status == CAIRN_OK && fields_number(&j->state, "idle") >= IDLE_STARTS_MAX) {
+        j->exit_status =
+            job_abandon(j, CAIRN_EXIT_GAVE_UP,
+                        "the last " USAGE_NUMBER(IDLE_STARTS_MAX) " starts have saved no work: the job needs a "
+                                                                  "longer --time, or see `cairn status`");
+    } else if (status == CAIRN_OK && slurm_read_job(j->start.id, &said) && said.forbids_requeue &&
+               chain_extend(j->dir, &j->submission, &j->state)) {
+        status = job_save(j, error);
+        chain_hand_over(j->dir, &j->state);
+    }
+    return status;
+}
