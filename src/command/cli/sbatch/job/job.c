@@ -6,7 +6,7 @@
 #include "command/cli/sbatch/job/start.h"
 #include "command/cli/sbatch/request.h"
 #include "command/supervisor/launcher/slurm.h"
-#include "foundation/os/durable.h"
+#include "command/supervisor/monitor/control.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
@@ -31,15 +31,7 @@ static void stop(job *j, const char *why)
 static void forward(job *j, int number, bool is_for_script)
 {
     NOTE("sending signal %d to %s", number, is_for_script ? "the script" : "the steps");
-    if (is_for_script) {
-        char path[CAIRN_PATH_BYTES];
-
-        (void)cairn_rundir_path(path, j->dir, RUNDIR_STATUS, NULL);
-        (void)cairn_path_format(path, NULL, "%s/signal-%d", path, number);
-        (void)cairn_replace_file(path, "", 0, &(cairn_error){0});
-    } else {
-        (void)sigqueue(j->supervisor, SIGRTMIN, (union sigval){.sival_int = number});
-    }
+    (void)sigqueue(j->supervisor, SIGRTMIN, (union sigval){number + (is_for_script ? 0 : CAIRN_SIGNAL_FOR_STEPS)});
 }
 
 /* An end that Slurm has named stays while slurmctld is away. */
