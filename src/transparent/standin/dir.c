@@ -134,8 +134,8 @@ bool save_script(uint64_t number)
     return is_saved;
 }
 
-/* An attempt that has failed has a number too. Every later snapshot has a higher one, so that
- * number as the floor excludes just those that lack this call. */
+/* An attempt that meets an obstacle has a number too. Every later snapshot has a higher one, so
+ * that number as the floor excludes just those that lack this call. */
 bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
 {
     const double began = cairn_monotonic();
@@ -151,20 +151,18 @@ bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
         reply = request_snapshot(number);
     }
     section_begin(&s, number);
-    if (reply.snapshot == 0) {
+    if (reply.result == CAIRN_REPLY_FAILED || reply.snapshot == 0) { /* a full disk can be cured */
         (void)cairn_fail(&s.error, CAIRN_E_FULL, "the script cannot be saved: %s", reply.text);
     } else {
         (void)cairn_floor_raise(s.dir, reply.snapshot, &s.error);
     }
-    const bool warns = note_saved(&s, reply.result == CAIRN_REPLY_COMMITTED);
+    const bool warns = s.error.status == CAIRN_OK && note_saved(&s, reply.result == CAIRN_REPLY_COMMITTED);
     section_end(&s);
     if (warns) {
-        (void)fprintf(
-            stderr,
-            "cairn: warning: the job script cannot be saved%s%s, but its %s runs. Until the script is saved again, "
-            "the run cannot be resumed\n",
-            reply.result == CAIRN_REPLY_FAILED ? ": " : "", reply.result == CAIRN_REPLY_FAILED ? reply.text : "",
-            program_invocation_short_name);
+        (void)fprintf(stderr,
+                      "cairn: warning: the job script cannot be saved, but its %s runs. Until the script is saved "
+                      "again, the run cannot be resumed\n",
+                      program_invocation_short_name);
     }
     return reply.result == CAIRN_REPLY_COMMITTED;
 }

@@ -58,6 +58,24 @@ expect_text "$out" '^status 1$' "$what"
 expect_lines "$room/earlier" "the output" "job a" "job b" shown "job Upd" "no such job" "status 3" "job piped"
 expect_lines "$calls" "the effects" {"sbatch "{a,b,piped,hangs},"scontrol Upd","scancel 1"}" red work"
 
+what="no space for a snapshot of the script"
+if small_disk 64m; then
+    fresh
+    : >"$calls"
+    chmod 777 "$room/small"
+    write_job <<<"until [ -e '$room/full' ]; do sleep 0.2; done; sbatch late; echo status \$?"
+    dir=$room/small/run begin_transparent --script --interval off -- "$job"
+    dir=$room/small/run await_step 0
+    fallocate -l "$(($(df --output=avail "$room/small" | tail -n 1) - 200))K" "$room/small/filler"
+    : >"$room/full"
+    finish
+    expect_code 73 "$what"
+    rm "$room/small/filler"
+    dir=$room/small/run run_transparent --script --interval off -- "$job"
+    expect_lines "$out" "$what" "job late" "status 0"
+    expect_lines "$calls" "$what" "sbatch late  work"
+fi
+
 # Commands are the cheapest steps, so this also tests the stand-in's protocol at random instants.
 what="many at once, with snapshots and kills all the time"
 fresh
