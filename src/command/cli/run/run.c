@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/remember.h"
+#include "command/cli/run/script.h"
 #include "command/supervisor/launcher/script/launcher.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
@@ -10,16 +11,11 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
-#include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/paths.h"
 #include "protocols/snapshot/interval.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define CONTINUE       RUN_CONTINUE
 #define DIR_HEADROOM   128 /* for the names of the files in DIR */
@@ -87,20 +83,6 @@ static int resolve_dir(command_line *line)
                                                                : CONTINUE;
 }
 
-/* A run that has snapshots keeps its mode, whatever has become of its script's text. */
-static bool is_script(const cairn_run_options *options)
-{
-    cairn_run_record *record = NULL;
-    const bool continues = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
-                           record->transparent > 0 && (!record->finished || options->back_to > 0) &&
-                           cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
-                           (record->script || cairn_restart_point_of(options->dir, record->run).may_exist);
-    const bool found = continues ? record->script : run_is_script(options->job);
-
-    cairn_run_record_free(record);
-    return found;
-}
-
 static int resolve_script(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
@@ -111,7 +93,7 @@ static int resolve_script(command_line *line)
                       options->ranks);
     }
     line->implies_script = line->implies_script || (options->transparent && !options->script && options->step == 0 &&
-                                                    options->ranks <= 1 && is_script(options));
+                                                    options->ranks <= 1 && run_chooses_script(options));
     options->script = options->script || line->implies_script;
     if (options->script) {
         options->ranks = 1;
@@ -393,27 +375,6 @@ static int describe(command_line *line)
     return CONTINUE;
 }
 
-/* Whether the ranks have found that the job is a script, and have rolled its files back. Standard
- * input is then ready to be read again. */
-static bool may_start_as_script(const cairn_run_options *options)
-{
-    char path[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-    struct stat input;
-
-    if (cairn_rundir_path(path, options->dir, RUNDIR_IS_SCRIPT, NULL) != CAIRN_OK || unlink(path) != 0 ||
-        cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
-        return false;
-    }
-    (void)cairn_rundir_of_run(path, options->dir, record->run, RUNDIR_KEPT_INPUT, NULL);
-    cairn_run_record_free(record);
-    int kept = fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-    const bool has_input = kept < 0 || dup2(kept, STDIN_FILENO) == STDIN_FILENO;
-
-    cairn_close(&kept);
-    return has_input;
-}
-
 /* Sets *is_script if the job is to be started again as one. */
 static int start(const run_settings *settings, bool *is_script)
 {
@@ -432,7 +393,7 @@ static int start(const run_settings *settings, bool *is_script)
 
         status = cairn_supervise(&options);
         *is_script = status == CAIRN_EXIT_USAGE && options.transparent && !options.script &&
-                     may_start_as_script(&options) && settings->run.ranks <= 1;
+                     run_may_start_as_script(&options) && settings->run.ranks <= 1;
     }
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);

@@ -1,0 +1,43 @@
+#include "command/cli/run/script.h"
+
+#include "command/cli/run/detect.h"
+#include "command/supervisor/record.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool run_chooses_script(const cairn_run_options *options)
+{
+    cairn_run_record *record = NULL;
+    const bool continues =
+        !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+        record->transparent > 0 && (!record->finished || options->back_to > 0) &&
+        cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
+        (record->script || record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
+    const bool found = continues ? record->script : run_is_script(options->job);
+
+    cairn_run_record_free(record);
+    return found;
+}
+
+bool run_may_start_as_script(const cairn_run_options *options)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    struct stat input;
+
+    if (cairn_rundir_path(path, options->dir, RUNDIR_IS_SCRIPT, NULL) != CAIRN_OK || unlink(path) != 0 ||
+        cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
+        return false;
+    }
+    (void)cairn_rundir_of_run(path, options->dir, record->run, RUNDIR_KEPT_INPUT, NULL);
+    cairn_run_record_free(record);
+    int kept = fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    const bool has_input = kept < 0 || dup2(kept, STDIN_FILENO) == STDIN_FILENO;
+
+    cairn_close(&kept);
+    return has_input;
+}
