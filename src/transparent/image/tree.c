@@ -344,7 +344,7 @@ void cairn_tree_signal(cairn_tree *tree, int signal)
 
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal)
 {
-    return (cairn_tree_control_sent_to(tree->control, tree->control->program) & cairn_sent_bit(signal)) != 0;
+    return (tree->control->sent[tree->control->program] & cairn_sent_bit(signal)) != 0;
 }
 
 bool cairn_tree_has_library_failed(const cairn_tree *tree)

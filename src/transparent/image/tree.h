@@ -125,7 +125,7 @@ int cairn_tree_descriptor(const cairn_tree *tree);
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
 /* Signals the program, as one of its own processes would. */
 void cairn_tree_signal(cairn_tree *tree, int signal);
-/* Whether a process of the tree has sent this signal to the program, or to a group. */
+/* Whether a process of the tree has sent this signal to the program, or to its group. */
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
 bool cairn_tree_has_library_failed(const cairn_tree *tree);

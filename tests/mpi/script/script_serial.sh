@@ -61,6 +61,13 @@ run_transparent --script -- bash -c 'trap "kill 0" EXIT; sleep 1000 &'
 expect_code 143 "$what"
 expect_launches 1
 
+afresh "a kill from outside is not taken for the signal that a script has sent to another group"
+begin_script bash -c 'timeout -s KILL 0.01 sleep 1000; gate 1; exit'
+reach 1 && kill_program 0
+open_gates && finish
+expect_code 0 "$what"
+expect_launches 2
+
 afresh "what a script leaves in the background ends, and its filters finish"
 run_transparent --script -- bash -c 'exec > >(tac | tee log); sleep 1000 & setsid sleep 1000 & seq 3; exit 4'
 expect_code 4 "$what"

@@ -112,6 +112,7 @@ static void note_signal(int32_t target, int signal)
         if (target <= 0) {
             cairn_ring_add(&control->sent_to_groups, 0, signal);
         }
+        target = target != 0 ? target : -(int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, 0); /* the leader is known */
         if ((target != sender || !cairn_signal_is_crash(signal)) && target > -CAIRN_ID_LIMIT &&
             target < CAIRN_ID_LIMIT) {
             control->sent[target < 0 ? -target : target] |= cairn_sent_bit(signal);
