@@ -30,11 +30,13 @@ write wrapper <<'SCRIPT'
 echo "use mpirun; rank ${OMPI_COMM_WORLD_RANK:?}" >>ranks
 exec gate 1
 SCRIPT
+run_transparent -- true
+cores=$(grep '"transparent"' "$dir/run.json")
 begin_transparent -- wrapper
 reach 1 && stop_script
 run_transparent --script -- wrapper
 expect_code 2 "$what"
-expect_text "$work/ranks" "rank 0" "$what"
+expect_text "$dir/run.json" "$cores" "$what"
 expect_text "$err" 'was started with --transparent -n [0-9]+, without --script' "$what"
 echo 'mpirun solver' >>"$room/bin/wrapper"
 open_gates

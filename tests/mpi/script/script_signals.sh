@@ -79,7 +79,7 @@ echo '#include <signal.h>
 static void leave(int number) { _exit(0); }
 int main(int argc, char **argv) { signal(SIGTERM, leave);
     while (access(argv[argc - 1], F_OK) != 0) usleep(10000);
-    return write(1, "whole\n", 6) != 6; }' |
+    return write(1, "whole", 5) != 5; }' |
     cc -static -x c -o "$room/bin/obedient" - || give_up "cannot link statically"
 command=(bash -c 'gate 1; obedient "$1/2" >result; gate 3' bash "$gates")
 begin_script "${command[@]}"
