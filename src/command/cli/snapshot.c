@@ -2,11 +2,13 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/cli/snapshots/steps.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <float.h>
 #include <inttypes.h>
@@ -52,7 +54,7 @@ const cairn_usage cairn_snapshot_usage = {
     .synopsis = "cairn snapshot [OPTIONS] [DIR]",
     .about = "Ask the `cairn run` that uses DIR for a snapshot, wait until one that began after the request is "
              "committed in DIR, and print its number. The job continues. It works from any host that shares DIR, and "
-             "also with --interval off.",
+             "also with --interval off. Of a job script, the steps that run are saved too.",
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -143,26 +145,90 @@ static int report(const char *dir, const cairn_snapshot_reply *reply, double tim
     return fail(dir, CAIRN_EXIT_AGAIN, text);
 }
 
-static int take_snapshot(const char *dir, double timeout)
-{
-    char path[CAIRN_PATH_BYTES];
-    const int status = make_request(dir, timeout > 0 ? path : NULL);
+/* The run itself, or a step of it. */
+typedef struct part {
+    char dir[CAIRN_PATH_BYTES], reply[CAIRN_PATH_BYTES];
+} part;
 
-    if (status >= 0 || timeout <= 0) {
-        return status >= 0 ? status : CAIRN_EXIT_OK;
+/* Returns how many requests it has made. A step that waits for its launch has nothing to save. */
+static size_t request_of_steps(const char *dir, const uint64_t *steps, size_t count, bool awaits, part *parts,
+                               int *exit_status)
+{
+    cairn_error error;
+    size_t made = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        part *const step = &parts[made];
+
+        (void)cairn_rundir_numbered(step->dir, dir, RUNDIR_STEP, steps[i], NULL);
+        const cairn_status status = cairn_rundir_is_held(step->dir, false, NULL)
+                                        ? cairn_snapshot_request_make(step->dir, awaits ? step->reply : NULL, &error)
+                                        : CAIRN_E_NOT_FOUND;
+
+        made += status == CAIRN_OK;
+        if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+            *exit_status = cairn_cli_fail("snapshot", &error);
+        }
     }
+    return made;
+}
+
+/* A step that has ended meanwhile needs no snapshot. */
+static int await_step(const part *step, double deadline, double timeout)
+{
+    const cairn_snapshot_reply reply = await_reply(step->dir, step->reply, deadline - cairn_monotonic());
+
+    while (reply.result == CAIRN_REPLY_ENDED && caught == 0 && cairn_monotonic() < deadline &&
+           cairn_rundir_is_held(step->dir, false, NULL)) {
+        cairn_sleep(POLL_SECONDS);
+    }
+    return reply.result == CAIRN_REPLY_COMMITTED || caught != 0 ||
+                   cairn_step_result_read(step->dir, &(int){0}, NULL) == CAIRN_OK
+               ? CAIRN_EXIT_OK
+               : report(step->dir, &reply, timeout);
+}
+
+/* `status` tells of a failure so far. */
+static int await_all(const part *parts, size_t count, double timeout, int status)
+{
+    const double deadline = cairn_monotonic() + timeout;
+
     for (const int *number = (const int[]){SIGINT, SIGTERM, SIGHUP, 0}; *number != 0; number++) {
         if (signal(*number, catch_signal) == SIG_IGN) {
             (void)signal(*number, SIG_IGN);
         }
     }
-    const cairn_snapshot_reply reply = await_reply(dir, path, timeout);
-    (void)unlink(path);
+    const cairn_snapshot_reply reply = await_reply(parts[0].dir, parts[0].reply, timeout);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && status == CAIRN_EXIT_OK && reply.result == CAIRN_REPLY_COMMITTED) {
+            status = await_step(&parts[i], deadline, timeout);
+        }
+        (void)unlink(parts[i].reply);
+    }
     if (caught != 0) {
         (void)signal(caught, SIG_DFL);
         (void)raise(caught);
     }
-    return report(dir, &reply, timeout);
+    return status == CAIRN_EXIT_OK ? report(parts[0].dir, &reply, timeout) : status;
+}
+
+static int take_snapshot(const char *dir, double timeout)
+{
+    size_t count = 0;
+    uint64_t *const steps = cairn_cli_unfinished_steps(dir, &count);
+    part *const parts = calloc(count + 1, sizeof *parts);
+    int status = parts != NULL ? make_request(dir, timeout > 0 ? parts[0].reply : NULL)
+                               : fail(dir, CAIRN_EXIT_FAILURE, "no memory");
+
+    if (status < 0) {
+        (void)cairn_path_format(parts[0].dir, NULL, "%s", dir);
+        status = CAIRN_EXIT_OK;
+        count = 1 + request_of_steps(dir, steps, count, timeout > 0, parts + 1, &status);
+        status = timeout > 0 ? await_all(parts, count, timeout, status) : status;
+    }
+    free(parts);
+    free(steps);
+    return status;
 }
 
 int cairn_cli_snapshot(int argc, char **argv)

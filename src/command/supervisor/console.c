@@ -152,11 +152,11 @@ static void divert(cairn_console *console, const char *line, size_t bytes)
     (void)cairn_text_append(held, sizeof console->diversion.held, "%.*s", (int)bytes, line);
 }
 
-void cairn_console_release(cairn_console *console, bool is_for_user)
+void cairn_console_release(cairn_console *console)
 {
-    char *const held = console->diversion.held;
+    const char *const held = console->diversion.held;
 
-    (is_for_user ? cairn_console_tell_user : write_err)(console, held, strlen(held));
+    cairn_console_tell_user(console, held, strlen(held));
     cairn_console_forget(console);
 }
 

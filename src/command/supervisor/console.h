@@ -52,8 +52,8 @@ void cairn_console_write_err(cairn_console *console, const char *data, size_t by
 
 /* Writes whole lines of Cairn's for the user, in spite of a diversion. */
 void cairn_console_tell_user(cairn_console *console, const char *data, size_t bytes);
-/* Writes the lines that a diversion holds: for the user, or else as the job's own standard error. */
-void cairn_console_release(cairn_console *console, bool is_for_user);
+/* Writes the lines that a diversion holds likewise. */
+void cairn_console_release(cairn_console *console);
 
 /* Drops them, since they explain nothing that follows. */
 void cairn_console_forget(cairn_console *console);

@@ -25,6 +25,20 @@ void cairn_summary_start(cairn_console *console)
     cairn_event_log_add(&console->record, &start);
 }
 
+void cairn_summary_resumed(const cairn_run *run)
+{
+    const cairn_run_event *const end = cairn_run_events_last(&run->console->record.events, RUN_EVENT_END);
+
+    if (run->options->script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
+        end->exit_status != 0) {
+        cairn_console_print(run->console,
+                            "warning: this run had failed with exit status %llu, and the script resumes from its last "
+                            "snapshot. Steps that "
+                            "have ended are not run again, even if they failed; to begin anew, add --start-over",
+                            (unsigned long long)end->exit_status);
+    }
+}
+
 void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, uint64_t snapshot, const char *note)
 {
     char here[1][CAIRN_HOST_NAME_BYTES];

@@ -8,6 +8,8 @@
 
 /* Call it once DIR is locked. */
 void cairn_summary_start(cairn_console *console);
+/* Call it once the events are read. Warns if a script that has failed will not repeat its steps. */
+void cairn_summary_resumed(const cairn_run *run);
 /* Records a launch that has just started. `note` is printed, unless it is NULL. */
 void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, uint64_t snapshot, const char *note);
 /* The event for a failure that has ended the launch. */

@@ -76,7 +76,8 @@ static int examine(supervisor *s)
     cairn_run_options *const options = &s->options;
     cairn_error error;
 
-    if (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK) {
+    if (cairn_step_refuse_alone(options, &error) != CAIRN_OK ||
+        (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK)) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     /* Images need nothing of the program's file, which may have been replaced or removed. */
@@ -200,11 +201,13 @@ static void remember_invocation(supervisor *s)
 static cairn_status prepare_steps(supervisor *s, cairn_error *error)
 {
     const cairn_run_options *const options = &s->options;
-    cairn_status status = cairn_steps_discard_earlier(&s->run, error);
 
-    if (status == CAIRN_OK && (options->script || options->step > 0)) {
-        status = cairn_part_signals_prepare(options->dir, error);
+    if (options->step > 0) {
+        cairn_step_share_copies(&s->run);
+        return cairn_part_signals_prepare(options->dir, error);
     }
+    const cairn_status status = cairn_steps_discard_earlier(&s->run, error);
+
     return status == CAIRN_OK && options->script
                ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)
                : status;
@@ -250,6 +253,7 @@ static int set_up(supervisor *s)
     if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
         cairn_console_print(&s->console, "%s; nothing is recorded for `cairn status`", error.text);
     }
+    cairn_summary_resumed(&s->run);
     s->restarts = cairn_restarts_begin(&s->run);
     if (s->run.has_gone_back && s->output != NULL) {
         cairn_output_allow_repeats(s->output);
@@ -467,8 +471,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     blame_cluster(s, evidence, &verdict);
-    verdict.is_own =
-        verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, evidence, &verdict));
+    verdict.is_own = verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->output != NULL) {
         verdict.is_own = verdict.is_own ||
                          (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
@@ -508,7 +511,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
             cairn_back_revoke(&s->run);
             s->is_refused = !s->options.undo_files;
         }
-        return shutdown->nothing_to_save && s->options.step == 0 ? stop(s, NULL) : verdict.exit_status;
+        return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
     }
     if (shutdown->nothing_to_save) { /* however the ranks have ended, they were told to */
         return stop(s, NULL);
@@ -634,7 +637,7 @@ static int conclude_part(supervisor *s, int exit_status)
     const bool is_routine = exit_status == CAIRN_EXIT_STOPPED && s->has_launched;
 
     if (!s->has_result && !is_routine) {
-        cairn_console_release(&s->console, true);
+        cairn_console_release(&s->console);
     }
     return s->options.step > 0 && s->has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
 }
@@ -669,9 +672,6 @@ int cairn_supervise(const cairn_run_options *options)
     int exit_status = examine(&s);
     if (exit_status == CONTINUE) {
         exit_status = set_up(&s);
-    } else if (is_step && !cairn_rundir_has(options->dir, RUNDIR_RECORD)) {
-        s.has_result = true;
-        cairn_console_release(&s.console, false);
     }
     while (exit_status == CONTINUE) {
         exit_status = launch_once(&s);

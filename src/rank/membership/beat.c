@@ -221,6 +221,11 @@ const cairn_run_request *cairn_beat_request(void)
     return &state.request;
 }
 
+void cairn_beat_read_request(const cairn_process *p)
+{
+    (void)cairn_run_request_read(p->dir, p->launch, &state.request);
+}
+
 /* ---------------------------------------------------------------- ticks */
 
 /* The timeout for its children stays about as long. */
@@ -256,7 +261,7 @@ static void tick(cairn_process *p, double now)
     }
     if (actions.publish) {
         publish(p);
-        (void)cairn_run_request_read(p->dir, p->launch, &state.request);
+        cairn_beat_read_request(p);
     }
     if (state.relay.parent == SPANNING_NONE) {
         pace_root(now);

@@ -8,6 +8,7 @@
 #include "rank/runtime/runtime.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define MIB             1048576.0
 #define HUGE_BYTES      ((size_t)2 << 20)
@@ -68,6 +69,13 @@ void cairn_allowance_start(const cairn_process *p)
     own.ranks = 0;
     for (uint32_t peer = 0; peer < p->peers; peer++) {
         own.ranks += p->ranks[peer] != CAIRN_NO_RANK && cairn_host_of(p, peer) == cairn_host_of(p, p->self);
+    }
+    /* A script and its steps do not know each other's ranks. Each copies in small steps and looks
+     * again, which is safe as long as no more ranks do so at once than were counted. */
+    if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_is_set(CONFIG_STEP)) {
+        const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+
+        own.ranks = (processors > own.ranks ? (uint32_t)processors : own.ranks) + 1;
     }
     own.setting = setting < 0.0 ? UINT64_MAX : (uint64_t)(setting * MIB);
     own.plenty = read_spare().resident / 2;

@@ -276,5 +276,8 @@ cairn_status capture_protect(companion *c)
     if (status == CAIRN_OK) { /* `cairn verify` reads it too */
         status = cairn_protect_array(c->process, "journal", CAIRN_U64, 1, &words, &c->saved.position, NULL);
     }
+    if (status == CAIRN_OK && c->is_step) {
+        status = cairn_protect_array(c->process, "signals", CAIRN_U64, 1, &(uint64_t){1}, &c->signals_delivered, NULL);
+    }
     return status == CAIRN_OK ? cairn_protect_captured(c->process, "image", &capturer, c) : status;
 }

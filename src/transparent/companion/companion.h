@@ -11,6 +11,7 @@
  *   task.c       in a step: what the script's launcher would have given this rank
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
+ *   part.c       the floor of a script or a step, and a step's signals
  *   hold.c       when the program resumes after its cut
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
@@ -108,6 +109,7 @@ typedef struct companion {
     bool has_signal_filter;            /* the batch system's signals reach every process of the job */
     bool is_script;                    /* the program is a job script (script.h) */
     char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
+    bool is_step;
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */
     unsigned long timer_slack;      /* likewise */
@@ -122,6 +124,7 @@ typedef struct companion {
     program program;
 
     saved_program saved;
+    uint64_t signals_delivered;     /* a step's state "signals" (part.h) */
     uint64_t committed_age_ms;      /* in the newest snapshot that is known to be committed */
     uint64_t snapshot;              /* that is loaded; 0: none */
     const cairn_byte_source *image; /* in it, followed by the slices of windows */

@@ -84,8 +84,8 @@ cairn_status ending_confirm(companion *c)
     if (cairn_streams_sync(c->streams, &error) != CAIRN_OK && c->exit_status != cairn_exit_code(error.status)) {
         fprintf(stderr, "cairn: the last output of rank %u may be lost: %s\n", c->rank, error.text);
     }
-    /* With status 0 all must have synced. */
-    const bool writes_late = p->recover || c->exit_status == 0 || c->program.is_script_after_all;
+    /* With status 0, and in a step, all must have synced. */
+    const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all;
 
     if (!writes_late) {
         ending_write(c);

@@ -9,6 +9,7 @@
 #include "foundation/rundir/paths.h"
 #include "rank/membership/stacks.h"
 #include "transparent/companion/cores.h"
+#include "transparent/companion/part.h"
 #include "transparent/companion/task.h"
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
@@ -62,9 +63,14 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
     return c->collective == CAIRN_OK ? CAIRN_OK : cairn_fail(error, c->collective, "%s", cairn_error_text(c->process));
 }
 
+/* Of Cairn's lines about a script and its steps, the user sees only those that are marked so. */
 static void warn(void *context, const char *text)
 {
-    obstacles_warn(context, text);
+    companion *const c = context;
+    char marked[WARNING_BYTES];
+
+    (void)snprintf(marked, sizeof marked, "warning: %s", text);
+    obstacles_warn(c, (c->is_script || c->is_step) && strstr(text, "warning: ") == NULL ? marked : text);
 }
 
 /* A program may have any environment, so its ancestors are examined too. A process that has ended
@@ -198,16 +204,23 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
         error.status = CAIRN_E_CORRUPT; /* for its exit status */
         fail(c, &error);
     }
+    if (status == CAIRN_OK && part_check_floor(c, &error) != CAIRN_OK) {
+        fail(c, &error);
+    }
+    c->signals_delivered = c->snapshot > 0 ? c->signals_delivered : 0;
     return status;
 }
 
 /* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
- * status 0 finishes a run too. A script may use a step's temporary files whatever its status is. */
+ * status 0 finishes a run too, and any failure of the program's own finishes a step. A script may use
+ * a step's temporary files whatever its status is. */
 static void sync_if_finished(companion *c)
 {
+    const bool may_be_own = c->has_run && (c->ending.is_own || c->ending.text[0] == '\0');
+    const bool is_final = !c->is_ending || c->exit_status == 0 || (c->is_step && may_be_own);
     cairn_error error;
 
-    if (((!c->is_ending || c->exit_status == 0) && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
+    if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
         cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;
         fail(c, &error);
@@ -280,6 +293,7 @@ static companion *new_companion(char **command)
     c->argv = (const char *const *)command;
     c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
     c->has_signal_filter = cairn_config_is_set(CONFIG_TERM);
+    c->is_step = cairn_config_is_set(CONFIG_STEP);
     c->is_script = cairn_config_is_set(CONFIG_SCRIPT_COMMAND);
     return c;
 }

@@ -82,7 +82,7 @@ static cairn_tree_options options_of(companion *c)
                                 .files = c->mapped,
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
-                                .is_step = cairn_config_is_set(CONFIG_STEP),
+                                .is_step = c->is_step,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,

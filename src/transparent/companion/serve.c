@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
+#include "transparent/companion/part.h"
 #include "transparent/companion/script.h"
 
 #include <errno.h>
@@ -33,9 +34,11 @@ enum note_tag {
     /* From rank 0: all programs have ended, and their output is durable. */
     NOTE_FINISH,
     /* To rank 0. number: 1 if a look has found the obstacle `warning`, 0 if that is gone. */
-    NOTE_OBSTACLE
+    NOTE_OBSTACLE,
+    /* From rank 0. number: the next of a step's signals. */
+    NOTE_SIGNAL
 };
-_Static_assert(NOTE_OBSTACLE < CAIRN_RELAY_FIRST_TAG, "tags of notes");
+_Static_assert(NOTE_SIGNAL < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 
 typedef struct note {
     uint32_t launch, incarnation;
@@ -43,17 +46,18 @@ typedef struct note {
     char warning[WARNING_BYTES]; /* only in NOTE_WARNING and NOTE_OBSTACLE */
 } note;
 
-enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_COUNT };
+enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_REQUESTS, POLL_COUNT };
 
 typedef struct loop {
     companion *c;
-    int timer;
+    int timer, requests;
     uint64_t ticks;
     cairn_relay_phase phase; /* when it was last looked at */
     bool has_told_mpi, has_told_done;
     double leave_at; /* the run is ending, and the others are told; 0: it is not */
     bool is_finished;
     look look;
+    step_signals signals;
 
     /* On rank 0. */
     uint32_t obstructed; /* ranks whose looks find an obstacle */
@@ -155,6 +159,9 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
             obstacles_withdraw(c);
         }
         break;
+    case NOTE_SIGNAL:
+        step_add_signal(c, &l->signals, (uint16_t)n.number);
+        break;
     case NOTE_FINISH:
         l->is_finished = true;
         break;
@@ -242,7 +249,9 @@ static cairn_status act_on_program(loop *l)
         return finish_program(l);
     case PROGRAM_KILLED:
         note_commit(c);
-        ending_die(c);
+        if (!step_has_died_of_signal(c, &l->signals)) {
+            ending_die(c);
+        }
         break;
     case PROGRAM_FAILED:
         end_on_failure(c);
@@ -252,6 +261,21 @@ static cairn_status act_on_program(loop *l)
         break;
     }
     return CAIRN_OK;
+}
+
+static cairn_status pass_signals(loop *l)
+{
+    cairn_status status = CAIRN_OK;
+    size_t told = l->signals.count;
+
+    if (l->c->rank == 0) {
+        step_read_signals(l->c, &l->signals);
+    }
+    while (status == CAIRN_OK && told < l->signals.count) {
+        status = tell_others(l, NOTE_SIGNAL, l->signals.known[told++]);
+    }
+    step_deliver_signals(l->c, &l->signals);
+    return status;
 }
 
 static cairn_status tick(loop *l)
@@ -271,6 +295,7 @@ static cairn_status tick(loop *l)
         script_serve(c);
     }
     cairn_status status = tell_warning(c);
+    status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
     if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && look_review(&l->look, c)) {
         status = tell_obstacle(l);
     }
@@ -288,6 +313,7 @@ static cairn_status wait_for_events(loop *l)
     struct pollfd fds[POLL_COUNT] = {
         [POLL_TICK] = {.fd = l->timer, .events = POLLIN},
         [POLL_HOLD] = {.fd = c->hold.timer, .events = POLLIN},
+        [POLL_REQUESTS] = {.fd = l->requests, .events = POLLIN},
         [POLL_OUTPUT] = {.fd = c->is_ending ? -1 : cairn_streams_descriptor(c->streams), .events = POLLIN},
         [POLL_TREE] = {.fd = own->tree == NULL || own->has_exited ? -1 : cairn_tree_descriptor(own->tree),
                        .events = POLLIN}};
@@ -296,6 +322,9 @@ static cairn_status wait_for_events(loop *l)
 
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (fds[POLL_REQUESTS].revents != 0) {
+        part_read_requests(c, l->requests);
     }
     if (fds[POLL_HOLD].revents != 0) {
         hold_review(c);
@@ -398,7 +427,10 @@ cairn_status serve_program(companion *c)
         obstacles_withdraw(c);
     }
     c->stacks.request = 0; /* the new program has not been asked */
+    l.requests = part_watch_requests(c);
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
+    free(l.signals.known);
+    cairn_close(&l.requests);
     cairn_close(&l.timer);
     return status;
 }

@@ -5,6 +5,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
@@ -426,6 +427,24 @@ static void kill_strays(const cairn_tree *tree)
             }
         }
     }
+}
+
+void cairn_tree_signal_all(cairn_tree *tree, int signal)
+{
+    size_t count = 0;
+
+    cairn_ring_add(&tree->control->sent_to_groups, 0, signal);
+    pid_t *const pids = cairn_descendants(cairn_tree_keeper(tree), &count);
+    for (size_t i = 0; i < count; i++) {
+        char path[CAIRN_PATH_BYTES];
+        char name[32];
+
+        if (cairn_file_read_line(cairn_proc_path(path, pids[i], "comm"), name, sizeof name) &&
+            strcmp(name, CAIRN_KEEPER_NAME) != 0) {
+            (void)sigqueue(pids[i], signal, (union sigval){0});
+        }
+    }
+    free(pids);
 }
 
 void cairn_tree_free(cairn_tree *tree)

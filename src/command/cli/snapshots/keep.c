@@ -90,6 +90,9 @@ static void warn_of_files(const char *dir, const cairn_run_record *record, uint6
         fprintf(stderr, "cairn: keep: warning: it is of an earlier run, so the program's files cannot go back to it\n");
     } else if (cairn_files_reach(dir, record, number, &cause) != CAIRN_OK) {
         fprintf(stderr, "cairn: keep: warning: the run cannot go back to it: %s\n", cause.text);
+    } else if (record->script) {
+        fprintf(stderr, "cairn: keep: warning: a job script can go back to it only until it starts another step, and "
+                        "its steps do not go back\n");
     } else {
         printf("the journal of the program's files is kept back to it, until a new run starts in %s\n", dir);
     }

@@ -3,6 +3,8 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/cli/snapshots/steps.h"
+#include "foundation/rundir/paths.h"
 
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
@@ -135,6 +137,36 @@ static int print_freed(const uint64_t *removed, size_t count, const cairn_local_
     return CAIRN_EXIT_OK;
 }
 
+/* Returns how many snapshots it has removed. */
+static size_t prune_steps(const char *dir, uint32_t keep, cairn_depth depth, bool json, cairn_status *status,
+                          cairn_error *error)
+{
+    char step[CAIRN_PATH_BYTES];
+    size_t total = 0;
+    size_t step_count = 0;
+    uint64_t *const steps = cairn_cli_unfinished_steps(dir, &step_count);
+
+    for (size_t i = 0; *status == CAIRN_OK && i < step_count; i++) {
+        cairn_run_record *record = NULL;
+        uint64_t *removed = NULL;
+        size_t count = 0;
+
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, steps[i], NULL);
+        *status = cairn_run_record_read(step, &record, error);
+        if (*status == CAIRN_OK) {
+            *status = cairn_store_prune(step, record->run, keep, depth, &removed, &count, error);
+        }
+        for (size_t k = 0; k < count && !json; k++) {
+            printf("removed %06" PRIu64 " of step %" PRIu64 "\n", removed[k], steps[i]);
+        }
+        total += count;
+        free(removed);
+        cairn_run_record_free(record);
+    }
+    free(steps);
+    return total;
+}
+
 static int prune(const char *dir, uint32_t keep, cairn_depth depth, bool json)
 {
     cairn_run_record *record = NULL;
@@ -151,10 +183,11 @@ static int prune(const char *dir, uint32_t keep, cairn_depth depth, bool json)
         name_spared(dir);
         status = prune_local(dir, record, &freed, &error);
     }
+    const size_t of_steps = prune_steps(dir, keep, depth, json, &status, &error);
     int code = status == CAIRN_OK || !json ? print_freed(removed, count, &freed, json) : CAIRN_EXIT_OK;
     if (status != CAIRN_OK) {
         code = cairn_cli_fail("prune", &error);
-    } else if (count == 0 && freed.files == 0 && !json) {
+    } else if (count + of_steps == 0 && freed.files == 0 && !json) {
         fprintf(stderr, "cairn: prune: %s: nothing to remove\n", dir);
     }
     free(removed);

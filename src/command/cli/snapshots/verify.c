@@ -1,6 +1,9 @@
 /* cairn verify: read every byte of snapshots and name every file that is not as it was written. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/snapshots/steps.h"
+#include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/floor.h"
 #include "protocols/snapshot/part/part_file.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"
@@ -47,7 +50,7 @@ const cairn_usage cairn_verify_usage = {
     .about = "Read every byte of the snapshots in DIR, or of one of them, and name each damaged or missing file. An "
              "uncommitted snapshot is reported, but does not count as damage. For an unfinished run with "
              "--transparent, the file journal and the copies of the program and its libraries are checked "
-             "too. " CLI_DEFAULT_DIR_HELP,
+             "too, and for a job script its unfinished steps. " CLI_DEFAULT_DIR_HELP,
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -227,71 +230,123 @@ static void print_verdict(const verdict *found)
     }
 }
 
-static int verify(const char *dir, const uint64_t *numbers, size_t count, bool json)
+typedef struct findings {
+    json_t *array; /* with --json */
+    size_t count;
+    bool damaged;
+    cairn_status unreadable;
+} findings;
+
+/* `step` is 0 for the run's own snapshots. Returns the newest committed one. */
+static uint64_t verify(const char *dir, uint64_t step, const uint64_t *numbers, size_t count, findings *all)
 {
-    json_t *array = json ? json_array() : NULL;
-    bool damaged = false;
-    cairn_status unreadable = CAIRN_OK;
-    int code = CAIRN_EXIT_OK;
+    uint64_t newest = 0;
 
     for (size_t i = 0; i < count; i++) {
         verdict found;
 
         verify_snapshot(dir, numbers[i], &found);
-        damaged = damaged || found.damaged;
-        unreadable = unreadable == CAIRN_OK ? found.unreadable : unreadable;
-        if (json) {
+        newest = found.committed && found.number > newest ? found.number : newest;
+        all->count++;
+        all->damaged = all->damaged || found.damaged;
+        all->unreadable = all->unreadable == CAIRN_OK ? found.unreadable : all->unreadable;
+        if (all->array != NULL) {
             (void)json_array_append_new(
-                array, json_pack("{s:I, s:b, s:b, s:I, s:I, s:I, s:O}", "number", (json_int_t)found.number, "committed",
-                                 found.committed, "whole", found.committed && json_array_size(found.faults) == 0,
-                                 "files", (json_int_t)found.files, "bytes", (json_int_t)found.bytes, "linked_bytes",
-                                 (json_int_t)found.linked_bytes, "faults", found.faults));
+                all->array,
+                json_pack("{s:I, s:b, s:b, s:I, s:I, s:I, s:O, s:o*}", "number", (json_int_t)found.number, "committed",
+                          found.committed, "whole", found.committed && json_array_size(found.faults) == 0, "files",
+                          (json_int_t)found.files, "bytes", (json_int_t)found.bytes, "linked_bytes",
+                          (json_int_t)found.linked_bytes, "faults", found.faults, "script_step",
+                          step > 0 ? json_integer((json_int_t)step) : NULL));
         } else {
             print_verdict(&found);
             (void)fflush(stdout);
         }
         json_decref(found.faults);
     }
-    if (json) {
-        code = cairn_cli_print_json("verify", array);
-    } else if (count == 0) {
-        fprintf(stderr, "cairn: verify: %s: no snapshots\n", dir);
+    return newest;
+}
+
+static cairn_status verify_dir(const char *dir, uint64_t step, findings *all, cairn_error *error)
+{
+    cairn_run_record *record = NULL;
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    uint64_t floor = 0;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->transparent > 0 && !record->finished) {
+        (void)cairn_floor_read(dir, &floor, NULL); /* before the listing, since the run may raise it */
     }
-    if (count == 0 && code == CAIRN_EXIT_OK) {
-        return CAIRN_EXIT_FAILURE; /* a script must not take nothing for whole */
+    cairn_run_record_free(record);
+    const cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
+
+    if (step > 0 && count > 0 && all->array == NULL) {
+        printf("step %" PRIu64 ":\n", step);
     }
-    if (damaged) {
+    if (status == CAIRN_OK && verify(dir, step, numbers, count, all) < floor &&
+        !cairn_rundir_is_held(dir, false, NULL)) {
+        fprintf(stderr, "cairn: verify: %s: a resume needs snapshot %" PRIu64 " or a newer one\n", dir, floor);
+        all->damaged = true;
+    }
+    free(numbers);
+    return status;
+}
+
+static cairn_status verify_run(const char *dir, findings *all, cairn_error *error)
+{
+    char step[CAIRN_PATH_BYTES];
+    size_t count = 0;
+    uint64_t *const steps = cairn_cli_unfinished_steps(dir, &count);
+    cairn_status status = verify_dir(dir, 0, all, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, steps[i], NULL);
+        status = verify_dir(step, steps[i], all, error);
+    }
+    free(steps);
+    return status;
+}
+
+static int conclude(const char *dir, const findings *all)
+{
+    const int code = all->array != NULL ? cairn_cli_print_json("verify", all->array) : CAIRN_EXIT_OK;
+
+    if (all->damaged) {
         return CAIRN_EXIT_DAMAGED;
     }
-    return unreadable != CAIRN_OK ? cairn_exit_code(unreadable) : code;
+    if (all->count == 0 && all->array == NULL) {
+        fprintf(stderr, "cairn: verify: %s: no snapshots\n", dir);
+    }
+    if (all->count == 0 && code == CAIRN_EXIT_OK) {
+        return CAIRN_EXIT_FAILURE; /* a script must not take nothing for whole */
+    }
+    return all->unreadable != CAIRN_OK ? cairn_exit_code(all->unreadable) : code;
 }
 
 int cairn_cli_verify(int argc, char **argv)
 {
+    char path[CAIRN_PATH_BYTES];
     cli_snapshot which;
-    uint64_t *numbers = NULL;
-    size_t count = 0;
     cairn_error error;
-    int code = cairn_cli_which(&cairn_verify_usage, argc, argv, &which);
+    const int code = cairn_cli_which(&cairn_verify_usage, argc, argv, &which);
 
     if (code >= 0) {
         return code;
     }
     if (which.number != 0) {
-        char path[CAIRN_PATH_BYTES];
-
         (void)cairn_store_home(which.dir, which.dir, which.number);
-        cairn_store_snapshot_path(path, which.dir, which.number);
-        if (access(path, F_OK) != 0) {
+        if (access(cairn_store_snapshot_path(path, which.dir, which.number), F_OK) != 0) {
             fprintf(stderr, "cairn: verify: %s: no such snapshot\n", path);
             return CAIRN_EXIT_FAILURE;
         }
-        return verify(which.dir, &which.number, 1, which.json);
     }
-    if (cairn_store_numbers(which.dir, &numbers, &count, &error) != CAIRN_OK) {
+    findings all = {.array = which.json ? json_array() : NULL};
+
+    if (which.number != 0) {
+        (void)verify(which.dir, 0, &which.number, 1, &all);
+    } else if (verify_run(which.dir, &all, &error) != CAIRN_OK) {
+        json_decref(all.array);
         return cairn_cli_fail("verify", &error);
     }
-    code = verify(which.dir, numbers, count, which.json);
-    free(numbers);
-    return code;
+    return conclude(which.dir, &all);
 }

@@ -6,7 +6,6 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stacks_request.h"
 #include "foundation/rundir/requests/stop_request.h"
-#include "foundation/rundir/steps/signals.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -113,18 +112,6 @@ static void request_shutdown(cairn_monitor_control *control, double now)
     cairn_steps_stop(control->steps, false);
 }
 
-static void pass_signal(const cairn_monitor_control *control, int value)
-{
-    const cairn_part_signal signal = {CAIRN_SIGNAL_FROM_OUTSIDE, value % CAIRN_SIGNAL_FOR_STEPS};
-    cairn_error error;
-
-    if (value >= CAIRN_SIGNAL_FOR_STEPS) {
-        cairn_steps_signal(control->steps, signal.number);
-    } else if (cairn_part_signals_append(control->options->dir, signal, &error) != CAIRN_OK) {
-        cairn_console_print(control->console, "warning: signal %d is lost: %s", signal.number, error.text);
-    }
-}
-
 /* Whether a signal during a stop ends it at once. A script's run is stopped by its batch script, and
  * Slurm's own signal may follow at any time. */
 static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, double now)
@@ -171,7 +158,7 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
             control->snapshot_requested = true;
             cairn_steps_snapshot(control->steps);
         } else if ((int)info.ssi_signo == SIGRTMIN) {
-            pass_signal(control, info.ssi_int);
+            cairn_steps_signal(control->steps, info.ssi_int & UINT8_MAX);
         } else if (info.ssi_signo != SIGCHLD) {
             is_new = take_stop_signal(control, &info, now) || is_new;
         }

@@ -1,5 +1,7 @@
 /* Requests that reach the supervisor from outside, during launches and between them: signals, and
- * the file DIR/stop (rundir/requests/stop_request.h). The end of the allocation acts like one. */
+ * the file DIR/stop (rundir/requests/stop_request.h). The end of the allocation acts like one.
+ *
+ * The supervisor of a script passes the value of a queued SIGRTMIN to its steps' ranks, as a signal. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
@@ -10,10 +12,6 @@
 
 /* Files in DIR are polled at this interval. */
 #define CAIRN_TICK_SECONDS 0.2
-
-/* A signal for the programs of a script's run comes as SIGRTMIN, with its number as the value. That
- * is for the script, and with this added, for the ranks of the steps that run. */
-#define CAIRN_SIGNAL_FOR_STEPS 256
 
 typedef enum cairn_shutdown_phase {
     CAIRN_SHUTDOWN_NONE,

@@ -346,10 +346,8 @@ static bool is_out_of_time(cairn_monitor *m, double now)
 /* Ranks that compute end the step themselves, and sync its files. */
 static void pass_signals(cairn_monitor *m, double now)
 {
-    const bool has_companions = m->evidence.plan->options->transparent;
-
     if (m->ending_signal == 0) {
-        m->ending_signal = cairn_step_pass_signals(m->requests.dir, has_companions ? 0 : m->launch->pid);
+        m->ending_signal = cairn_step_pass_signals(m->requests.dir, 0);
         m->signalled_at = now;
     }
     if (m->ending_signal != 0 && (m->evidence.ranks.joined == 0 || now - m->signalled_at > SIGNAL_SECONDS)) {

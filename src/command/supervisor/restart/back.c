@@ -65,6 +65,10 @@ static cairn_status check(const cairn_run *run, uint64_t snapshot, cairn_error *
         return cairn_fail(error, status == CAIRN_E_NOT_FOUND ? CAIRN_E_CORRUPT : status,
                           "--from %" PRIu64 ": %.400s; `cairn list` shows the snapshots", snapshot, cause.text);
     }
+    if (cairn_files_check_floor(dir, run->record, snapshot, &cause) != CAIRN_OK) { /* no `force` helps */
+        return cairn_fail(error, CAIRN_E_CORRUPT, "--from %" PRIu64 ": %.400s. Nothing was changed", snapshot,
+                          cause.text);
+    }
     const cairn_status reach = cairn_files_reach(dir, run->record, snapshot, &cause);
     if (reach != CAIRN_OK && !cairn_files_are_forced(dir, run->record->run)) {
         const bool is_for_files = reach == CAIRN_E_MISMATCH || cairn_files_have_journal(dir, run->record);

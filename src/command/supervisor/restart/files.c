@@ -3,6 +3,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
 #include "protocols/snapshot/part/file_state.h"
 #include "protocols/snapshot/store/aside.h"
 #include "transparent/journal/journal.h"
@@ -27,6 +28,19 @@ bool cairn_files_are_forced(const char *dir, const char *owner)
 
     (void)cairn_rundir_of_run(path, dir, owner, RUNDIR_JOURNAL, NULL);
     return access(cairn_path_join(path, path, "force"), F_OK) == 0;
+}
+
+cairn_status cairn_files_check_floor(const char *dir, const cairn_run_record *record, uint64_t snapshot,
+                                     cairn_error *error)
+{
+    uint64_t floor = 0;
+    const cairn_status status = record->transparent > 0 ? cairn_floor_read(dir, &floor, error) : CAIRN_OK;
+
+    return status != CAIRN_OK || snapshot >= floor
+               ? status
+               : cairn_fail(error, CAIRN_E_MISMATCH,
+                            "a job script and its steps do not go back together, and the others rely on snapshot %llu",
+                            (unsigned long long)floor);
 }
 
 bool cairn_files_find_owner(const char *dir, const char *run, cairn_files_owner *owner)
@@ -94,8 +108,9 @@ static cairn_status open_first_part(const char *dir, uint64_t snapshot, cairn_pa
 cairn_status cairn_files_reach(const char *dir, const cairn_run_record *record, uint64_t snapshot, cairn_error *error)
 {
     cairn_part *part = NULL;
-    cairn_status status = open_first_part(dir, snapshot, &part, error);
+    cairn_status status = cairn_files_check_floor(dir, record, snapshot, error);
 
+    status = status == CAIRN_OK ? open_first_part(dir, snapshot, &part, error) : status;
     status = status == CAIRN_OK ? check_part(dir, record, part, error) : status;
     cairn_part_close(part);
     return status;

@@ -11,8 +11,11 @@ struct cairn_journal_position;
 /* Reads the journal's position from a part. CAIRN_E_NOT_FOUND: it has none. Only in a build with
  * the journal. */
 cairn_status cairn_files_position(cairn_part *part, struct cairn_journal_position *position, cairn_error *error);
-/* Checks the journal for a snapshot of the record's run, which may be set aside. It changes nothing.
- * CAIRN_OK also if the snapshot needs no journal. */
+/* CAIRN_E_MISMATCH: the snapshot is below the floor of a script or a step. */
+cairn_status cairn_files_check_floor(const char *dir, const cairn_run_record *record, uint64_t snapshot,
+                                     cairn_error *error);
+/* Checks that and the journal for a snapshot of the record's run, which may be set aside.
+ * It changes nothing. CAIRN_OK also if the snapshot needs no journal. */
 cairn_status cairn_files_reach(const char *dir, const cairn_run_record *record, uint64_t snapshot, cairn_error *error);
 /* The same with the journal of the run `owner`, which may have taken it over from the snapshot's. */
 cairn_status cairn_files_reach_as(const char *dir, const char *owner, uint64_t snapshot, cairn_error *error);

@@ -108,7 +108,7 @@ static uint64_t snapshot_before(const cairn_run *run, const cairn_reach *now)
         }
     }
     cairn_store_list_free(entries, count);
-    return found;
+    return cairn_files_check_floor(run->options->dir, run->record, found, NULL) == CAIRN_OK ? found : 0;
 }
 
 static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)

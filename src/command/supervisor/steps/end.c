@@ -26,27 +26,27 @@ static const char *launcher_name(char name[NAME_BYTES], const char *step)
     return name;
 }
 
+cairn_status cairn_step_refuse_alone(const cairn_run_options *options, cairn_error *error)
+{
+    char dir[CAIRN_PATH_BYTES];
+    uint64_t number = 0;
+
+    return options->step == 0 && cairn_step_locate(options->dir, dir, &number) && cairn_rundir_has(dir, RUNDIR_FLOOR)
+               ? cairn_fail(error, CAIRN_E_STATE,
+                            "this DIR is step %llu of a job script, and runs only with it: cairn resume %.400s",
+                            (unsigned long long)number, dir)
+               : CAIRN_OK;
+}
+
 bool cairn_step_has_ended(const char *step)
 {
     return cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK;
 }
 
-bool cairn_step_is_failure_final(const cairn_run *run, const cairn_evidence *evidence, const cairn_verdict *verdict)
+bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verdict)
 {
-    const cairn_report *const report = &evidence->report;
-
-    if (verdict->outcome == CAIRN_OUTCOME_ENDED) {
-        return run->newest_snapshot == 0 &&
-               (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
-    }
-    if (verdict->outcome != CAIRN_OUTCOME_FAILED || report->start_failed) {
-        return false;
-    }
-    /* A rank that has failed is a companion, unless the program cannot be saved. */
-    return !run->options->transparent ||
-           (evidence->ranks.joined == 0 && report->exit_status <= 0 && report->signal <= 0 &&
-            cairn_run_events_last(&run->console->record.events, RUN_EVENT_COMPUTING) == NULL &&
-            run->newest_snapshot == 0);
+    return verdict->outcome == CAIRN_OUTCOME_ENDED && run->newest_snapshot == 0 &&
+           (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
 }
 
 cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal)

@@ -5,9 +5,52 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+static bool find_pool(char pool[CAIRN_PATH_BYTES], const char *step)
+{
+    char dir[CAIRN_PATH_BYTES];
+
+    return cairn_step_locate(step, dir, &(uint64_t){0}) &&
+           cairn_rundir_path(pool, dir, RUNDIR_STEP_COPIES, NULL) == CAIRN_OK;
+}
+
+/* The link is relative, since DIR may move. */
+void cairn_step_share_copies(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+    char target[CAIRN_PATH_BYTES];
+    char name[CAIRN_RUNDIR_NAME_BYTES];
+
+    if (find_pool(path, run->options->dir) && (mkdir(path, 0700) == 0 || errno == EEXIST)) {
+        (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, RUNDIR_MAPPED, NULL);
+        (void)cairn_rundir_child(path, path, RUNDIR_MAPPED_POOL, 0, NULL);
+        (void)!symlink(cairn_path_join(target, "../../../..", cairn_rundir_name(name, RUNDIR_STEP_COPIES, 0)), path);
+    }
+}
+
+/* Removes the copies that neither this step nor an unfinished one uses. So the pool does not grow, and
+ * the next step still finds the libraries of this one. */
+static void prune_pool(const char *step)
+{
+    char pool[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (!cairn_rundir_has(step, RUNDIR_SNAPSHOTS) || !cairn_rundir_has(step, RUNDIR_TRANSPARENT) ||
+        !find_pool(pool, step)) {
+        return;
+    }
+    CAIRN_DIR_EACH(entry, pool) {
+        if (fstatat(entry.fd, entry.name, &file, AT_SYMLINK_NOFOLLOW) == 0 && file.st_nlink == 1) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+}
 
 void cairn_step_discard_state(const char *step)
 {
@@ -17,6 +60,7 @@ void cairn_step_discard_state(const char *step)
     };
     char path[CAIRN_PATH_BYTES];
 
+    prune_pool(step);
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         (void)cairn_rundir_path(path, step, entries[i], NULL);
         (void)cairn_remove_tree(path, NULL);
@@ -26,8 +70,8 @@ void cairn_step_discard_state(const char *step)
 /* The output goes last, since it tells a later supervisor that something is left. */
 void cairn_step_discard_streams(const char *step)
 {
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_INPUT, RUNDIR_STEP_INPUT_END, RUNDIR_STEP_ERRORS,
-                                                 RUNDIR_STEP_OUTPUT};
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_INPUT, RUNDIR_STEP_INPUT_END, RUNDIR_STEP_INPUT_WANTED,
+                                                 RUNDIR_STEP_ERRORS, RUNDIR_STEP_OUTPUT};
     char path[CAIRN_PATH_BYTES];
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
@@ -60,31 +104,52 @@ static cairn_status discard_step(const char *dir, const char *step, cairn_error 
     return status == CAIRN_OK ? cairn_remove_tree(step, error) : status;
 }
 
+void cairn_steps_discard_shared(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STEP_COPIES, NULL);
+    (void)cairn_remove_tree(path, NULL);
+    (void)cairn_rundir_path(path, dir, RUNDIR_CLAIMS, NULL);
+    (void)cairn_remove_tree(path, NULL);
+}
+
+static bool is_cairns(const char *name)
+{
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_COPIES, RUNDIR_CLAIMS, RUNDIR_SCRIPT_UNSAVED,
+                                                 RUNDIR_ALLOCATION, RUNDIR_LOST_HOSTS};
+    bool found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
+        found = found || cairn_rundir_match(name, entries[i], NULL);
+    }
+    return found;
+}
+
 /* The new record comes first, so that the earlier run is never resumed without its steps. DIR may
- * have files of the user's with such names, but hardly with all of them. */
+ * have files of the user's, so a run that is no script acts only if there is a floor too. */
 cairn_status cairn_steps_discard_earlier(const cairn_run *run, cairn_error *error)
 {
     const char *const dir = run->options->dir;
     char steps[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
-    if (run->record->launches > 0 || !cairn_rundir_has(dir, RUNDIR_SIGNALS) || run->options->step > 0 ||
-        !(run->options->script || (cairn_rundir_has(dir, RUNDIR_STEPS) && cairn_rundir_has(dir, RUNDIR_FLOOR)))) {
+    if (run->record->launches > 0 || !cairn_rundir_has(dir, RUNDIR_STEPS) ||
+        !(run->options->script || cairn_rundir_has(dir, RUNDIR_FLOOR))) {
         return CAIRN_OK;
     }
     cairn_status status = cairn_run_record_write(dir, run->record, error);
 
     (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
     CAIRN_DIR_EACH(entry, steps) {
+        (void)cairn_path_join(path, steps, entry.name);
         if (status == CAIRN_OK && cairn_rundir_match(entry.name, RUNDIR_STEP, NULL)) {
-            status = discard_step(dir, cairn_path_join(path, steps, entry.name), error);
+            status = discard_step(dir, path, error);
+        } else if (status == CAIRN_OK && is_cairns(entry.name)) {
+            status = cairn_remove_tree(path, error);
         }
     }
-    if (status == CAIRN_OK && rmdir(steps) != 0 && errno != ENOENT) {
-        status = cairn_sync_directory(steps, error);
-    }
+    status = status == CAIRN_OK ? cairn_sync_directory(steps, error) : status;
     (void)cairn_rundir_path(path, dir, RUNDIR_FLOOR, NULL);
-    status = status == CAIRN_OK ? cairn_remove_tree(path, error) : status;
-    (void)cairn_rundir_path(path, dir, RUNDIR_SIGNALS, NULL);
     return status == CAIRN_OK ? cairn_remove_tree(path, error) : status;
 }

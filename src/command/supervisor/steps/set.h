@@ -1,8 +1,10 @@
 /* The steps of a script, as its supervisor keeps them (rundir/steps/step.h). It finds their requests,
  * and runs a child `cairn step` for each, until that has written the step's result.
  *
- *   set.c      which step runs when, and what follows from a child's end
- *   child.c    starting a child
+ *   set.c      when steps start, and what follows when a stand-in is gone
+ *   find.c     finding requests
+ *   children.c the children, and what follows from their end
+ *   child.c    a child's command line
  *   standin.c  whether the script still waits for a step
  *   files.c    removing what is no longer needed
  *   signals.c  in the child: what the script sends to the launcher

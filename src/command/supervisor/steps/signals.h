@@ -5,8 +5,8 @@
 
 #include <sys/types.h>
 
-/* Returns the signal that ends the step, or 0. A program without snapshots has no companion, and gets
- * the others through its `launcher`; otherwise that is 0. */
+/* Returns the signal that ends the step, or 0. A step without companions gets the others as its
+ * process `launcher`; otherwise that is 0. */
 int cairn_step_pass_signals(const char *step, pid_t launcher);
 
 #endif

@@ -12,6 +12,7 @@
 #include "foundation/os/host/reserve.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -178,6 +179,7 @@ cairn_status cairn_copy_make(const char *directory, int from, cairn_digest diges
     char claim[CAIRN_PATH_BYTES];
     char part[CAIRN_PATH_BYTES];
     char name[NAME_BYTES];
+    char pooled[CAIRN_PATH_BYTES];
     struct stat about;
     unsigned number = 0;
 
@@ -185,6 +187,11 @@ cairn_status cairn_copy_make(const char *directory, int from, cairn_digest diges
         return cairn_fail_errno(error, errno, directory, "read the attributes of the original");
     }
     cairn_copy_path(path, directory, digest);
+    (void)cairn_rundir_child(pooled, directory, RUNDIR_MAPPED_POOL, 0, NULL);
+    if (link(cairn_copy_path(pooled, pooled, digest), path) == 0 &&
+        cairn_copy_exists(directory, digest, (uint64_t)about.st_size)) {
+        return CAIRN_OK;
+    }
     name_part(name);
     /* After any other failure of symlink the copy is tried without a claim. */
     while (symlink(name, claim_path(claim, path, number)) != 0 && errno == EEXIST) {
@@ -205,6 +212,9 @@ cairn_status cairn_copy_make(const char *directory, int from, cairn_digest diges
     /* A process that took this one for dead has made the copy, and removed the part. */
     if (status == CAIRN_E_NOT_FOUND && cairn_copy_exists(directory, digest, (uint64_t)about.st_size)) {
         status = CAIRN_OK;
+    }
+    if (status == CAIRN_OK) {
+        (void)!link(path, pooled);
     }
     remove_claims(directory, path, number);
     return status;

@@ -3,6 +3,7 @@
  *     DIGEST          a copy, named after its contents
  *     list-ID         the digests of the files in an image's section; ID is the section's digest
  *     DIGEST.claim-N  a link to the .part file of the process that is making this copy
+ *     pool            in a step: a link to the directory through which steps share their copies
  *
  * An image cannot have the digests itself, because nothing is read while the program is stopped.
  * A list is a u32 version, a digest for each file (zeros: not copied), and the digest of all that.

@@ -1,0 +1,130 @@
+#include "transparent/companion/part.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/signals.h"
+#include "rank/membership/membership.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#define SIGNAL_STATUS 128
+#define NUMBER_MASK   0xff
+#define ENDS_STEP     0x100
+#define IS_EARLY      0x200 /* it was sent before this start or rollback */
+#define SETUP_SECONDS 1.0   /* for a program to install its handlers */
+
+cairn_status part_check_floor(const companion *c, cairn_error *error)
+{
+    char which[48] = "its start";
+    uint64_t floor = 0;
+    const cairn_status status =
+        c->is_script || c->is_step ? cairn_floor_read(c->process->dir, &floor, error) : CAIRN_OK;
+
+    if (status != CAIRN_OK || c->snapshot >= floor) {
+        return status;
+    }
+    if (c->snapshot > 0) {
+        (void)snprintf(which, sizeof which, "snapshot %" PRIu64, c->snapshot);
+    }
+    return cairn_fail(error, CAIRN_E_CORRUPT,
+                      "the %s cannot go back to %s, since %s on what it did later, and no newer snapshot can be used. "
+                      "Nothing was changed; to discard the run: --start-over",
+                      c->is_script ? "script" : "step", which,
+                      c->is_script ? "its steps rely" : "the script or another step relies");
+}
+
+int part_watch_requests(const companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+    int watch = c->is_script ? inotify_init1(IN_CLOEXEC | IN_NONBLOCK) : -1;
+
+    (void)cairn_rundir_path(path, c->process->dir, RUNDIR_REQUEST, NULL);
+    if (watch >= 0 && inotify_add_watch(watch, path, IN_CLOSE_WRITE) < 0) {
+        cairn_close(&watch);
+    }
+    return watch;
+}
+
+void part_read_requests(companion *c, int watch)
+{
+    _Alignas(struct inotify_event) char events[1024];
+
+    (void)!read(watch, events, sizeof events);
+    cairn_enter(c->process);
+    cairn_beat_read_request(c->process);
+    cairn_exit_call(c->process);
+}
+
+/* ---------------------------------------------------------------- signals */
+
+static void send_signal(const companion *c, int signal)
+{
+    if (c->program.tree != NULL) {
+        cairn_tree_signal_all(c->program.tree, signal); /* as mpirun does */
+    }
+}
+
+static void end_step(companion *c, int signal)
+{
+    cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
+
+    (void)snprintf(ending.text, sizeof ending.text, "rank %u was ended by signal %d (%s)", c->rank, signal,
+                   strsignal(signal));
+    ending_declare(c, &ending);
+}
+
+void step_add_signal(companion *c, step_signals *signals, uint16_t signal)
+{
+    const int number = signal & NUMBER_MASK;
+
+    if ((signal & ENDS_STEP) != 0 && !c->is_ending) {
+        send_signal(c, number == SIGKILL ? SIGKILL : SIGTERM);
+        end_step(c, number);
+    }
+    if (CAIRN_RESERVE(signals->known, signals->capacity, signals->count + 1)) {
+        signals->known[signals->count++] = signal;
+    }
+}
+
+void step_read_signals(companion *c, step_signals *signals)
+{
+    size_t count = 0;
+    cairn_part_signal *const list = cairn_part_signals_read(c->process->dir, &count);
+
+    for (size_t i = signals->count; i < count; i++) {
+        step_add_signal(c, signals,
+                        (uint16_t)(list[i].number | (list[i].kind == CAIRN_SIGNAL_ENDS ? ENDS_STEP : 0) |
+                                   (signals->has_read ? 0 : IS_EARLY)));
+    }
+    signals->has_read = true;
+    free(list);
+}
+
+void step_deliver_signals(companion *c, step_signals *signals)
+{
+    const bool is_young = cairn_monotonic() - c->program.born_at < SETUP_SECONDS;
+
+    while (c->signals_delivered < signals->count && !c->is_stopped_for_it && !c->is_ending &&
+           !(is_young && (signals->known[c->signals_delivered] & IS_EARLY) != 0)) {
+        const int number = signals->known[c->signals_delivered++] & NUMBER_MASK;
+
+        signals->sent |= UINT64_C(1) << (number - 1);
+        send_signal(c, number);
+    }
+}
+
+bool step_has_died_of_signal(companion *c, const step_signals *signals)
+{
+    const bool has_died = c->program.signal > 0 && (signals->sent & UINT64_C(1) << (c->program.signal - 1)) != 0;
+
+    if (has_died) {
+        end_step(c, c->program.signal);
+    }
+    return has_died;
+}

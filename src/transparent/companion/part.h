@@ -1,0 +1,31 @@
+/* What a script and its steps have in common, and the signals of a step (rundir/steps/). */
+#ifndef CAIRN_COMPANION_PART_H
+#define CAIRN_COMPANION_PART_H
+
+#include "transparent/companion/companion.h"
+
+/* CAIRN_E_CORRUPT: c->snapshot is below the floor. */
+cairn_status part_check_floor(const companion *c, cairn_error *error);
+
+/* A step waits for each snapshot of its script, which must not wait for a tick. Returns a descriptor
+ * that becomes readable when one is requested, or -1. */
+int part_watch_requests(const companion *c);
+void part_read_requests(companion *c, int watch);
+
+/* The signals that a rank knows of since the last start or rollback. Begins as all zeros. */
+typedef struct step_signals {
+    uint16_t *known;
+    size_t count, capacity;
+    uint64_t sent; /* a bit for each number */
+    bool has_read;
+} step_signals;
+
+/* On rank 0: appends the new ones, which the other ranks must then be told in this order. */
+void step_read_signals(companion *c, step_signals *signals);
+void step_add_signal(companion *c, step_signals *signals, uint16_t signal);
+/* Call it a few times a second. */
+void step_deliver_signals(companion *c, step_signals *signals);
+/* If the program has died of such a signal, this ends the step, and returns true. */
+bool step_has_died_of_signal(companion *c, const step_signals *signals);
+
+#endif
