@@ -6,9 +6,9 @@
 #include "command/cli/sbatch/job/start.h"
 #include "command/cli/sbatch/request.h"
 #include "command/supervisor/launcher/slurm.h"
-#include "command/supervisor/monitor/control.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/script_signal.h"
 
 #include <math.h>
 #include <sys/wait.h>
@@ -30,8 +30,14 @@ static void stop(job *j, const char *why)
 
 static void forward(job *j, int number, bool is_for_script)
 {
+    cairn_error error;
+
     NOTE("sending signal %d to %s", number, is_for_script ? "the script" : "the steps");
-    (void)sigqueue(j->supervisor, SIGRTMIN, (union sigval){number + (is_for_script ? 0 : CAIRN_SIGNAL_FOR_STEPS)});
+    if (!is_for_script) {
+        (void)sigqueue(j->supervisor, SIGRTMIN, (union sigval){number});
+    } else if (cairn_script_signal_request(j->dir, number, &error) != CAIRN_OK) {
+        NOTE("the signal is lost: %s", error.text);
+    }
 }
 
 /* An end that Slurm has named stays while slurmctld is away. */
