@@ -1,5 +1,5 @@
 /* mpi_files [-n COUNT] OPERATION...: the time of small operations on files, in the working
- * directory. It must have the directory `old`, and for "rename-kept" the files old/kept-0 and so
+ * directory. It must have the directory `old`, and for "rename-kept" and "read-kept" the files old/kept-0 and so
  * on. */
 #include "bench.h"
 
@@ -122,6 +122,27 @@ static double rename_old_files(int count)
     return rename_files("old/kept", "old/moved", count);
 }
 
+static double open_files(const char *prefix, int count)
+{
+    const double begun = bench_now();
+    char name[NAME_BYTES];
+
+    for (int i = 0; i < count; i++) {
+        require(close(open(prefix != NULL ? name_of(name, prefix, i) : "/etc/passwd", O_RDONLY)) == 0, "open");
+    }
+    return bench_now() - begun;
+}
+
+static double read_old_files(int count)
+{
+    return open_files("old/kept", count);
+}
+
+static double read_system_file(int count)
+{
+    return open_files(NULL, count);
+}
+
 static double run_shell(int count)
 {
     const double begun = bench_now();
@@ -147,11 +168,19 @@ static const struct {
     const char *name;
     double (*run)(int count);
     int count;
-} operations[] = {
-    {"append", append, 50000},           {"blocks", write_blocks, 10000},     {"pipe", write_pipe, 50000},
-    {"null", write_null, 100000},        {"create-old", create_in_old, 2000}, {"create-new", create_in_new, 2000},
-    {"rename-old", rename_in_old, 2000}, {"rename-new", rename_in_new, 2000}, {"rename-kept", rename_old_files, 500},
-    {"system", run_shell, 50},           {"nothing", fail_at_once, 5000}};
+} operations[] = {{"append", append, 50000},
+                  {"blocks", write_blocks, 10000},
+                  {"pipe", write_pipe, 50000},
+                  {"null", write_null, 100000},
+                  {"create-old", create_in_old, 2000},
+                  {"create-new", create_in_new, 2000},
+                  {"rename-old", rename_in_old, 2000},
+                  {"rename-new", rename_in_new, 2000},
+                  {"rename-kept", rename_old_files, 500},
+                  {"system", run_shell, 50},
+                  {"nothing", fail_at_once, 5000},
+                  {"read-kept", read_old_files, 500},
+                  {"read-system", read_system_file, 5000}};
 
 int main(int argc, char **argv)
 {
