@@ -22,7 +22,7 @@ afresh() {
         echo "gates=$gates"
         cat <<'EOF'
 gate() { bash -c 'exec {never}<> <(:); until [ -e "$0" ]; do read -rt 0.05 -u $never; done; exit 0' "$gates/$1"; }
-step() { mpirun -n 1 bash -c "gates=$gates; $(declare -f); $*"; }
+step() { mpirun -n "${ranks:-1}" bash -c "gates=$gates; $(declare -f); $*"; }
 EOF
         cat
     } | write_job
@@ -281,6 +281,32 @@ EOF
     in_step 1 kill_program 0 && finish
     expect_code 66 "$what"
     expect_file results step script
+fi
+
+# The kills meet the parts at any moment of a handover. SEED repeats the choice of the victims.
+RANDOM=${SEED:=$$}
+if afresh "random kills, SEED=$SEED" <<'EOF'; then
+add() {
+    for i in {1..8}; do
+        echo $1.${OMPI_COMM_WORLD_RANK-0}.$i >>results && echo $i >$1.new.$$ && mv $1.new.$$ latest
+        sleep 0.2
+    done
+}
+ranks=2 step add a &
+step add b &
+add script
+wait
+EOF
+    start --interval 1 --restarts 100 --unless-done 0
+    for lines in 3 7 11 15 19 23; do
+        await "$lines results" has_lines "$work/results" . $lines
+        victim=$((RANDOM % 3))
+        if [ $victim = 0 ]; then victim=$(program_of 0); else victim=$(in_step $victim program_of 0); fi
+        [ -z "$victim" ] || kill -KILL "$victim" 2>/dev/null
+    done
+    expect_end
+    printf '%s\n' {a.0,a.1,b.0,script.0}.{1..8} | diff - <(sort "$work/results") || fail "$what: the results differ"
+    [ "$(cd "$work" && echo *)" = "latest results" ] || fail "$what: files are left"
 fi
 
 report
