@@ -59,6 +59,14 @@ kill_part() {
     await "part $1 again" has_step_events "$1" computing $((count + 1))
 }
 
+# `cairn snapshot` would save the steps too.
+save_script() {
+    local before
+    before=$(newest_snapshot)
+    : >"$dir/snapshot-requests/request-1"
+    await "a snapshot of the script" has_snapshot_above "$before"
+}
+
 stop_run() {
     kill -TERM "$pid"
     finish
@@ -144,7 +152,7 @@ step use
 EOF
     seq 9 >"$work/first" && give "$work/first"
     start
-    reach removed && take_snapshot && open_gates removed && expect_end
+    reach removed && save_script && open_gates removed && expect_end
     [ -e "$work/second.gz" ] || fail "$what: gzip has seen another link"
     expect_silence
 fi
@@ -246,11 +254,11 @@ wait
 cat <&3 >seen
 EOF
     start
-    reach one && reach watching && take_snapshot && open_gates watching one && reach watched
+    reach one && reach watching && save_script && open_gates watching one && reach watched
     kill_part 0
     ! in_step 1 has_snapshot_above 0 || fail "$what: the step had to take a snapshot"
     expect_silence
-    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null && open_gates two watched && expect_end
+    open_gates two watched && expect_end
     expect_file seen one two
 fi
 

@@ -10,6 +10,7 @@
  *   reread    nothing that a step has read is overwritten between its rollback and its next read
  *   floor     no part is kept from its newest snapshot
  *   peek      a part that undoes what the script has read has a note of that
+ *   guard     a part whose snapshot has a file open knows if another has changed it since
  *   liveness  all parts end */
 #include "../chance.h"
 #include "../seeds.h"
@@ -47,6 +48,7 @@ typedef struct done {
 typedef struct snapshot {
     uint64_t number;
     uint32_t next;
+    size_t history; /* calls before it */
 } snapshot;
 
 typedef struct part {
@@ -55,7 +57,9 @@ typedef struct part {
     uint32_t next;
     snapshot cut, newest, older; /* `cut` has the number 0 if none is under way */
     uint64_t numbers, floor;
-    uint64_t seen_until; /* 1 + the highest label of a JN_NOTE_SEEN */
+    uint64_t seen_until;    /* 1 + the highest label of a JN_NOTE_SEEN */
+    uint32_t open;          /* a file that it has open all along, or FILES */
+    uint64_t changed_until; /* as `seen_until`, of the notes about that */
     uint64_t expiry;
     bool must_reread[FILES];
     bool is_asked, has_ended, is_busy;
@@ -196,6 +200,7 @@ static int note(void *context, const jn_claim *of, jn_note kind, const char *pat
     part *p = &w.parts[of->part];
 
     (void)context, (void)path;
+    p->changed_until = kind <= JN_NOTE_CHANGED ? jn_max(p->changed_until, of->label + 1) : p->changed_until;
     p->seen_until = kind == JN_NOTE_SEEN ? jn_max(p->seen_until, of->label + 1) : p->seen_until;
     return 0;
 }
@@ -326,10 +331,32 @@ static void roll_back(part *p)
             undo_call(p, &w.history[i], to);
         }
     }
+    for (size_t i = p->newest.history; to > 0 && p->open < FILES && i < w.history_count; i++) {
+        const done *d = &w.history[i];
+
+        if (d->part != p->claimer.part && d->call.mode != JN_CLAIM_READ && concerns(d->call, p->open) &&
+            p->changed_until <= to) {
+            fail("guard", p->claimer.part, "takes another part's change for a foreign one");
+        }
+    }
     jn_claimer_begin(&p->claimer, to);
     p->next = p->newest.next;
     p->cut.number = 0;
     w.totals->rollbacks++;
+}
+
+/* The guard is taken after the claim. */
+static void cut(part *p)
+{
+    jn_claim_result result;
+
+    p->is_asked = false;
+    tell(p, "cuts", ++p->numbers, "");
+    jn_claimer_begin(&p->claimer, p->numbers);
+    if (p->open < FILES && jn_claim_path(&p->claimer, paths[p->open], JN_CLAIM_OPEN, w.now, &result) != 0) {
+        abort();
+    }
+    p->cut = (snapshot){p->numbers, p->next, w.history_count};
 }
 
 static void act(part *p)
@@ -352,10 +379,7 @@ static void act(part *p)
         }
         p->cut.number = 0;
     } else if (choice < (p->is_asked ? 10 : 2) && p->cut.number == 0) {
-        p->is_asked = false;
-        p->cut = (snapshot){++p->numbers, p->next};
-        tell(p, "cuts", p->numbers, "");
-        jn_claimer_begin(&p->claimer, p->numbers);
+        cut(p);
     } else if (p->next < CALLS) {
         make_call(p);
     } else if (choice == 39) {
@@ -392,6 +416,7 @@ static void make_part(uint32_t number)
 
     w.boards[number] = (jn_board){p, digest, list, add, remove_claim, standing, raise_floor, ask, note, breach};
     p->claimer = (jn_claimer){.board = &w.boards[number], .part = number};
+    p->open = (uint32_t)jn_min(chance_below(&w.chance, 2 * (uint64_t)FILES), FILES);
     for (size_t i = 0; i < CALLS; i++) {
         const jn_claim_mode mode = modes[chance_below(&w.chance, CAIRN_COUNT_OF(modes))];
 

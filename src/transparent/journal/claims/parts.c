@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define PAUSE_FACTOR       9    /* so that snapshots on request take a tenth of a part's time */
+#define PAUSE_FACTOR       9    /* so that snapshots on request take a tenth of a step's time */
 #define RETRY_SECONDS      0.5  /* after a request that has brought no snapshot */
 #define REPLY_SECONDS      60.0 /* a supervisor that is killed never replies */
 #define OWN_SECONDS        10.0 /* a part's own snapshot is mostly under way when it needs one */
@@ -174,7 +174,8 @@ static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, doubl
     }
     const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part->number, snapshot), false);
     const uint64_t commit = jn_time_of(snapshot_of(path, sharing, part->number, RUNDIR_COMMIT, snapshot), true);
-    const uint64_t pause = cut != 0 && commit > cut ? PAUSE_FACTOR * (commit - cut) : 0;
+    const uint64_t factor = part->number == JN_SCRIPT ? 1 : PAUSE_FACTOR; /* a script mostly waits */
+    const uint64_t pause = cut != 0 && commit > cut ? factor * (commit - cut) : 0;
     const uint64_t passed = jn_max(cairn_wall_ns(), commit) - commit;
 
     part->paused_for = snapshot;

@@ -171,7 +171,8 @@ static bool is_ahead(const attempt *a, const jn_claim *wish)
 {
     const uint64_t since = a->bid != NULL ? a->bid->wish.label : UINT64_MAX;
 
-    return wish->is_wish && wish->part != a->own.part && must_wait_for(wish->mode, a->own.mode) &&
+    return wish->is_wish && wish->part != a->own.part && !is_open(a->own.mode) &&
+           must_wait_for(wish->mode, a->own.mode) &&
            (wish->label < since || (wish->label == since && wish->part < a->own.part));
 }
 
