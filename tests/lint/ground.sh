@@ -52,6 +52,7 @@ memory src/transparent/image/agent/lend.c opens its own memory in a signal handl
 memory src/transparent/image/introduce.h opens its own memory in the agent and the loader, without the library
 memory src/transparent/journal/tracer/main.c reads one instruction of a thread that it traces
 variables src/command/cli/run/usage.c names them in its help
+variables src/command/cli/sbatch/usage.c names them in its man page
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn

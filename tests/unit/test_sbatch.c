@@ -168,6 +168,8 @@ static void slurm_is_understood(void)
     CU_ASSERT_TRUE(job.account[0] == '\0' && job.qos[0] == '\0' && slurm_job_is_active(&job));
     CU_ASSERT_STRING_EQUAL(job.nodes, "b[1-2]");
     CU_ASSERT_STRING_EQUAL(job.workdir, "/a b");
+    slurm_parse_job("JobState=COMPLETING StartTime=2024-05-17T09:30:00 PreemptTime=2024-05-17T09:00:00", &job);
+    CU_ASSERT_FALSE(job.is_interrupted);
     slurm_parse_job("JobState=COMPLETING Reason=TimeLimit", &job);
     CU_ASSERT_TRUE(job.is_interrupted);
     CU_ASSERT_TRUE(slurm_parse_submitted("3 hours are left\nSubmitted batch job 17 on cluster b\n", id, cluster));

@@ -90,6 +90,20 @@ signal_to_steps() {
     took "$what"
 }
 
+given_dir() {
+    begin_case "a DIR that is given"
+    printf '#!/bin/sh\n#CAIRN --dir run\nmpirun -n 1 echo "$1"; exit "$2"\n' >"$work/job.sh"
+    log=$work/log show=$log
+    local submit=(user cairn sbatch --quiet --wait --output=log --open-mode=append)
+    "${submit[@]}" job.sh first 0 || fail "$what: the first run"
+    "${submit[@]}" job.sh second 3
+    [ $? -eq 3 ] || fail "$what: a run after a finished one"
+    "${submit[@]}" job.sh third 0 2>&1 | grep -q 'holds an unfinished run' || fail "$what: it is not refused"
+    "${submit[@]}" --cairn-start-over job.sh fourth 0 || fail "$what: --cairn-start-over"
+    expect_log first second fourth
+    took "$what"
+}
+
 no_progress() {
     begin_case "a job that saves no work"
     # A process with a listening socket cannot be saved.
@@ -108,4 +122,5 @@ beside short_limit
 beside signal_to_steps
 beside like_sbatch
 beside requeued_script
+beside given_dir
 beside no_progress

@@ -401,8 +401,8 @@ int chain_wait(const char *dir, const char *id)
 {
     outcome o;
 
-    for (double pause = 1;; pause = fmin(pause * 1.2, POLL_SECONDS_MAX)) {
-        cairn_sleep(pause);
+    for (uint32_t polls = 0;; polls++) {
+        cairn_sleep(fmin(1 + (polls / 4.0), POLL_SECONDS_MAX));
         const bool is_over = read_outcome(dir, id, &o) && o.active.bytes == 0 && cairn_pack_ok(&o.active);
 
         free(o.active.data);

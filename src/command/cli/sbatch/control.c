@@ -18,7 +18,8 @@
 bool slurm_call(const char *const *argv, char **output)
 {
     /* The user's defaults for squeue would hide jobs, and it abbreviates the tasks of an array. */
-    const cairn_child command = {.argv = argv, .env = CAIRN_ARGV("SQUEUE_*", "SINFO_*", "SLURM_BITSTR_LEN=0")};
+    const cairn_child command = {.argv = argv,
+                                 .env = CAIRN_ARGV("SQUEUE_*", "SINFO_*", "SLURM_TIME_FORMAT", "SLURM_BITSTR_LEN=0")};
     char *text = NULL;
     int status = cairn_child_run(&command, true, TIMEOUT_SECONDS, &text, NULL);
 
@@ -92,6 +93,7 @@ bool slurm_is_id(const char *text)
 void slurm_parse_job(const char *text, slurm_job *job)
 {
     char word[SLURM_NAME_BYTES];
+    char started[SLURM_NAME_BYTES];
 
     (void)FIELD("JobState", job->state);
     (void)FIELD("Partition", job->partition);
@@ -104,10 +106,12 @@ void slurm_parse_job(const char *text, slurm_job *job)
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
     job->is_held = strcmp(FIELD("Priority", word), "0") == 0;
     /* While a job leaves its nodes, its state is COMPLETING whatever the cause. */
-    job->is_interrupted = strcmp(FIELD("Reason", word), "TimeLimit") == 0 || strcmp(word, "NodeDown") == 0 ||
-                          (FIELD("PreemptTime", word)[0] != '\0' && strcmp(word, "None") != 0) ||
-                          slurm_job_is(job, "TIMEOUT") || slurm_job_is(job, "PREEMPTED") ||
-                          slurm_job_is(job, "NODE_FAIL");
+    const bool is_preempted =
+        isdigit((unsigned char)FIELD("PreemptTime", word)[0]) && strcmp(word, FIELD("StartTime", started)) >= 0;
+
+    job->is_interrupted = is_preempted || strcmp(FIELD("Reason", word), "TimeLimit") == 0 ||
+                          strcmp(word, "NodeDown") == 0 || slurm_job_is(job, "TIMEOUT") ||
+                          slurm_job_is(job, "PREEMPTED") || slurm_job_is(job, "NODE_FAIL");
 }
 
 bool slurm_read_job(const char *id, slurm_job *job)

@@ -14,7 +14,7 @@ uint64_t fields_number(const cairn_strings *fields, const char *name);
 const char *fields_next(const cairn_strings *fields, const char *name, size_t *at);
 #define FIELDS_EACH(value, fields, name)                                                                               \
     for (size_t at_ = 0; at_ == 0; at_ = 1)                                                                            \
-        for (const char *value; ((value) = fields_next(fields, name, &at_)) != NULL;)
+        for (const char *(value); ((value) = fields_next(fields, name, &at_)) != NULL;)
 
 /* Replaces all values of a name. */
 void fields_set(cairn_strings *fields, const char *name, const char *format, ...) CAIRN_PRINTF(3, 4);

@@ -44,8 +44,9 @@ static cairn_status store_submission(job *j, cairn_error *error)
     char path[CAIRN_PATH_BYTES];
 
     if (status == CAIRN_OK && is_new_run) {
-        /* A later start must not take the end of an earlier run for that of this one. */
-        if (contents_is_finished(j->dir) && cairn_rundir_path(path, j->dir, RUNDIR_RECORD, NULL) == CAIRN_OK) {
+        /* A later start must not take an earlier run for this one. */
+        if (cairn_rundir_has(j->dir, RUNDIR_RECORD) &&
+            cairn_rundir_path(path, j->dir, RUNDIR_RECORD, NULL) == CAIRN_OK) {
             contents_remove_bulk(j->dir);
             (void)(cairn_rundir_has(j->dir, RUNDIR_SNAPSHOTS) || unlink(path));
         }
@@ -103,7 +104,8 @@ static void add_ids(job *j)
 {
     const char *const own = getenv("SLURM_JOB_ID");
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");
-    const bool has_two = array != NULL && (strcmp(own, array) != 0 || fields_get(&j->submission, "continues") != NULL);
+    const bool has_two =
+        own != NULL && array != NULL && (strcmp(own, array) != 0 || fields_get(&j->submission, "continues") != NULL);
 
     for (const char *const *id = CAIRN_ARGV(j->start.id, has_two ? own : NULL); *id != NULL; id++) {
         cairn_strings_add(&j->state, "link=%s", *id);
