@@ -81,7 +81,7 @@ short_limit() {
 signal_to_steps() {
     begin_case "the user's signal for the steps"
     printf '%s\n' '#!/bin/bash' '#SBATCH -N1 --time=1 --signal=USR1@60' \
-        "mpirun -n 1 sh -c 'trap \"echo signalled; exit\" USR1; while :; do sleep 0.5; done'" 'echo after' \
+        "mpirun -n 1 bash -c 'trap \"echo signalled; exit 0\" USR1; sleep 1000 & wait'" 'echo after' \
         'cairn sbatch -Q -o follower --wrap "echo submitted by the script"' >"$work/job.sh"
     submit_script job.sh
     expect_end COMPLETED
