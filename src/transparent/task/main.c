@@ -139,6 +139,8 @@ static int report(char *const *words)
                 words[WORD_RANK]);
         return CAIRN_EXIT_USAGE;
     }
+    (void)signal(SIGUSR1, SIG_IGN); /* sbatch --signal reaches all steps */
+    (void)signal(SIGUSR2, SIG_IGN);
     describe(&task, words);
     (void)cairn_rundir_child(path, words[WORD_DIRECTORY], RUNDIR_TASK_REPORT, rank, NULL);
     const bool is_written = write_report(path, &task);

@@ -123,7 +123,13 @@ transparent() {
     done
 }
 
-parts=(heat_killed stopped own_failures survived in_place over_the_layer transparent)
+steps() {
+    echo "- a job script's mpirun"
+    limit=300 run bash "$top/tests/mpi/script/script_mpirun.sh"
+    [ "$code" -eq 0 ] || [ "$code" -eq 77 ] || show=$out fail "a job script's mpirun"
+}
+
+parts=(heat_killed stopped own_failures survived in_place over_the_layer transparent steps)
 
 run_parts() {
     local part began

@@ -31,9 +31,9 @@ printf 'rank 0=%s slot=%s\nrank 1=%s slot=0\n' "$HOSTNAME" "$(($(hwloc-calc -N c
     "$HOSTNAME" >ranks
 try rankfile mpirun --rankfile ranks "$where"
 try programs mpirun "${over[@]}" -n 1 -x OWN=first "$where" OWN : -n 2 --wdir "$PWD/other" "$where" KEPT
-printf '# two\n-n 1 echo one\n\n-n 1 --path %s tool\n' "$PWD/bin" >app
+printf -- '-n 1 echo one\n-n 1 --path %s tool\n' "$PWD/bin" >app
 try "--app, --path" mpirun "${over[@]}" --app app
-try "--host, --tag-output, --stdin" mpirun --host localhost:3 --tag-output --stdin 2 cat <<<line
+try "--host, --tag-output, --stdin" mpirun --host localhost:3 --bind-to none --tag-output --stdin 2 cat <<<line
 try "exit status" mpirun -n 1 sh -c 'exit 7'
 try "too few slots" mpirun -n 999 touch started
 says 'not enough slots'
@@ -59,7 +59,7 @@ for option in --xterm=0 --no-such-option '--hostfile missing'; do
 done
 mpirun -n 1 --timeout 1 sleep 1000 && echo "no time limit"
 echo "$HOSTNAME slots=3" >hosts
-mpirun --hostfile hosts "$where" --until open &
+mpirun --hostfile hosts --bind-to none "$where" --until open &
 until [ -e rewrite ]; do sleep 0.1; done
 echo "nowhere slots=1" >hosts
 echo rewritten

@@ -88,6 +88,12 @@ static void set_environment(cairn_translation *t)
     for (size_t i = 0; i < all.count; i++) {
         put(all.items[i]);
     }
+    /* The survey holds the step's memory, which overlapping steps share only since Slurm 22.05. */
+    if (t->call.dialect->is_slurm) {
+        (void)unsetenv("SLURM_MEM_PER_CPU");
+        (void)unsetenv("SLURM_MEM_PER_GPU");
+        put("SLURM_MEM_PER_NODE=0");
+    }
     t->texts.has_failed |= all.has_failed;
     cairn_strings_free(&all);
 }

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
 
@@ -102,15 +103,20 @@ static cairn_status add_file(const cairn_translation *t, const cairn_call_option
 {
     const char *const given = option->values[0];
     const char *const start = option->row->role == OPTION_MAP ? cairn_map_file(given) : given;
+    const uint64_t number = (uint64_t)(option - t->call.options);
     char path[CAIRN_PATH_BYTES];
     cairn_pack text = {0};
     cairn_pack value = {0};
 
-    (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, (uint64_t)(option - t->call.options), NULL);
+    (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, number, NULL);
     cairn_present_rename(&t->present, option->file, &text);
     const cairn_status status = cairn_pack_ok(&text) ? cairn_replace_file(path, text.data, text.bytes, error)
                                                      : cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", given);
 
+    if (!t->call.dialect->is_slurm && t->files >= 0) { /* Open MPI 5 takes no rankfile with "-" in its path */
+        (void)cairn_rundir_child(path, cairn_proc_path(path, getpid(), "fd/%d", t->files), RUNDIR_TASK_HOSTS, number,
+                                 NULL);
+    }
     cairn_pack_printf(&value, "%.*s%s%s", (int)(start - given), given, path,
                       start != given ? start + strcspn(start, ":") : "");
     add_packed(t, name, &value, command);

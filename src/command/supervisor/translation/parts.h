@@ -24,6 +24,7 @@ struct cairn_translation {
     const char *step;
     char dir[CAIRN_PATH_BYTES];  /* the script's */
     char tool[CAIRN_PATH_BYTES]; /* cairn-task */
+    int files;                   /* RUNDIR_TASKS, or -1 */
     cairn_call call;
     cairn_present present;
     uint32_t *counts; /* of each program's ranks, if they are known before the survey */

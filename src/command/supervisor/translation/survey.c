@@ -199,7 +199,9 @@ static cairn_survey_outcome read_reports(cairn_launcher_survey *survey)
 
 bool cairn_survey_was_cut(const cairn_launcher_survey *survey)
 {
-    return survey->status == SIGNAL_STATUS + SIGKILL || survey->status == SIGNAL_STATUS + SIGTERM ||
+    const int signal = survey->status - SIGNAL_STATUS; /* mpirun has other statuses in that range */
+
+    return signal == SIGKILL || signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2 ||
            survey->status == CAIRN_EXIT_CANNOT_WRITE;
 }
 

@@ -5,9 +5,11 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <math.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -280,6 +282,7 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
     if (mkdir(cairn_path_parent(path, table), 0700) != 0 && errno != EEXIST) { /* environments are private */
         return cairn_fail_errno(error, errno, path, "cannot be created");
     }
+    t->files = open(path, O_PATH | O_CLOEXEC);
     cairn_status status = read_stored(t, table, error);
 
     /* The script may have removed the directory of a step that has begun. */
@@ -354,6 +357,7 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     if (t == NULL) {
         return CAIRN_EXIT_CANNOT_WRITE;
     }
+    t->files = -1;
     t->request = request;
     t->step = options->dir;
     (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
@@ -393,6 +397,7 @@ void cairn_translation_free(cairn_translation *translation)
     for (uint32_t i = 0; i < t->stored_count; i++) {
         cairn_strings_free(&t->stored[i]);
     }
+    cairn_close(&t->files);
     free(t->stored);
     free(t->counts);
     free(t->layout.host_of);

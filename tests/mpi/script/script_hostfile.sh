@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Steps on the hosts of a hostfile: their mapping, a recovery in place, and a host that is lost.
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+use_named_hosts
+export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
+as_user=(env -C "$work" "TEST_OWNER=$room" "where=$tools/plain_whereabouts") # only root can make hosts
+
+write_job <<'JOB'
+printf 'stone slots=2\nmoss slots=2\n' >hosts
+mpirun --hostfile hosts --map-by node -n 3 "$where" --until open | sort || exit
+mpirun --host stone,moss "$where" | sort
+JOB
+touch "$work/open"
+run "${as_user[@]}" "$job"
+grep '^rank . of 3' "$out" >"$room/plain"
+expect_text "$room/plain" '^rank 1 of 3 .* on moss ' "the script without Cairn"
+
+echo "- a new process takes the place of a rank"
+fresh
+begin_transparent --spares 0 --interval 2 -- "$job"
+await_step 1
+await "a snapshot" has_committed "$(step_dir 1)"
+in_step 1 kill_program 2 plain_whereabou
+show=$(step_dir 1)/log/mpirun.log
+await_text "$(step_dir 1)/log/mpirun.log" 'recovered in place'
+touch "$work/open"
+finish
+expect_code 0 "a recovery in place"
+grep '^rank . of 3' "$out" | grep -v '^rank 2' | diff - <(grep -v '^rank 2' "$room/plain") || fail "another placement"
+has_lines "$out" '^rank 2 of 3' 1 || fail "rank 2 is missing"
+
+echo "- a host is lost"
+fresh
+begin_transparent -- "$job"
+await_step 1
+companion=$(in_step 1 companion_of 1)
+must_kill "$(ps -o ppid= -p "$companion" | tr -d ' ')" "$companion"
+await_text "$(step_dir 1)/log/mpirun.log" 'placement relaxed: 1 rank of lost hosts'
+touch "$work/open"
+finish
+expect_code 0 "a lost host"
+[ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] || show=$out fail "not all ranks are on the host that is left"
+expect_none_left "steps on several hosts"
+report
