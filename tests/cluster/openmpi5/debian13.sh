@@ -137,7 +137,7 @@ inside() {
     echo "- ./dev build"
     # What is run here.
     if ! timeout -k 5 1200 ./dev build cairn_command cairnmpi job_{bank,coord,heat,scan,stations} units transparent \
-        plain_{calls,files,windows} preload_{placement,trip} >$log 2>&1; then
+        plain_{calls,files,whereabouts,windows} preload_{placement,trip} >$log 2>&1; then
         tail -n 40 $log
         command -v mpicc ninja h5dump >/dev/null || skip "the packages could not be installed, see above"
         echo "FAILED: Cairn cannot be built"

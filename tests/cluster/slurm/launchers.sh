@@ -102,6 +102,41 @@ has_queued() {
     compgen -G "$1/tasks/survey-*"
 }
 
+# When Slurm requeues the job, it refuses the step that waits for a core. That is not the step's result.
+requeued_while_queued() {
+    local what="a job is requeued while a step waits"
+    script_in requeued <<'JOB'
+srun -n1 ./where --until open &
+until [ -e queue ]; do sleep 0.1; done
+srun -n1 echo "it has run"
+echo "status $?"
+wait
+JOB
+    launch '--nodes=1 --ntasks=1' "exec $checkpointed -- ./job.sh"
+    await 60 "$what" says waiting
+    touch "$work/queue"
+    await 60 "$what" has_queued "$dir/steps/000002"
+    on head scontrol requeue "$id"
+    await 120 "$what" is_restarted 1
+    touch "$work/open"
+    completes "$what"
+    has_said 1 '^it has run$' "$what"
+    has_said 1 '^status 0$' "$what"
+}
+
+# A refusal that does not repeat is no result either.
+refused_once() {
+    local what="srun fails once"
+    script_in once <<'JOB'
+srun -n1 --task-prolog="$PWD/prolog" echo "it has run"
+JOB
+    printf '#!/bin/sh\n! mkdir %s 2>/dev/null\n' "$work/failed" >"$work/prolog" && chmod a+rx "$work/prolog"
+    launch '--nodes=1 --ntasks=1' "$checkpointed -- ./job.sh"
+    completes "$what"
+    has_said 1 '^it has run$' "$what"
+    [ -d "$work/failed" ] || fail "$what: it has not failed"
+}
+
 kill_daemon() {
     # shellcheck disable=SC2016 # for the shell on the host
     on "$1" bash -c 'kill -KILL "$(ps -o ppid= -p "$1")" "$1"' kill "$(dir=$dir/steps/000001 process_of "$1")"
@@ -134,6 +169,8 @@ JOB
 
 beside as_without_cairn
 beside on_other_hosts
+beside requeued_while_queued
+beside refused_once
 beside without_a_host kill_daemon main ""
 together # no other job may lose the node
 beside without_a_host put_down rough "--spares 1"

@@ -273,6 +273,19 @@ double cairn_allocation_seconds_left(void)
     return end > 0 ? end - cairn_clock_seconds(CLOCK_REALTIME) : HUGE_VAL;
 }
 
+bool cairn_slurm_job_runs(void)
+{
+    char job[JOB_NAME_BYTES];
+    char *const output =
+        name_job(job) ? query(CAIRN_ARGV("squeue", "--noheader", "--jobs", job, "--Format=State,RestartCnt")) : NULL;
+    const char *at = output;
+    const bool runs = cairn_take_text(&at, "RUNNING") &&
+                      cairn_leading_u64(at, UINT64_MAX) == cairn_leading_u64(getenv("SLURM_RESTART_COUNT"), 0);
+
+    free(output);
+    return runs;
+}
+
 void cairn_slurm_set_comment(const char *text)
 {
     static const char script[] = "old=$(timeout $1 squeue --noheader --jobs=\"$2\" --format=%k) || exit; "

@@ -30,6 +30,8 @@ bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts 
  * HUGE_VAL: there is no limit, or it is unknown. */
 double cairn_allocation_seconds_left(void);
 
+/* Whether Slurm responds, and says that this start of the job is running. */
+bool cairn_slurm_job_runs(void);
 /* Whether Slurm has requeued this job at least once. */
 bool cairn_slurm_was_requeued(void);
 /* Sets the job's comment, which squeue shows, unless the user has set one. Does not wait for Slurm:

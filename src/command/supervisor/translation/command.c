@@ -228,14 +228,12 @@ static void add_reporter(const cairn_translation *t, uint32_t program, cairn_com
 {
     const cairn_dialect *const dialect = t->call.dialect;
     const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
-    const char *const path = cairn_value_in(&t->request->environment, "PATH");
 
     cairn_command_add(command, CAIRN_ARGV(t->tool, "report", t->survey.directory, dialect->rank_variable,
                                           dialect->size_variable, dialect->is_slurm ? "1" : "0"));
     cairn_strings_add(&command->arguments, "%u", program);
     cairn_command_add(command, CAIRN_ARGV(t->call.programs[program].items[0]));
-    /* srun searches its own PATH, which --export may keep from the tasks. */
-    cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : dialect->is_slurm && path != NULL ? path : "/"));
+    cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : "/"));
 }
 
 static void add_itself(const cairn_translation *t, uint32_t program, cairn_command *command)

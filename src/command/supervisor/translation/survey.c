@@ -35,6 +35,7 @@ static const char *const disturbances[] = {
     "Node failure",
     "already completing",
     "has expired",
+    "Duplicate job id",
     "CANCELLED AT",
     "Job step aborted",
     "daemon has unexpectedly failed",

@@ -144,7 +144,7 @@ static cairn_status add_program(cairn_translation *t, uint32_t rank, cairn_error
     const cairn_call *const call = &t->call;
     const uint32_t program = program_of(t, rank);
     const cairn_strings *const words = &call->programs[program];
-    const char *search = cairn_call_value(call, OPTION_PATH, program);
+    const char *const search = cairn_call_value(call, OPTION_PATH, program);
     cairn_step_task *const task = &t->survey.tasks[rank];
     cairn_strings configured = {0};
 
@@ -160,7 +160,6 @@ static cairn_status add_program(cairn_translation *t, uint32_t rank, cairn_error
     for (size_t i = call->configuration != NULL; i < words->count; i++) {
         cairn_task_add(task, TASK_ARGUMENT, "%s", words->items[i]);
     }
-    search = call->dialect->is_slurm ? cairn_value_in(&t->request->environment, "PATH") : search;
     if (search != NULL) {
         cairn_task_add(task, TASK_SEARCH, "%s", search);
     }

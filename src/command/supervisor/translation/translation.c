@@ -180,16 +180,42 @@ static cairn_survey_outcome survey_to_fit(cairn_translation *t)
     return outcome;
 }
 
-/* A failure of the cluster is no result of the step. Without an allocation, a host that cannot be
- * reached is the request's own fault. */
-static cairn_survey_outcome survey_until_done(cairn_translation *t, uint32_t restarts)
+/* mpirun starts nothing if a program is missing, and has its own words and status for that. A task
+ * of srun finds it out by itself. Only a container has its programs. */
+static cairn_survey_outcome survey_programs(cairn_translation *t, const cairn_run_options *options)
 {
-    const bool has_hosts = t->present.whole.nodes.count > 0;
+    const cairn_survey_outcome outcome = survey_to_fit(t);
+    const bool checks =
+        outcome == SURVEY_DONE && !t->call.dialect->is_slurm && t->stored_count == 0 && options->container == NULL;
+
+    for (uint32_t i = 0; checks && i < t->survey.count; i++) {
+        const cairn_step_task *const task = &t->survey.tasks[i];
+
+        if (cairn_task_get(task, TASK_FOUND) == NULL) {
+            const uint32_t program = (uint32_t)cairn_leading_u64(cairn_task_get(task, TASK_PROGRAM), 0);
+            const cairn_survey_outcome own = survey(t, t->is_relaxed, program);
+
+            return own == SURVEY_DONE ? SURVEY_DISTURBED : own;
+        }
+    }
+    return outcome;
+}
+
+/* A failure of the cluster must not become the step's result, which would be final. So a refusal in
+ * Slurm counts only if it comes twice, each time in a job that is still running. Without an
+ * allocation, a host that cannot be reached is the request's own fault. */
+static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_run_options *options)
+{
+    const bool in_job = getenv("SLURM_JOB_ID") != NULL;
+    const bool has_hosts = in_job || t->present.whole.nodes.count > 0;
+    bool was_refused = false;
     double backoff = 0;
 
     (void)cairn_present_find_lost(&t->present, t->dir, true);
-    for (uint32_t attempt = 0;; attempt++) {
-        const cairn_survey_outcome outcome = survey_to_fit(t);
+    for (uint32_t failures = 0;;) {
+        const cairn_survey_outcome outcome = survey_programs(t, options);
+        const bool is_refused =
+            outcome == SURVEY_REFUSED || (!has_hosts && t->survey.status > 0 && !cairn_survey_was_cut(&t->survey));
 
         if (outcome == SURVEY_DONE || outcome == SURVEY_STOPPED) {
             return outcome;
@@ -197,29 +223,22 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, uint32_t res
         if (cairn_present_find_lost(&t->present, t->dir, true)) {
             continue;
         }
-        if (outcome == SURVEY_REFUSED || (!has_hosts && t->survey.status > 0 && !cairn_survey_was_cut(&t->survey))) {
-            return SURVEY_REFUSED;
+        if (is_refused && (!in_job || cairn_slurm_job_runs())) {
+            if (was_refused || !in_job) {
+                return cairn_survey_stop_status(t->step) != 0 ? SURVEY_STOPPED : SURVEY_REFUSED;
+            }
+            was_refused = true;
+            continue;
         }
+        was_refused = false;
         backoff = fmin(fmax(2 * backoff, 1), BACKOFF_SECONDS_MAX);
-        if (attempt >= restarts || !cairn_survey_pause(t->step, backoff)) {
-            return attempt >= restarts ? SURVEY_DISTURBED : SURVEY_STOPPED;
+        if (failures++ >= options->restarts || !cairn_survey_pause(t->step, backoff)) {
+            return cairn_survey_stop_status(t->step) != 0 ? SURVEY_STOPPED : SURVEY_DISTURBED;
         }
     }
 }
 
 /* ---------------------------------------------------------------- the programs */
-
-/* mpirun starts nothing if a program is missing, and has its own words and status for that. A task
- * of srun finds it out by itself. */
-static uint32_t find_missing(const cairn_translation *t)
-{
-    for (uint32_t i = 0; !t->call.dialect->is_slurm && i < t->survey.count; i++) {
-        if (cairn_task_get(&t->survey.tasks[i], TASK_FOUND) == NULL) {
-            return (uint32_t)cairn_leading_u64(cairn_task_get(&t->survey.tasks[i], TASK_PROGRAM), 0);
-        }
-    }
-    return TRANSLATION_NO_PROGRAM;
-}
 
 /* The supervisor knows of one program only, so its checks are made here. Their warnings
  * are for the user. */
@@ -329,13 +348,7 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
 {
     const bool is_new = t->stored_count == 0;
     const bool checks = is_new && options->container == NULL; /* only the container has the programs */
-    const uint32_t missing = checks ? find_missing(t) : TRANSLATION_NO_PROGRAM;
     cairn_error error;
-
-    if (missing != TRANSLATION_NO_PROGRAM) {
-        return survey(t, t->is_relaxed, missing) == SURVEY_STOPPED ? cairn_survey_stop_status(t->step)
-                                                                   : pass_on_result(t);
-    }
     cairn_status status = translation_complete(t, &error);
 
     status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
@@ -371,7 +384,7 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     if (check_allocation(t, &error) != CAIRN_OK) {
         return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
     }
-    switch (survey_until_done(t, options->restarts)) {
+    switch (survey_until_done(t, options)) {
     case SURVEY_DONE:
         return carry_surveyed(t, options, table);
     case SURVEY_REFUSED:
