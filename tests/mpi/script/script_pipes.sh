@@ -10,8 +10,9 @@ write_job <<'EOF'
 seq 300000 >numbers
 mpirun -n 1 sh -c 'cat; echo errors >&2; sh -c "$gated" a >&2' <numbers 2>errors | mpirun -n 1 cksum >sum &
 yes | mpirun -n 1 sh -c "head -n 1; $gated" yes &
-{ echo early; until [ -e "$open" ]; do sleep 0.2; done; echo late; } | mpirun -n 1 cat &
+{ echo early; until [ -e "$open" ]; do sleep 0.2; done; echo late; } | mpirun -n 1 cat >slow &
 wait
+cat slow
 cksum <numbers | cmp - sum
 
 mpirun -n 1 sh -c 'cat; echo 2 >&2; echo 3' >merged 2>&1 <<<1
@@ -23,7 +24,8 @@ mpirun -n 1 yes endless <>never 2>/dev/null | head -n 1
 echo "head ${PIPESTATUS[0]}"
 EOF
 begin_transparent --script --interval off -- "$job"
-await_text "$out" '^(yes begins|early)$' 2
+await_text "$out" "yes begins"
+await_text "$work/slow" early
 await_text "$work/errors" "a begins"
 kill_script
 stop_and_resume

@@ -6,6 +6,7 @@
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/command.h"
+#include "command/supervisor/steps/signals.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
 #include "foundation/os/file.h"
@@ -122,7 +123,9 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
         status = !has_begun || open_streams(options->dir, request, &error) == CAIRN_OK ? cairn_supervise(options)
                                                                                        : fail(options, &error);
     } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP) {
-        status = has_begun ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status);
+        const bool is_killed = cairn_step_pass_signals(options->dir, 0) != 0; /* by the script */
+
+        status = has_begun && !is_killed ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status);
     }
     cairn_translation_free(translation);
     return status;
