@@ -5,7 +5,6 @@
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/agent/shield.h"
 #include "transparent/image/agent/system_v.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/vdso.h"

@@ -2,7 +2,6 @@
  * signal is ignored from just before, until the new program's agent is ready, or for good if it has
  * none. */
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/agent/shield.h"
 #include "transparent/image/introduce.h"
 
 #include <alloca.h>

@@ -279,6 +279,14 @@ char *const *cairn_preload_add(const char *path, char *const *environment, void 
 /* plain.c: whether the program cannot call MPI. False if that is not known, or the path is NULL. */
 bool cairn_is_plain_program(const char *path);
 
+/* shield.c: the signal mask with which to execute a program instead of `mask`. With `searches`, a
+ * name without a slash is looked up in PATH. The new program's agent lowers the shield. */
+uint64_t cairn_shield_mask(uint64_t mask, const char *path, bool searches);
+void cairn_shield_lower(void);
+/* A child has died of this signal. If that should have been filtered, or has come from outside a
+ * job script, this does not return: the owner ends the tree, and the parent must not act first. */
+void cairn_shield_note_death(int32_t real_id, int signal);
+
 /* exec.c: makes execve or execveat, and returns -1 with errno set. */
 int cairn_exec(long number, const long arguments[6]);
 

@@ -2,7 +2,6 @@
  * it, and a program may be in them for its whole run: a driver in system, a dump through gzip in
  * popen. */
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/agent/shield.h"
 
 #include <fcntl.h>
 #include <pthread.h>

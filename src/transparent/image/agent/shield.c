@@ -1,5 +1,5 @@
-#include "transparent/image/agent/shield.h"
-
+/* The signal filter is a handler, which a new program lacks until its agent has started. So the
+ * filtered signals are blocked from just before an exec until then. */
 #include "transparent/image/agent/parts.h"
 
 #include <elf.h>

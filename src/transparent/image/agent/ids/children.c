@@ -2,7 +2,6 @@
  * tells the owner of a child that was killed, which a wrapper script would turn into an exit
  * status. */
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/agent/shield.h"
 
 #include <pthread.h>
 #include <spawn.h>
