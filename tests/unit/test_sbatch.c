@@ -30,7 +30,7 @@ static void expect_words(const char *const *words, size_t script, const char *pa
     CU_ASSERT_EQUAL(request_read_words(&request, words), script);
     expect_list(&request.passed, passed);
     expect_list(&request.seen, seen);
-    request_free(&request);
+    request_discard(&request);
 }
 
 static void options_end_at_the_script(void)
@@ -62,7 +62,7 @@ static void directives_keep_their_meaning(void)
     CU_ASSERT_FALSE(request.is_heterogeneous);
     request_read_script(&request, "#!/bin/sh\n#SBATCH hetjob\n");
     CU_ASSERT_TRUE(request.is_heterogeneous);
-    request_free(&request);
+    request_discard(&request);
 }
 
 static void variables_are_options(void)
@@ -73,7 +73,7 @@ static void variables_are_options(void)
                                                   "SLURM_JWT=secret", "SLURM_HINT=x", NULL});
     expect_list(&request.seen, "array=1-3|no-kill=1|");
     expect_list(&request.passed, "SBATCH_NO_KILL=1|SBATCH_HOLD=1|SLURM_HINT=x|");
-    request_free(&request);
+    request_discard(&request);
 }
 
 static void scripts_and_signals_are_checked(void)

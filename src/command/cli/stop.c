@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
 #include "command/cli/remote.h"
+#include "command/cli/sbatch/chain.h"
 #include "command/client/run_status.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
@@ -202,7 +203,8 @@ int cairn_cli_stop(int argc, char **argv)
     const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
     if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK) &&
         !cairn_cli_is_queued(dir, NULL)) {
-        fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
+        fprintf(stderr, "cairn: stop: %s: %s\n", dir,
+                chain_is_array(dir) ? "this is an array: name one task, as in 123_4" : "not the directory of a run");
         return CAIRN_EXIT_FAILURE;
     }
     return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout, settings.strict);

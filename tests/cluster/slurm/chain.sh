@@ -104,6 +104,8 @@ chained_array() {
     done
     # The job that stands for the array has woken up, and has been replaced.
     await 60 "$what" is_gate_replaced "$array"
+    [ "$(user cairn status "$array" | grep -c running)" -eq 2 ] || fail "$what: the status of all tasks"
+    user cairn stop "$array" 2>&1 | grep -q 'name one task' || fail "$what: stop takes the whole array"
     open_gate
     saw_end ok 2
     for task in 1 2; do

@@ -21,6 +21,11 @@ like_sbatch() {
     id=$(sed 's/.* //' "$work/.said")
     [ "$(du -sk "$work/.cairn/$id" | cut -f 1)" -lt 200 ] || fail "$what: DIR stays large: $(ls "$work/.cairn/$id")"
     as_cluster_user / cairn status "$id" | grep -q finished || fail "$what: status by the job's id"
+    # The id alone leads to DIR, without Slurm's record of the job.
+    as_cluster_user / env SLURM_CLUSTER_NAME=cairns PATH=/nonexistent "$user_cairn" list "$id" &>/dev/null ||
+        fail "$what: a job that Slurm does not know"
+    mkdir -p "$work.shadow/$id"
+    as_cluster_user "$work.shadow" cairn status "$id" 2>&1 | grep -q finished && fail "$what: a directory does not win"
 
     printf '#!/usr/bin/env python3\nimport os\nprint(os.environ["SLURM_JOB_NAME"])\n' |
         user env SBATCH_WAIT=1 SBATCH_OPEN_MODE=append cairn sbatch -Qo log >"$work/.said"

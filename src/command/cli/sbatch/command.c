@@ -454,9 +454,9 @@ int cairn_cli_sbatch(int argc, char **argv)
     for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
         status = steps[i](&c);
     }
-    request_free(&c.line);
-    request_free(&c.variables);
-    request_free(&c.directives);
+    request_discard(&c.line);
+    request_discard(&c.variables);
+    request_discard(&c.directives);
     cairn_strings_free(&c.seen);
     cairn_strings_free(&c.submission);
     cairn_strings_free(&c.words);

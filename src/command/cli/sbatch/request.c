@@ -277,7 +277,7 @@ void request_read_environment(batch_request *request, char *const *variables)
     }
 }
 
-void request_free(batch_request *request)
+void request_discard(batch_request *request)
 {
     cairn_strings_free(&request->seen);
     cairn_strings_free(&request->passed);

@@ -20,7 +20,7 @@ size_t request_read_words(batch_request *request, const char *const *words);
 void request_read_script(batch_request *request, const char *script);
 /* Reads a list of "NAME=VALUE". `passed` gets the variables of Slurm. */
 void request_read_environment(batch_request *request, char *const *variables);
-void request_free(batch_request *request);
+void request_discard(batch_request *request);
 
 /* Returns why sbatch would refuse a script, or NULL. */
 const char *request_check_script(const char *script, size_t bytes);
