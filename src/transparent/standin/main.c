@@ -22,6 +22,7 @@
 
 typedef struct standin {
     uint64_t number; /* of the step */
+    broadcast broadcast;
     input input;
     output outputs[2];
     bool has_result, has_lost_reader;
@@ -125,7 +126,7 @@ static void create_step(standin *self)
 }
 
 /* The request may be there from before a rollback, and the step may even have ended. */
-static void publish(standin *self, const cairn_step_request *request)
+static void publish(standin *self, cairn_step_request *request)
 {
     char path[CAIRN_PATH_BYTES];
     section s;
@@ -141,6 +142,9 @@ static void publish(standin *self, const cairn_step_request *request)
         cairn_close(&fd);
     }
     input_begin(&self->input, &s);
+    if (is_new && s.error.status == CAIRN_OK) {
+        broadcast_prepare(&self->broadcast, &s, request);
+    }
     if (is_new && s.error.status == CAIRN_OK) {
         (void)cairn_step_request_write(s.step, request, &s.error);
     }
@@ -211,6 +215,7 @@ static int await_step(standin *self)
         review(self);
         const bool has_moved = move_bytes(self);
         if (is_finished(self)) {
+            broadcast_end(&self->broadcast, self->number);
             return self->status;
         }
         if (!self->has_result) {
@@ -248,7 +253,8 @@ int main(int argc, char **argv)
     self.outputs[0].entry = RUNDIR_STEP_OUTPUT;
     self.outputs[1].fd = STDERR_FILENO;
     self.outputs[1].entry = RUNDIR_STEP_ERRORS;
-    if (request_describe(&request, argv, &error) != CAIRN_OK) {
+    if (request_describe(&request, argv, &error) != CAIRN_OK ||
+        broadcast_begin(&self.broadcast, &request, argc, argv, &error) != CAIRN_OK) {
         (void)fprintf(stderr, "cairn: %s: %s\n", program_invocation_short_name, error.text);
         cairn_step_request_free(&request);
         return CAIRN_EXIT_FAILURE;

@@ -4,7 +4,7 @@
  *
  *     main.c     the start, the wait and signals      request.c  describes the call
  *     dir.c      sections; snapshots of the script    output.c   standard output and error
- *     input.c    standard input
+ *     input.c    standard input                       broadcast.c  sbcast
  *
  * It is saved and rolled back with the script, and the files of the step are not. So whatever it
  * does to them can be repeated, and its positions in them are in its memory. */
@@ -48,6 +48,22 @@ double pause_after(double since);
 
 /* Free the request after a failure too. */
 cairn_status request_describe(cairn_step_request *request, char **argv, cairn_error *error);
+
+/* ---------------------------------------------------------------- broadcast.c */
+
+typedef struct broadcast {
+    bool is_on; /* the launcher is sbcast; otherwise these functions do nothing */
+    bool replaces, keeps_times;
+    int source;
+    char destination[CAIRN_PATH_BYTES];
+} broadcast;
+
+cairn_status broadcast_begin(broadcast *b, const cairn_step_request *request, int argc, char **argv,
+                             cairn_error *error);
+/* Before the request is written: turns it into one of srun. */
+void broadcast_prepare(const broadcast *b, section *s, cairn_step_request *request);
+/* The step has a result. */
+void broadcast_end(const broadcast *b, uint64_t number);
 
 /* ---------------------------------------------------------------- output.c */
 

@@ -37,6 +37,7 @@ static const struct launcher {
     {"mpiexec", "libpmix", LAUNCHER},
     {"srun", NULL, LAUNCHER},
     {"srun", "libslurm", LAUNCHER},
+    {"sbcast", NULL, COMMAND}, /* standin/broadcast.c */
     {"sbatch", NULL, COMMAND},
     {"scancel", NULL, COMMAND},
     {"scontrol", NULL, SCONTROL},
