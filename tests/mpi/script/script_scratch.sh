@@ -68,4 +68,25 @@ expect_refusal "$scratch/of.1/large is missing"
 mv "$room/state/large" "$scratch/of.1/"
 begin_transparent "${command[@]}"
 expect_completion
+unset CAIRN_TEMPORARY_SIZE
+
+afresh "a killed step, a file from outside, and the site's directory"
+write_job <<'EOF'
+gates=$1 scratch=$2
+. "$gates/../pause"
+mkdir "$scratch"
+mpirun -n 1 sh -c 'echo killed >"$0/left"; exec sleep 1000' "$scratch" 2>/dev/null &
+until [ -s "$scratch/left" ]; do sleep 0.05; done
+kill -KILL $! && wait $! 2>/dev/null
+pause 1
+cat "$scratch/left" "$scratch/outside" >"$TMPDIR/both" && cp "$TMPDIR/both" result
+EOF
+mkdir -p "$room/state/tmp/site" && give "$room/state/tmp"
+TMPDIR=$room/state/tmp/site begin_transparent "${command[@]}"
+reach 1 && await "the end of the step" step_has_ended 1
+echo outside >"$scratch/outside" && give "$scratch/outside"
+stop_job && clean && touch "$gates/1"
+run_transparent "${command[@]}"
+expect_code 0 "$what"
+[ "$(xargs <"$work/result")" = "killed outside" ] || fail "$what: files are missing"
 report

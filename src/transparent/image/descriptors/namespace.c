@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/descriptors/sharing.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -24,6 +25,14 @@ static bool find_path(char path[static CAIRN_PATH_BYTES], const fd_object *objec
     }
     (void)cairn_proc_path(path, inside, "root%s", object->path);
     return object->kind == FD_NAMED && S_ISDIR(object->named.mode);
+}
+
+/* It stands for a directory that has no path (sharing.h). */
+static bool is_removed(int fd)
+{
+    struct stat about;
+
+    return cairn_sharing_is_on() && fd >= 0 && fstat(fd, &about) == 0 && about.st_nlink == 0;
 }
 
 static cairn_status move(cairn_descriptors *model, uint32_t index, const char *path, cairn_error *error)
@@ -53,7 +62,9 @@ cairn_status cairn_descriptors_move(cairn_descriptors *descriptors, pid_t inside
     char path[CAIRN_PATH_BYTES];
 
     for (uint32_t i = 0; i < descriptors->description_count && status == CAIRN_OK; i++) {
-        if (find_path(path, &descriptors->objects[descriptors->descriptions[i].object], inside, pids)) {
+        const fd_description *description = &descriptors->descriptions[i];
+
+        if (find_path(path, &descriptors->objects[description->object], inside, pids) && !is_removed(description->fd)) {
             status = move(descriptors, i, path, error);
         }
     }

@@ -1,6 +1,7 @@
 /* Which place this host is, and what the script has found at its first start. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/config.h"
@@ -10,7 +11,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "transparent/journal/state.h"
 
-#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -58,6 +59,64 @@ static cairn_status find_place(jn_scratch *scratch, const cairn_session *session
     cairn_strings_free(&allocation);
     cairn_strings_free(&hosts);
     return status;
+}
+
+/* Returns a host that has had another position in an earlier allocation, or NULL. */
+static const char *find_shifted(const jn_scratch *scratch, cairn_strings *present)
+{
+    const char *shifted = NULL;
+
+    for (uint32_t number = cairn_allocations_count(scratch->dir); number-- > 0;) {
+        cairn_strings allocation = {0};
+        cairn_strings earlier = {0};
+
+        (void)cairn_allocations_read(scratch->dir, number, &allocation, NULL);
+        cairn_task_list(&allocation, TASK_NODE, present->count == 0 ? present : &earlier);
+        for (size_t i = 0; i < earlier.count; i++) {
+            const size_t index = cairn_host_index(present, earlier.items[i]);
+
+            shifted = index != i && index < present->count ? present->items[index] : shifted;
+        }
+        cairn_strings_free(&allocation);
+        cairn_strings_free(&earlier);
+    }
+    return shifted;
+}
+
+static bool names_hosts(const cairn_step_request *request)
+{
+    static const char *const options[] = {"w", "nodelist", "F", "nodefile", "H", "host", "machinefile", "rankfile"};
+    bool names = cairn_strings_find(&request->environment, "SLURM_HOSTFILE") != NULL;
+
+    for (size_t i = 1; i < request->arguments.count; i++) {
+        const char *word = request->arguments.items[i];
+
+        for (size_t k = 0; word[0] == '-' && k < CAIRN_COUNT_OF(options); k++) {
+            names |= cairn_starts_with(word + strspn(word, "-"), options[k]) && strstr(word, "-wd") == NULL;
+        }
+    }
+    return names;
+}
+
+/* A name that the script has stored keeps its host if that is still present (allocations.h). */
+static void warn_of_names(const cairn_journal *journal)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    cairn_step_request request = {0};
+    cairn_strings present = {0};
+    const char *shifted = jn_log_exists(scratch, JN_SCRIPT_PLACE + 1) ? find_shifted(scratch, &present) : NULL;
+    char text[400];
+
+    if (shifted != NULL && cairn_step_request_read(cairn_config_text(CONFIG_DIR), &request, NULL) == CAIRN_OK &&
+        names_hosts(&request)) {
+        (void)snprintf(text, sizeof text,
+                       "warning: step %" PRIu64 " selects hosts by name, and %s had another position in an earlier "
+                       "allocation. Temporary files follow the position, so the step may find those of another host",
+                       scratch->part, shifted);
+        journal->options.warn(journal->options.context, text);
+    }
+    cairn_step_request_free(&request);
+    cairn_strings_free(&present);
 }
 
 static void add_if_local(cairn_journal *journal, cairn_pack *origin, const char *path)
@@ -160,6 +219,9 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
         status = read_origin(journal, error);
     }
     status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;
+    if (status == CAIRN_OK && scratch->part != 0 && journal->options.rank == 0) {
+        warn_of_names(journal);
+    }
     scratch->session = status == CAIRN_OK ? session.id : 0;
     return status;
 }
