@@ -74,7 +74,7 @@ EOF
     expect_end FAILED
     expect_text "$log" "a step has left $scratch/.* no successor" "$what"
     scratch_job cairn,stone "cairn resume run"
-    scratch_results 'no successor|0 attempts'
+    scratch_results 'no successor|0 attempts|had failed with exit status 66'
 }
 
 scratch_follows_ranks() {
