@@ -21,7 +21,7 @@
 #define LAST_TRY_SECONDS  0.5
 #define IDLE_SECONDS      2.0 /* a call that was not tried for so long waits no more */
 #define LONG_WAIT_SECONDS 300.0
-#define COSTLY_HANDOVERS  10
+#define COSTLY_HANDOVERS  4
 #define COSTLY_SECONDS    10.0
 #define COSTLY_SHARE      0.2
 #define SWEEP_FACTOR      50 /* so that sweeps take 2% of the time */
