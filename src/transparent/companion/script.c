@@ -106,7 +106,7 @@ bool script_may_have_obeyed(const companion *c)
 
 /* ---------------------------------------------------------------- the end */
 
-/* Whether its standard input is a pipe within the script, as that of the tee in `exec > >(tee log)`. */
+/* Whether its standard input is a pipe within the script, as in `exec > >(tee log)`. */
 static bool is_filter(const companion *c, pid_t pid)
 {
     char path[CAIRN_PATH_BYTES];

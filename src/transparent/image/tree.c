@@ -338,8 +338,8 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
 void cairn_tree_signal(cairn_tree *tree, int signal)
 {
     tree->control->sent[tree->control->program] |= cairn_sent_bit(signal);
-    /* The signal filter lets a queued signal pass. The keeper does not reap the program, so its id is
-     * never reused. */
+    /* The signal filter lets a queued signal pass. The keeper does not reap the program, so its id
+     * is never reused. */
     (void)sigqueue(tree->program, signal, (union sigval){0});
 }
 

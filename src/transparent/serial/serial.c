@@ -1,4 +1,4 @@
-/* libcairn-serial.so is preloaded into the commands of a job script, in place of libcairn-remote.so.
+/* libcairn-serial.so is preloaded into a job script's commands, in place of libcairn-remote.so.
  * An MPI program that has no launcher is a job of one process, and needs nothing of its companion.
  * So it keeps its own MPI, and this library only makes Open MPI start in a way that an image can
  * hold. It links no MPI. Fortran's bindings call the PMPI names. */
@@ -37,8 +37,8 @@ static void *find(const char *name)
     return symbol;
 }
 
-/* Open MPI would read the setting for shared file pointers only at the first MPI_File_open, and then
- * complain that it has no session directory. */
+/* Open MPI would read the setting for shared file pointers only at the first MPI_File_open, and
+ * then complain that it has no session directory. */
 static void settle_file_pointers(void)
 {
     void *const framework = find("ompi_sharedfp_base_framework");

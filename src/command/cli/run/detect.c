@@ -277,8 +277,8 @@ bool run_is_script(const char *const *job)
     return find_program(job[0], path) && file_is_script(path, LANGUAGE_NONE);
 }
 
-/* The values of a launcher's options are hardly ever executables. Those that are, such as "hostname"
- * or "core", would only give DIR another name. */
+/* The value of a launcher's option is hardly ever an executable, and would only give DIR another
+ * name. */
 const char *run_name_of(const char *const *job)
 {
     const char *const *word = skip_prefixes(job);
