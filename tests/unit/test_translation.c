@@ -1,4 +1,5 @@
-/* The translation of a launcher's command line, without a launcher: what the survey would be asked. */
+/* The translation of a launcher's command line, without a launcher: what the survey would be
+ * asked. */
 #include "command/supervisor/translation/parts.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -251,7 +252,8 @@ static void steps_use_the_present_allocation(void)
     CU_ASSERT_STRING_EQUAL(hosts, "m1 slots=2\nn2\n");
     CU_ASSERT_FALSE(cairn_present_is_smaller(&t.present));
 
-    /* The script has changed one variable and removed another. It has learnt "m2" in the second job. */
+    /* The script has changed one variable and removed another. It has learnt "m2" in the second
+     * job. */
     allocate("3", "k[1-3]");
     CU_ASSERT_EQUAL(parse("SLURM_JOB_ID=1 SLURM_JOB_NODELIST=n[2-3]", "srun -w m2 -x n[1-2] p"), CAIRN_OK);
     expect_survey(" -wk3 --exclude=k1,k2 ", "^* SLURM_JOB_ID=3 SLURM_JOB_NODELIST=k2,k3$");

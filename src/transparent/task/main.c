@@ -1,7 +1,7 @@
 /* cairn-task has two uses in a step of a job script (rundir/steps/task.h):
  *
  *   cairn-task report DIRECTORY RANK SIZE HOLDS PROGRAM NAME SEARCH
- *       The script's launcher starts it in place of a program. It writes what it finds to DIRECTORY.
+ *       The script's launcher starts it in place of a program, and DIRECTORY gets what it finds.
  *       RANK and SIZE name the launcher's variables. If HOLDS is 1, it then waits for the end of
  *       its input, and so keeps the resources that the launcher has reserved.
  *   cairn-task run FIELD...

@@ -1,5 +1,5 @@
-/* The hosts of a step's ranks. The script's launcher has chosen them (translation/), and each launch
- * repeats that choice as far as those hosts are left. The companions bind themselves. */
+/* The hosts of a step's ranks. The script's launcher has chosen them (translation/), and each
+ * launch repeats that choice as far as those hosts are left. The companions bind themselves. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
 
@@ -12,9 +12,10 @@ typedef struct cairn_layout {
     cairn_strings notes;   /* for the log: how it differs from what the script has asked for */
 } cairn_layout;
 
-/* Sets the hosts of `count` processes, of which the first `ranks` have one in the layout. Those whose
- * host is not left, and the spares, go where most slots are free. Returns the number of ranks that
- * have moved. Some host must be left, and `host_of` needs one more element for each of the pool. */
+/* Sets the hosts of `count` processes, of which the first `ranks` have one in the layout. Those
+ * whose host is not left, and the spares, go where most slots are free. Returns the number of ranks
+ * that have moved. Some host must be left, and `host_of` needs one more element for each of the
+ * pool. */
 uint32_t cairn_layout_assign(const cairn_layout *layout, const bool *is_left, uint32_t ranks, uint32_t count,
                              uint32_t *host_of);
 /* Before a launch of a step: writes RUNDIR_HOSTS_BY_RANK, and tells later steps of lost hosts. */

@@ -269,7 +269,8 @@ static cairn_status take_variables(cairn_call *call, const cairn_strings *enviro
                                     .name = at->name,
                                     .values = {cairn_value_in(environment, at->name)}};
 
-        if (option.values[0] == NULL || (option.row->values == 0 && strcmp(option.values[0], "0") == 0)) {
+        if (option.row == NULL || option.values[0] == NULL ||
+            (option.row->values == 0 && strcmp(option.values[0], "0") == 0)) {
             continue;
         }
         if (option.row->role == OPTION_HOSTS) { /* the variable always names a file */

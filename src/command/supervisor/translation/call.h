@@ -35,8 +35,8 @@ const cairn_dialect *cairn_dialect_of(const cairn_step_request *request);
 const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name);
 bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable);
 
-/* The files that options name are copied to the step's directory, and a later call for the same step
- * reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
+/* The files that options name are copied to the step's directory, and a later call for the same
+ * step reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
                               cairn_error *error);
 void cairn_call_free(cairn_call *call);

@@ -18,10 +18,18 @@ static bool has_name(const char *variable, const char *name)
     return cairn_starts_with(variable, name) && variable[strlen(name)] == '=';
 }
 
+/* The script's TMPDIR may have been an earlier job's, and the launcher needs one. */
+static bool has_lost_temporary(const cairn_translation *t)
+{
+    const char *const temporary = cairn_value_in(&t->request->environment, "TMPDIR");
+
+    return temporary != NULL && access(temporary, W_OK) != 0;
+}
+
 bool translation_restores(const cairn_translation *t, const char *variable)
 {
-    static const char *const names[] = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_OVERLAP", "TMPDIR"};
-    bool is_found = false;
+    static const char *const names[] = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_OVERLAP"};
+    bool is_found = has_name(variable, "TMPDIR") && has_lost_temporary(t);
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
         is_found = is_found || has_name(variable, names[i]);
@@ -34,12 +42,9 @@ bool translation_restores(const cairn_translation *t, const char *variable)
 
 void translation_environment(const cairn_translation *t, cairn_command *command)
 {
-    const char *const temporary = cairn_value_in(&t->request->environment, "TMPDIR");
-
     cairn_strings_add(&command->environment, "*");
     cairn_present_environment(&t->present, &t->request->environment, &command->environment);
-    /* The launcher needs a directory of this job's. */
-    if (temporary != NULL && access(temporary, W_OK) != 0) {
+    if (has_lost_temporary(t)) {
         cairn_command_setenv(command, "TMPDIR", "%s", getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp");
     }
 }
@@ -255,7 +260,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
     cairn_status status = CAIRN_OK;
 
     set_environment(t, command);
-    cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0]));
+    cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? dialect->for_root : NULL));
     for (uint32_t program = 0; program < programs; program++) {
         cairn_command_add(command, program == 0 ? dialect->always : CAIRN_ARGV(":"));
         cairn_command_add(command, program == 0 && t->is_relaxed ? dialect->relaxed : CAIRN_ARGV(NULL));

@@ -66,8 +66,10 @@ typedef struct cairn_dialect {
     const char *const *placing;                /* prefixes of the variables that place ranks */
     const char *rank_variable, *size_variable; /* of a task */
     const char *count_option;
+    const char *for_root;                       /* an option that lets root run it, or NULL */
     const char *const *always, *const *relaxed; /* more options for each survey, and for a relaxed one */
-    /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or two. */
+    /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or
+     * two. */
     bool uses_getopt;
     /* Its tasks are a job step, which waits for resources and holds them. */
     bool is_slurm;

@@ -81,6 +81,7 @@ const cairn_dialect cairn_dialect_mpirun = {
     .rank_variable = "OMPI_COMM_WORLD_RANK",
     .size_variable = "OMPI_COMM_WORLD_SIZE",
     .count_option = "-n",
-    .always = (const char *const[]){"--allow-run-as-root", NULL},
+    .for_root = "--allow-run-as-root",
+    .always = (const char *const[]){NULL},
     .relaxed = (const char *const[]){"--map-by", "slot:OVERSUBSCRIBE", "--bind-to", "none", NULL},
 };

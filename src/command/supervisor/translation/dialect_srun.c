@@ -81,7 +81,8 @@ const cairn_dialect cairn_dialect_srun = {
     .rank_variable = "SLURM_PROCID",
     .size_variable = "SLURM_NTASKS",
     .count_option = "--ntasks",
-    /* The companions find each other without Slurm. If one task cannot report, the others must not wait. */
+    /* The companions find each other without Slurm. If one task cannot report, the others must not
+     * wait. */
     .always = (const char *const[]){"--mpi=none", "--kill-on-bad-exit=1", NULL},
     .relaxed = (const char *const[]){"--overcommit", NULL},
     .uses_getopt = true,

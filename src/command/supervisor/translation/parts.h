@@ -42,7 +42,8 @@ struct cairn_translation {
 /* --- count.c --- */
 /* The ranks that a program would get on the whole allocation; 0: only its launcher can tell. */
 uint32_t translation_count(const cairn_translation *t, uint32_t program);
-/* Appends the hosts that a program's options name, as the script knows them. Returns their slots. */
+/* Appends the hosts that a program's options name, as the script knows them. Returns their
+ * slots. */
 uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts);
 /* Appends the words for a task from the file of --multi-prog, if it has any. Returns the number of
  * tasks that the file names. */

@@ -125,8 +125,8 @@ bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_
 
 /* ---------------------------------------------------------------- the allocations */
 
-/* How well an allocation explains the script's variables. The script may have started in any one: it
- * starts anew until it has a snapshot. */
+/* How well an allocation explains the script's variables. The script may have started in any one:
+ * it starts anew until it has a snapshot. */
 static size_t agreement(const cairn_strings *variables, const cairn_strings *environment)
 {
     size_t count = 0;

@@ -18,8 +18,8 @@ typedef struct cairn_present {
     uint32_t earlier_count;
 } cairn_present;
 
-/* Reads the allocation from this process's environment, or from `hostfile` unless that is NULL. `dir`
- * is the script's DIR, and `environment` the script's. Free it in any case. */
+/* Reads the allocation from this process's environment, or from `hostfile` unless that is NULL.
+ * `dir` is the script's DIR, and `environment` the script's. Free it in any case. */
 cairn_status cairn_present_open(cairn_present *present, const char *dir, const char *hostfile,
                                 const cairn_strings *environment, cairn_error *error);
 void cairn_present_free(cairn_present *present);

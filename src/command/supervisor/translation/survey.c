@@ -253,7 +253,8 @@ cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step,
     return cairn_make_directories_unsynced(survey->directory, &(unsigned){0}, error);
 }
 
-/* Tasks that hold resources end with their input. An srun that still waits for them needs a signal. */
+/* Tasks that hold resources end with their input. An srun that still waits for them needs a
+ * signal. */
 static void release(cairn_launcher_survey *survey)
 {
     const double until = cairn_monotonic() + RELEASE_SECONDS;

@@ -1,6 +1,6 @@
 /* A survey is a run of the script's own launcher, with the script's options, in which cairn-task
- * stands for each program. So the launcher itself counts, maps and binds the ranks, gives them their
- * environment, and refuses what it would refuse without Cairn.
+ * stands for each program. So the launcher itself counts, maps and binds the ranks, gives them
+ * their environment, and refuses what it would refuse without Cairn.
  *
  * A survey by srun is a job step. It waits for its resources, and holds them until it is ended. */
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_SURVEY_H
@@ -45,8 +45,8 @@ void cairn_survey_end(cairn_launcher_survey *survey);
 /* Whether the launcher was killed, or a task could not write to DIR. */
 bool cairn_survey_was_cut(const cairn_launcher_survey *survey);
 
-/* CAIRN_EXIT_STOPPED if the run is to stop; the signal that says so stays pending. The step's result
- * if the script has ended it. Otherwise 0. */
+/* CAIRN_EXIT_STOPPED if the run is to stop; the signal that says so stays pending. The step's
+ * result if the script has ended it. Otherwise 0. */
 int cairn_survey_stop_status(const char *step);
 /* Waits, and returns false as soon as that is not 0. */
 bool cairn_survey_pause(const char *step, double seconds);

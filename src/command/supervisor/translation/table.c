@@ -5,7 +5,6 @@
 #include "foundation/rundir/steps/allocations.h"
 
 #include <strings.h>
-#include <unistd.h>
 
 /* The exit statuses after a time limit. */
 #define TIMEOUT_OF_ORTE  110
@@ -19,7 +18,8 @@ static bool has_host(const cairn_strings *hosts, const char *name)
     return name != NULL && cairn_host_index(hosts, name) < hosts->count;
 }
 
-/* The launcher's name for a host may be an alias or an address. Those are given out in their order. */
+/* The launcher's name for a host may be an alias or an address. Those are given out in their
+ * order. */
 static const char *choose_node(const cairn_step_task *task, const cairn_strings *named, const cairn_strings *reported,
                                const cairn_strings *taken)
 {
@@ -95,22 +95,20 @@ static void add_nodes(cairn_translation *t)
 static void restore_variables(const cairn_translation *t, cairn_step_task *task)
 {
     const cairn_strings *const of_script = &t->request->environment;
-    const char *const exported = cairn_value_in(of_script, "TMPDIR");
     cairn_step_task kept = {.has_failed = task->has_failed};
 
     for (size_t i = 0; i < task->count; i++) {
+        const char field = task->items[i][0];
         const char *const variable = task->items[i] + 1;
-        const bool is_restored = task->items[i][0] == TASK_VARIABLE && translation_restores(t, variable);
+        const bool is_restored = field == TASK_VARIABLE && translation_restores(t, variable);
         const char *const own = is_restored ? cairn_strings_find(of_script, variable) : NULL;
+        /* --overcommit gives all tasks of a host one core. */
+        const bool is_dropped =
+            is_restored ? cairn_starts_with(variable, "SLURM_OVERLAP=") : field == TASK_CPUS && t->is_relaxed;
 
-        if (task->items[i][0] == TASK_CPUS && t->is_relaxed) {
-            continue; /* --overcommit gives all tasks of a host one core */
-        }
-        if (cairn_starts_with(variable, "TMPDIR=") && (exported == NULL || access(exported, W_OK) == 0)) {
-            cairn_strings_add(&kept, "%s", task->items[i]); /* the launcher has had the script's */
-        } else if (own != NULL) {
+        if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);
-        } else if (!is_restored || !cairn_starts_with(variable, "SLURM_OVERLAP=")) {
+        } else if (!is_dropped) {
             cairn_strings_add(&kept, "%s", task->items[i]);
         }
     }
@@ -174,8 +172,8 @@ static cairn_status add_program(cairn_translation *t, uint32_t rank, cairn_error
 
 /* ---------------------------------------------------------------- all tasks */
 
-/* [DAYS-]HOURS[:MINUTES[:SECONDS]] with days; otherwise MINUTES[:SECONDS], or hours before those. Slurm
- * rounds up to minutes. */
+/* [DAYS-]HOURS[:MINUTES[:SECONDS]] with days; otherwise MINUTES[:SECONDS], or hours before those.
+ * Slurm rounds up to minutes. */
 static bool parse_slurm_time(const char *at, uint64_t *seconds)
 {
     uint32_t parts[3] = {0};

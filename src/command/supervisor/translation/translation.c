@@ -111,8 +111,8 @@ static uint32_t expect_counts(cairn_translation *t)
     return is_known ? total : 0;
 }
 
-/* After a survey of the hosts that are left. If the number of ranks follows from their hardware, the
- * lost hosts are taken to have been like them. */
+/* After a survey of the hosts that are left. If the number of ranks follows from their hardware,
+ * the lost hosts are taken to have been like them. */
 static bool has_expected_counts(cairn_translation *t)
 {
     const cairn_present *const present = &t->present;
@@ -144,7 +144,8 @@ static bool names_lost_host(const cairn_translation *t)
     return is_found;
 }
 
-/* The request is tried as it is. If it no longer fits, the step gets its ranks without its placement. */
+/* The request is tried as it is. If it no longer fits, the step gets its ranks without its
+ * placement. */
 static cairn_survey_outcome survey_to_fit(cairn_translation *t)
 {
     const cairn_present *const present = &t->present;

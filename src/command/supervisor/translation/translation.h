@@ -10,19 +10,20 @@
 
 typedef struct cairn_translation cairn_translation;
 
-/* Call it in the step's own supervisor, at each start and each resume of the step, while the process
- * still has the environment of the script's supervisor: that describes the present allocation. It
- * changes the process's environment and directory. It waits for as long as srun would.
+/* Call it in the step's own supervisor, at each start and each resume of the step, while the
+ * process still has the environment of the script's supervisor: that describes the present
+ * allocation. It changes the process's environment and directory. It waits for as long as srun
+ * would.
  *
  * On entry `options` has what the step inherits from the command line of the run, and `dir` is the
  * step's directory. This sets the job, its ranks, hosts and streams. They are valid until
  * *translation is freed, which the caller does in any case; that also releases srun's resources.
  *
  * Returns CAIRN_TRANSLATED if the step is to be supervised. CAIRN_EXIT_STOPPED: a blocked SIGUSR2,
- * SIGTERM or SIGQUIT is pending. CAIRN_EXIT_CANNOT_WRITE, CAIRN_EXIT_GAVE_UP: Cairn cannot continue,
- * and has told the user. Anything else is the step's result: an option was refused, the launcher
- * has failed, or there was nothing to launch. The text for the script has then been written to
- * descriptors 1 and 2. */
+ * SIGTERM or SIGQUIT is pending. CAIRN_EXIT_CANNOT_WRITE, CAIRN_EXIT_GAVE_UP: Cairn cannot
+ * continue, and has told the user. Anything else is the step's result: an option was refused, the
+ * launcher has failed, or there was nothing to launch. The text for the script has then been
+ * written to descriptors 1 and 2. */
 int cairn_translate(const cairn_step_request *request, cairn_run_options *options, cairn_translation **translation);
 void cairn_translation_free(cairn_translation *translation);
 

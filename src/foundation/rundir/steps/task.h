@@ -1,9 +1,9 @@
 /* A task is one rank of a step, as the script's launcher would have started it: where, with which
  * environment, and with which program. RUNDIR_TASK_TABLE has those of a step.
  *
- * A task is a list of strings, each a field's letter and its value. A file of tasks has the format's
- * number (u32), their count (u32), the offsets of all tasks and of the end (u64), and then the
- * strings, each with a NUL. So a rank reads only its own. */
+ * A task is a list of strings, each a field's letter and its value. A file of tasks has the
+ * format's number (u32), their count (u32), the offsets of all tasks and of the end (u64), and then
+ * the strings, each with a NUL. So a rank reads only its own. */
 #ifndef CAIRN_RUNDIR_STEPS_TASK_H
 #define CAIRN_RUNDIR_STEPS_TASK_H
 
