@@ -20,7 +20,7 @@
 #define SIGNAL_STATUS 128
 #define ERRORS_MAX    ((size_t)64 << 20)
 #define IN_DOUBT      (-1) /* as a result */
-/* Only sbatch knows whether it will read standard input, which must otherwise be left to the script.
+/* Only sbatch knows whether it will read standard input, which is otherwise left to the script.
  * So it gets none at first, and says this if it needs some. It has done nothing then. */
 #define NEEDS_INPUT "Batch script is empty"
 

@@ -31,7 +31,7 @@ int cairn_agent_open_external(uint64_t id);
 void cairn_agent_note_failure(void);
 /* Tells the owner why the program must not run under Cairn. The first text counts. */
 void cairn_agent_note_refusal(const char *text);
-/* The same with an exit status. It then waits to be killed, since a script might ignore a failure. */
+/* The same with an exit status. It then waits to be killed: a script may ignore a failure. */
 _Noreturn void cairn_agent_end_run(int exit_status, const char *text);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */
 const char *cairn_agent_script_dir(void);

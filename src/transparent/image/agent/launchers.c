@@ -149,7 +149,7 @@ static void start_standin(const char *launcher, char **argv)
     free((void *)variables);
 }
 
-/* This is the agent's first constructor, so no snapshot has a launcher that is yet to be replaced. */
+/* This is the agent's first constructor, so no snapshot has a launcher before its replacement. */
 __attribute__((constructor(101))) static void replace_launcher(int argc, char **argv)
 {
     const cairn_tree_control *const control = cairn_agent_attach();
