@@ -54,7 +54,7 @@ typedef struct cairn_run_options {
     /* Job scripts, which are transparent (foundation/rundir/steps/step.h). */
     bool script;   /* the job is one: a single rank on this host, whose launchers become steps */
     uint32_t step; /* the job is the step with this number, and `dir` its directory; 0: it is none */
-    const struct cairn_layout *layout; /* of a step's ranks (launcher/layout.h); otherwise NULL */
+    const struct cairn_layout *layout; /* of a step's ranks (launcher/step/layout.h); otherwise NULL */
 
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;

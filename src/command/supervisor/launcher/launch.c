@@ -1,7 +1,7 @@
 #include "command/supervisor/launcher/launch.h"
 
-#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/launcher/step/layout.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"

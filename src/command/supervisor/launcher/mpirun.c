@@ -2,8 +2,8 @@
  * environment, takes precedence over what is chosen here. */
 #include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/launcher/inspect.h"
-#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/openmpi.h"
+#include "command/supervisor/launcher/step/layout.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"

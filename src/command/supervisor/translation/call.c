@@ -116,7 +116,7 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
     size_t bytes = 0;
     cairn_error cause;
 
-    if (cairn_starts_with(path, "/dev/") || cairn_path_is_within(path, "/proc")) {
+    if (cairn_starts_with(path, "/dev/fd/") || strcmp(path, "/dev/stdin") == 0 || strstr(path, "/self/fd/") != NULL) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s %s: a step cannot read the script's descriptors: write a file",
                           option, path);
     }
