@@ -290,7 +290,9 @@ run "$cairn" run --help
 for option in $(comm -23 <(options_in "$out") <(options_in docs/running.md)); do
     [ "$option" = --help ] || fail "docs/running.md does not name $option of cairn run"
 done
-for option in $(options_in README.md "${for_users[@]}" slurm/README.md | comm -23 - <(sort -u "$room/offered" "$room/others")); do
+# launchers.md is about the options of mpirun and srun.
+mapfile -t of_cairn < <(printf '%s\n' README.md "${for_users[@]}" slurm/README.md | grep -vx docs/launchers.md)
+for option in $(options_in "${of_cairn[@]}" | comm -23 - <(sort -u "$room/offered" "$room/others")); do
     fail "no help text offers $option, which $(grep -lE -- "$option" README.md "${for_users[@]}" slurm/README.md | head -n 1) names"
 done
 
