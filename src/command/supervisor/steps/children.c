@@ -4,6 +4,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/signals.h"
 
 #include <inttypes.h>
@@ -23,24 +24,53 @@ static void fail(cairn_steps *steps, uint64_t number, int exit_status)
     }
 }
 
+static void start(cairn_steps *steps, step *s, const char *path)
+{
+    cairn_error error;
+
+    s->started = cairn_monotonic();
+    if (cairn_step_start(steps->options, path, s->started - steps->started, steps->notices[1], &s->child, &error) ==
+        CAIRN_OK) {
+        s->state = STEP_RUNNING;
+    } else {
+        cairn_console_print(steps->console, "step %" PRIu64 ": %s", s->number, error.text);
+        fail(steps, s->number, CAIRN_EXIT_GAVE_UP);
+    }
+}
+
+/* Returns whether any of them has yet to get its processors, after which it locks its directory. */
+static bool resume_begun(cairn_steps *steps)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_rundir_holder holder;
+    bool is_any_queued = false;
+
+    for (size_t i = 0; i < steps->count && steps->outcome.stopper == 0; i++) {
+        step *const s = &steps->of[i];
+
+        (void)cairn_steps_path(path, steps, s->number);
+        if (s->state == STEP_WAITING && cairn_rundir_has(path, RUNDIR_RECORD)) {
+            s->is_resuming = true;
+            start(steps, s, path);
+        }
+        s->is_resuming = s->is_resuming && s->state == STEP_RUNNING &&
+                         !(cairn_rundir_is_held(path, false, &holder) && holder.is_local && holder.pid == s->child);
+        is_any_queued = is_any_queued || s->is_resuming;
+    }
+    return is_any_queued;
+}
+
+/* A new step could take the processors of one that has begun, and then wait for that one's files. */
 void cairn_steps_start_children(cairn_steps *steps)
 {
     char path[CAIRN_PATH_BYTES];
-    cairn_error error;
 
-    for (size_t i = 0; i < steps->count; i++) {
-        step *const s = &steps->of[i];
-
-        if (s->state != STEP_WAITING || steps->outcome.stopper > 0) {
-            continue;
-        }
-        s->started = cairn_monotonic();
-        if (cairn_step_start(steps->options, cairn_steps_path(path, steps, s->number), s->started - steps->started,
-                             steps->notices[1], &s->child, &error) == CAIRN_OK) {
-            s->state = STEP_RUNNING;
-        } else {
-            cairn_console_print(steps->console, "step %" PRIu64 ": %s", s->number, error.text);
-            fail(steps, s->number, CAIRN_EXIT_GAVE_UP);
+    if (resume_begun(steps)) {
+        return;
+    }
+    for (size_t i = 0; i < steps->count && steps->outcome.stopper == 0; i++) {
+        if (steps->of[i].state == STEP_WAITING) {
+            start(steps, &steps->of[i], cairn_steps_path(path, steps, steps->of[i].number));
         }
     }
 }

@@ -20,7 +20,8 @@ typedef struct step {
     int watch; /* of inotify, until it is requested */
     pid_t child;
     double started;
-    uint32_t deaths; /* of its children, in a row */
+    uint32_t deaths;  /* of its children, in a row */
+    bool is_resuming; /* it had begun, and its child may still be queued for processors */
     bool is_told_to_end;
 
     /* These describe the current launch of the script. */

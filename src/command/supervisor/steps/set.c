@@ -161,11 +161,8 @@ void cairn_steps_set_script(cairn_steps *steps, pid_t launcher)
     if (steps == NULL) {
         return;
     }
-    if (launcher == 0) {
-        cairn_steps_find_requests(steps);
-    } else {
-        (void)cairn_steps_watch(steps, RUNDIR_REPLY, 0, IN_CLOSE_WRITE);
-    }
+    cairn_steps_find_requests(steps); /* those of an earlier launch say nothing about this one */
+    (void)cairn_steps_watch(steps, RUNDIR_REPLY, 0, IN_CLOSE_WRITE);
     withdraw_request(steps);
     steps->launcher = launcher;
     steps->is_restored = false;
