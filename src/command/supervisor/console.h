@@ -10,8 +10,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* The streams of a job script and of its steps are those of a job without Cairn. So Cairn's lines go
- * only to the log, except for warnings, and for those that explain why the run cannot continue. */
+/* The streams of a job script and of its steps are those of a job without Cairn. So Cairn's lines
+ * go only to the log, except for warnings, and for those that explain why the run cannot
+ * continue. */
 typedef struct cairn_diversion {
     bool is_on;
     uint32_t step;   /* 0: it is the script's */

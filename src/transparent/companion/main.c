@@ -212,8 +212,8 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
 }
 
 /* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
- * status 0 finishes a run too, and any failure of the program's own finishes a step. A script may use
- * a step's temporary files whatever its status is. */
+ * status 0 finishes a run too, and any failure of the program's own finishes a step. A script may
+ * use a step's temporary files whatever its status is. */
 static void sync_if_finished(companion *c)
 {
     const bool may_be_own = c->has_run && (c->ending.is_own || c->ending.text[0] == '\0');

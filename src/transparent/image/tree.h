@@ -119,7 +119,7 @@ cairn_tree_files *cairn_tree_take_files(cairn_tree *tree);
 cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error);
 void cairn_tree_files_free(cairn_tree_files *files);
 
-/* Sends a signal to all processes, past the signal filter. Deaths by it are the program's business. */
+/* Sends a signal to all processes, past the signal filter. Deaths by it are not reported. */
 void cairn_tree_signal_all(cairn_tree *tree, int signal);
 
 /* Becomes readable when the program has ended, and for cairn_tree_take_death. Call both then. */

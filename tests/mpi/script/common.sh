@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with the tests
-# Read by the tests of job scripts, instead of ../transparent/common.sh, whose functions they use too.
+# Read by the tests of job scripts, instead of ../transparent/common.sh, which it includes.
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../transparent/common.sh"
 

@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with common.sh and the tests
-# A job script of four steps, of which the second and the third run at once, and its expected result.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with the tests
+# A job script of four steps, of which the second and third run at once, and its expected result.
 # Step N works in the directory of the Nth letter, and passes phase P when $gates/LETTER/P exists.
 # Steps and script append to their files, so whatever runs twice shows there.
 # shellcheck source=tests/mpi/script/common.sh
@@ -23,6 +23,7 @@ step d
 EOF
 
 # open_gates [LETTER [PHASE]]: by default, all.
+# shellcheck disable=SC2120 # the tests give them
 open_gates() {
     local letter phase
     for letter in ${1:-a b c d}; do
@@ -45,7 +46,7 @@ reach() {
     await "phase $2 of step $1" grep -qs "^$2 19 " "$work/$1/log.0"
 }
 
-# start OPTION...: starts or resumes the script. Its output is appended, as to the log of a batch job.
+# start OPTION...: starts or resumes the script. Its output is appended, as in a batch job.
 start() {
     out=$room/all.out err=$room/all.err
     "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --grace "$patience" "$@" -- "$job" \

@@ -1,5 +1,5 @@
 #!/bin/bash
-# A job script with several steps, under kills of each kind of process. SEED repeats the random ones.
+# A job script with several steps, under kills of each kind of process. SEED repeats the choices.
 # timeout: 300
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"

@@ -53,9 +53,9 @@ launch USR1 'until [ -e $gates/leave ]; do sleep 0.05; done; exit' && kill -USR1
 echo "USR1: \$?"
 launch TERM exit && kill \$! && wait \$!
 echo "TERM: \$?"
-launch HUP : && kill -KILL \$!
+launch HUP true && kill -KILL \$!
 until [ -e $dir/steps/000003/result ]; do sleep 0.05; done
-launch INT :
+launch INT true
 EOF
 begin_transparent --interval off -- "$job"
 await "SIGUSR1" test -s "$work/USR1.0" -a -s "$work/USR1.1"

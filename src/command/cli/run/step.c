@@ -1,11 +1,12 @@
-/* `cairn step STEPDIR OPTIONS`: supervises one step of a script. Only the script's supervisor starts
- * it (supervisor/steps/child.h). OPTIONS are those of the run. */
+/* `cairn step STEPDIR OPTIONS`: supervises one step of a script. Only the script's supervisor
+ * starts it (supervisor/steps/child.h). OPTIONS are those of the run. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/settings.h"
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/command.h"
+#include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
@@ -86,7 +87,11 @@ static int end_unstarted(const cairn_run_options *options, int result)
             return fail(options, &error);
         }
     }
-    return cairn_step_result_write(options->dir, result, &error) == CAIRN_OK ? CAIRN_EXIT_OK : fail(options, &error);
+    if (cairn_step_result_write(options->dir, result, &error) != CAIRN_OK) {
+        return fail(options, &error);
+    }
+    cairn_step_discard_state(options->dir);
+    return CAIRN_EXIT_OK;
 }
 
 static int execute(const cairn_run_options *options, const cairn_step_request *request)

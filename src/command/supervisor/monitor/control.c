@@ -112,8 +112,8 @@ static void request_shutdown(cairn_monitor_control *control, double now)
     cairn_steps_stop(control->steps, false);
 }
 
-/* Whether a signal during a stop ends it at once. A script's run is stopped by its batch script, and
- * Slurm's own signal may follow at any time. */
+/* Whether a signal during a stop ends it at once. A script's run is stopped by its batch script,
+ * and Slurm's own signal may follow at any time. */
 static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, double now)
 {
     const cairn_shutdown *const shutdown = &control->shutdown;

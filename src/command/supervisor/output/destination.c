@@ -131,6 +131,12 @@ static void write_batch(cairn_destination *d)
 {
     const bool is_recorded = cairn_batch_record(&d->log, d->fd, &d->state, &d->text, &d->record_failure) == CAIRN_OK;
 
+    /* A step's output may be the script's data, so no byte of it may come twice. */
+    if (!is_recorded && d->console->diversion.step > 0) {
+        d->failure = d->record_failure;
+        d->record_failure.status = CAIRN_OK;
+        return;
+    }
     if (!write_text(d)) {
         return;
     }

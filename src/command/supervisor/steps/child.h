@@ -1,6 +1,6 @@
-/* The process `cairn step STEPDIR OPTIONS`, which supervises one step. It obeys its parent's signals:
- * SIGUSR1 for a snapshot, SIGUSR2 to stop, and CAIRN_STEP_FORCE. If it begins a stop by itself,
- * before the time limit, it sends SIGUSR2 to its parent. */
+/* The process `cairn step STEPDIR OPTIONS`, which supervises one step. It obeys its parent's
+ * signals: SIGUSR1 for a snapshot, SIGUSR2 to stop, and CAIRN_STEP_FORCE. If it begins a stop by
+ * itself, before the time limit, it sends SIGUSR2 to its parent. */
 #ifndef CAIRN_SUPERVISOR_STEPS_CHILD_H
 #define CAIRN_SUPERVISOR_STEPS_CHILD_H
 

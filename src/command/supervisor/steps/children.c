@@ -60,7 +60,8 @@ static bool resume_begun(cairn_steps *steps)
     return is_any_queued;
 }
 
-/* A new step could take the processors of one that has begun, and then wait for that one's files. */
+/* A new step could take the processors of one that has begun, and then wait for that one's
+ * files. */
 void cairn_steps_start_children(cairn_steps *steps)
 {
     char path[CAIRN_PATH_BYTES];

@@ -8,8 +8,8 @@
 /* CAIRN_E_STATE: the user has given the directory of a step as DIR. */
 cairn_status cairn_step_refuse_alone(const cairn_run_options *options, cairn_error *error);
 bool cairn_step_has_ended(const char *step);
-/* Whether a failure that is not the program's own goes to the script nevertheless, as it would without
- * Cairn: the program cannot be started. */
+/* Whether a failure that is not the program's own goes to the script nevertheless, as it would
+ * without Cairn: the program cannot be started. */
 bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verdict);
 /* The script has ended the step with this signal. */
 cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal);

@@ -34,8 +34,8 @@ void cairn_step_share_copies(const cairn_run *run)
     }
 }
 
-/* Removes the copies that neither this step nor an unfinished one uses. So the pool does not grow, and
- * the next step still finds the libraries of this one. */
+/* Removes the copies that neither this step nor an unfinished one uses. So the pool does not grow,
+ * and the next step still finds the libraries of this one. */
 static void prune_pool(const char *step)
 {
     char pool[CAIRN_PATH_BYTES];

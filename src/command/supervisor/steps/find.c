@@ -21,7 +21,8 @@ bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundi
     return access(path, F_OK) == 0;
 }
 
-/* The script runs on this host, so inotify works on any file system. Without it the ticks remain. */
+/* The script runs on this host, so inotify works on any file system. Without it the ticks
+ * remain. */
 int cairn_steps_watch(const cairn_steps *steps, cairn_rundir_entry entry, uint64_t number, uint32_t mask)
 {
     char path[CAIRN_PATH_BYTES];

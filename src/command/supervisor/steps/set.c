@@ -57,8 +57,9 @@ static void withdraw_request(cairn_steps *steps)
     }
 }
 
-/* A snapshot of the script serves two purposes. Any reply shows that the script has been restored. And
- * a stand-in that was gone before a committed one began never returns, once that is the floor. */
+/* A snapshot of the script serves two purposes. Any reply shows that the script has been restored.
+ * And a stand-in that was gone before a committed one began never returns, once that is the
+ * floor. */
 static void request_snapshot(cairn_steps *steps)
 {
     bool is_needed = false;
@@ -97,8 +98,9 @@ static void take_reply(cairn_steps *steps)
     }
 }
 
-/* A step is requested only when the floor is a snapshot from after its creation. So the request of a
- * step that was created after another's stand-in had ended shows that the latter never returns. */
+/* A step is requested only when the floor is a snapshot from after its creation. So the request of
+ * a step that was created after another's stand-in had ended shows that the latter never
+ * returns. */
 static void forget_ended(cairn_steps *steps)
 {
     char path[CAIRN_PATH_BYTES];

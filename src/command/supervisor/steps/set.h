@@ -1,5 +1,5 @@
-/* The steps of a script, as its supervisor keeps them (rundir/steps/step.h). It finds their requests,
- * and runs a child `cairn step` for each, until that has written the step's result.
+/* The steps of a script, as its supervisor keeps them (rundir/steps/step.h). It finds their
+ * requests, and runs a child `cairn step` for each, until that has written the step's result.
  *
  *   set.c      when steps start, and what follows when a stand-in is gone
  *   find.c     finding requests
@@ -37,7 +37,8 @@ void cairn_steps_close(cairn_steps *steps);
 
 /* The script was launched by this process, or with 0, is gone. */
 void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);
-/* Becomes readable when a step or the script's snapshots may need service, without a tick's delay. */
+/* Becomes readable when a step or the script's snapshots may need service, without a tick's
+ * delay. */
 struct pollfd cairn_steps_poll(const cairn_steps *steps);
 /* Call it then, and on every tick. */
 void cairn_steps_serve(cairn_steps *steps);

@@ -1,5 +1,5 @@
-/* In a step's supervisor: passes the script's signals to the launcher (RUNDIR_STEP_SIGNAL) on to the
- * ranks (rundir/steps/signals.h). */
+/* In a step's supervisor: passes the script's signals to the launcher (RUNDIR_STEP_SIGNAL) on to
+ * the ranks (rundir/steps/signals.h). */
 #ifndef CAIRN_SUPERVISOR_STEPS_SIGNALS_H
 #define CAIRN_SUPERVISOR_STEPS_SIGNALS_H
 

@@ -1,6 +1,6 @@
-/* RUNDIR_SIGNALS: the signals for the programs of a step, oldest first. The supervisors
- * append to it, and rank 0 reads it. Snapshots store how many were delivered, so a rollback to before
- * a signal delivers it again. Each is a line: "script N", "outside N" or "end N". */
+/* RUNDIR_SIGNALS: the signals for the programs of a step, oldest first. The supervisors append to
+ * it, and rank 0 reads it. Snapshots store how many were delivered, so a rollback to before a
+ * signal delivers it again. Each is a line: "script N", "outside N" or "end N". */
 #ifndef CAIRN_RUNDIR_STEPS_SIGNALS_H
 #define CAIRN_RUNDIR_STEPS_SIGNALS_H
 
