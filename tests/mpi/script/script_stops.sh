@@ -81,11 +81,11 @@ EOF
     start --interval off
     await_step 1 && command_of_cairn snapshot "$dir"
     cat /dev/zero >"$room/small/filler" 2>/dev/null
-    touch "$gates/full" && finish
-    expect_code 73 "$what"
-    expect_text "$room/all.err" 'step 1: .*No space left' "$what"
+    touch "$gates/full" && await "the stop" has_step_events 0 stop 1
+    rm "$room/small/filler" && finish # the script's last snapshot waits for space
+    [ "$code" = 74 ] || expect_code 73 "$what" # the rank or its supervisor may be first to fail
+    expect_text "$err" 'step 1: .*No space left' "$what"
     [ ! -s "$out" ] || fail "$what: the script has seen the step's end"
-    rm "$room/small/filler"
     start && finish
     expect_code 0 "$what: resumed"
     [ "$(cat "$out")" = "$({ echo waiting && seq 2000000; } | cksum)"$'\nstatus 0' ] || fail "$what: $(cat "$out")"
