@@ -108,6 +108,19 @@ static bool is_restored(void *context, const char *path)
     return cairn_journal_restores(((companion *)context)->journal, path);
 }
 
+/* The supervisor and the batch system append to a script's log, so it cannot roll back. */
+static bool is_log(void *context, const char *path)
+{
+    return cairn_streams_is_log(((companion *)context)->streams, path);
+}
+
+static void before_open(void *context, const char *path)
+{
+    if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
+        obstacles_warn(context, "warning: the script has opened its own log, which may still lack the last lines");
+    }
+}
+
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
@@ -148,6 +161,8 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .clock = cairn_relay_clock(c->relay),
         .maximum = maximum,
         .warn = warn,
+        .is_exempt = c->is_script ? is_log : NULL,
+        .before_open = c->is_script ? before_open : NULL,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,

@@ -304,6 +304,9 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
     char text[CAIRN_PATH_BYTES];
     jn_place place = {0};
 
+    if (journal->options.before_open != NULL && jn_peek_string(&journal->channel, thread, address, text) == 0) {
+        journal->options.before_open(journal->options.context, text);
+    }
     if (journal->sharing != NULL && !journal->sharing->is_alone && is_active(request) &&
         jn_peek_string(&journal->channel, thread, address, text) == 0 && jn_may_claim_read(journal->sharing, text) &&
         jn_resolve(&journal->disk, thread, directory, text, true, &place) == 0 && S_ISREG(place.state.mode) &&
@@ -348,6 +351,9 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
 
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 {
+    if (request->journal->options.before_open != NULL && place->path != NULL) {
+        request->journal->options.before_open(request->journal->options.context, place->path);
+    }
     (void)jn_succeeds(request, remember_if_long(request->journal, place));
     /* The descriptor would lead to a removed file if another part undid its creation. */
     if (request->journal->sharing != NULL && S_ISREG(place->state.mode) && (flags & O_TRUNC) == 0 &&

@@ -43,6 +43,9 @@ typedef struct cairn_journal_options {
     void (*warn)(void *context, const char *text);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
+    /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
+     * NULL, and must not call the journal. */
+    void (*before_open)(void *context, const char *path);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);
     void *context;

@@ -79,7 +79,10 @@ printf ' and \\r1 of 2'
 touch waits
 gate 2
 printf '\\r2 of 2\\n'
-echo "last line"
+mpirun -n 1 sh -c 'echo a; echo b >&2; echo c; echo d >/dev/stderr'
+cp $log copy
+exec 5<$log
+echo "by its name" >>$log
 echo more
 gate 3
 EOF
@@ -102,8 +105,9 @@ begin_logged
 finish
 expect_code 0 "one log"
 lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slurmstepd: first' 'slurmstepd: second'
-    $'halfrest and \r1 of 2\r2 of 2' 'last line')
-expect_lines "$log" "one log" "${lines[@]}" more
+    $'halfrest and \r1 of 2\r2 of 2' a b c d)
+expect_lines "$work/copy" "the script's copy" "${lines[@]}"
+expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
 
 echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
 fresh
