@@ -169,7 +169,7 @@ static void other_words_or_fewer_lines_are_reported(void)
     roll_back(1, (cairn_output_position){0});
     print(1, "result 7\n");
     show_rest(CAIRN_OUTPUT_ENDED);
-    cairn_output_check_end(output);
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
     CU_ASSERT(has_warned("/rank-000001"));
     end();
 }
@@ -342,6 +342,19 @@ static void binary_data_may_not_differ_in_any_byte(void)
     print(0, "\1\n6;\n");
     CU_ASSERT(shows(""));
     CU_ASSERT(has_warned("other binary data"));
+    replace_supervisor();
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_E_MISMATCH);
+    end();
+
+    char log[1000] = "";
+    begin();
+    for (char time = '1'; time <= '2'; time++) { /* a stray byte does not make a log binary */
+        (void)snprintf(log, sizeof log, "\1 took %c s%900s\n", time, "");
+        roll_back(0, (cairn_output_position){0});
+        print(0, log);
+        show();
+    }
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
     end();
 }
 
@@ -460,7 +473,8 @@ static void a_step_may_have_files_of_its_own(void)
 /* The sample is that of a supervisor which was killed before it wrote its batch. */
 static void stored_formats_are_read(void)
 {
-    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", CAIRN_SAMPLES "/output/.", directory)};
+    static const char sample[] = CAIRN_SAMPLES "/output/.";
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", sample, directory)};
     cairn_stream_layout layout = {0};
 
     begin();

@@ -148,11 +148,18 @@ bool cairn_output_has_shown(const cairn_output *output)
     return has_shown;
 }
 
-void cairn_output_check_end(cairn_output *output)
+cairn_status cairn_output_check_end(cairn_output *output, cairn_error *error)
 {
     for (unsigned i = 0; i < output->count; i++) {
         cairn_stream_check_end(output->shown[i]);
     }
+    const char *const exact = output->streams[0] != NULL ? cairn_stream_spoiled(output->streams[0]) : NULL;
+
+    return exact == NULL ? CAIRN_OK
+                         : cairn_fail(error, CAIRN_E_MISMATCH,
+                                      "the binary data on standard output is wrong, because it differed after a "
+                                      "rollback: the program has ended, so use its exact output in %s",
+                                      exact);
 }
 
 void cairn_output_allow_repeats(cairn_output *output)
@@ -264,6 +271,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                 .ranks = options->ranks,
                                 .label = options->streams.label[i],
                                 .is_errors = i == 1,
+                                .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                 .is_script = options->script,
                                 .is_watched = pattern == NULL && is_watched(options, i),
                                 .step = options->step > 0 ? options->dir : NULL};

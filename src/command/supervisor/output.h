@@ -46,8 +46,9 @@ cairn_status cairn_output_wait(cairn_output *output, cairn_error *error);
  * is NULL in a run that has none. */
 cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error);
 
-/* After the run has ended, warns if repeated lines that were not shown may have been new. */
-void cairn_output_check_end(cairn_output *output);
+/* After the run has ended, warns if repeated lines that were not shown may have been new.
+ * CAIRN_E_MISMATCH: binary data was shown that a rollback has contradicted. */
+cairn_status cairn_output_check_end(cairn_output *output, cairn_error *error);
 /* A resumed run shall show all that follows its snapshot. After a failure of the program's own,
  * that is either the same error message or new output in its place. */
 void cairn_output_allow_repeats(cairn_output *output);

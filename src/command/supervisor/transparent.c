@@ -240,8 +240,12 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
     if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
-    if (status == CAIRN_OK && has_ended) {
-        cairn_output_check_end(output);
+    /* Like a failure of the program's own, this goes to a script, since no resumed run can mend it. */
+    if (status == CAIRN_OK && has_ended && cairn_output_check_end(output, &error) != CAIRN_OK &&
+        verdict.outcome == CAIRN_OUTCOME_DONE) {
+        verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = true;
     }
     (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
     if (status == CAIRN_E_STOPPED) {

@@ -87,6 +87,16 @@ uint64_t cairn_output_lines(const cairn_output_position *position)
     return position->lines & (((uint64_t)1 << STATE_SHIFT) - 1);
 }
 
+size_t cairn_output_count_binary(const char *data, size_t bytes)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < bytes; i++) {
+        count += data[i] != '\0' && is_binary((unsigned char)data[i]);
+    }
+    return count;
+}
+
 bool cairn_output_is_binary(const cairn_output_position *position)
 {
     return (position->lines >> STATE_SHIFT & BINARY_BYTES) != 0;

@@ -42,6 +42,8 @@ typedef struct cairn_output_position {
 
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes);
 uint64_t cairn_output_lines(const cairn_output_position *position);
+/* The number of bytes that no text has. NULs are left out, since Fortran pads strings with them. */
+size_t cairn_output_count_binary(const char *data, size_t bytes);
 /* Whether the last bytes were no text. */
 bool cairn_output_is_binary(const cairn_output_position *position);
 /* Compares lines and columns. */

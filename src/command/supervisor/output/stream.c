@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 
@@ -17,12 +18,14 @@
 /* How long other ranks wait for more of a line that is shown in part. */
 #define OPEN_LINE_SECONDS 2.0
 #define NO_RANK           UINT32_MAX
-#define WIDTH_MAX         10 /* of a rank's number in a pattern */
+/* Output is binary data if one byte in so many is no text. Of random bytes it is one in eight. */
+#define BINARY_SHARE 256
+#define WIDTH_MAX    10 /* of a rank's number in a pattern */
 
 typedef struct rank_output {
     bool has_news, is_queued;
-    bool has_skipped, has_skipped_binary; /* in this epoch */
-    cairn_recent_lines *recent;           /* of a script or a step, once it has printed */
+    uint64_t skipped, skipped_binary; /* bytes in this epoch */
+    cairn_recent_lines *recent;       /* of a script or a step, once it has printed */
 } rank_output;
 
 struct cairn_stream {
@@ -31,7 +34,8 @@ struct cairn_stream {
     cairn_destination destination;
     cairn_output_phase phase;
     bool has_warned_of_text, has_warned_of_binary, has_warned_of_removal;
-    bool may_prompt; /* the input of this step may still grow */
+    char exact[CAIRN_PATH_BYTES]; /* the contents of RUNDIR_SPOILED, or "" */
+    bool may_prompt;              /* the input of this step may still grow */
 
     rank_output *ranks;
     uint32_t *queue; /* a ring of the ranks with news, in the order of their notices */
@@ -108,10 +112,30 @@ static void keep_exact(const cairn_stream *s, uint32_t rank, char path[static CA
     }
 }
 
+static bool is_binary(const rank_output *r)
+{
+    return r->skipped_binary > r->skipped / BINARY_SHARE;
+}
+
+/* The run continues, since its exact output is then complete. A log is never spoiled. */
+static void spoil(cairn_stream *s, const char *exact)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(s->exact, NULL, "%s", exact);
+    (void)cairn_rundir_child(path, s->directory, RUNDIR_SPOILED, 0, NULL);
+    (void)cairn_replace_file(path, exact, strlen(exact), NULL);
+}
+
+const char *cairn_stream_spoiled(const cairn_stream *stream)
+{
+    return stream->exact[0] != '\0' ? stream->exact : NULL;
+}
+
 static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
 {
-    const bool is_binary = s->ranks[rank].has_skipped_binary;
-    bool *const has_warned = is_binary ? &s->has_warned_of_binary : &s->has_warned_of_text;
+    const bool is_data = s->setup.may_be_data && is_binary(&s->ranks[rank]);
+    bool *const has_warned = is_data ? &s->has_warned_of_binary : &s->has_warned_of_text;
     char path[CAIRN_PATH_BYTES];
     char printer[32] = "the script";
 
@@ -123,9 +147,11 @@ static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
         (void)snprintf(printer, sizeof printer, "rank %u", rank);
     }
     keep_exact(s, rank, path);
+    if (is_data) {
+        spoil(s, path);
+    }
     cairn_console_print(s->setup.console, "warning: after a rollback %s printed %s; its exact output is in %s", printer,
-                        is_binary ? "other binary data than before, so what came out is a WRONG mix of both" : how,
-                        path);
+                        is_data ? "other binary data than before, so what came out is a WRONG mix of both" : how, path);
 }
 
 /* *bytes becomes the result if the reader has gone back, to show lines after all. */
@@ -138,12 +164,9 @@ static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
     const bool has_caught_up = !cairn_output_is_before(&reader->read, &reader->shown);
     const bool is_exhausted = s->phase != CAIRN_OUTPUT_RUNNING && *bytes < CHUNK_BYTES;
 
-    if (skipped > 0) {
-        r->has_skipped = true;
-        r->has_skipped_binary =
-            r->has_skipped_binary || cairn_output_is_binary(&reader->read) || cairn_output_is_binary(&reader->shown);
-    }
-    if (r->recent != NULL && r->recent->differs && !r->has_skipped_binary && (has_caught_up || is_exhausted)) {
+    r->skipped += skipped;
+    r->skipped_binary += cairn_output_count_binary(s->chunk, skipped);
+    if (r->recent != NULL && r->recent->differs && !is_binary(r) && (has_caught_up || is_exhausted)) {
         warn_of_difference(s, rank, "other words than before, so both versions are shown");
         r->recent->differs = false;
         reader->read = reader->shown = r->recent->since;
@@ -163,7 +186,7 @@ void cairn_stream_check_end(cairn_stream *stream)
     for (uint32_t i = 0; i < stream->setup.ranks; i++) {
         const cairn_output_reader *const reader = &stream->destination.readers[i];
 
-        if (stream->ranks[i].has_skipped && cairn_output_is_before(&reader->read, &reader->shown)) {
+        if (stream->ranks[i].skipped > 0 && cairn_output_is_before(&reader->read, &reader->shown)) {
             warn_of_difference(stream, i, "fewer lines than before, so lines may be missing here");
         }
     }
@@ -194,7 +217,7 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     const cairn_status status = cairn_output_read_rollback(s->directory, rank, &rollback, error);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
         cairn_output_follow(reader, &rollback);
-        r->has_skipped = r->has_skipped_binary = false;
+        r->skipped = r->skipped_binary = 0;
         if (r->recent != NULL) {
             r->recent->differs = false;
         }
@@ -359,6 +382,7 @@ cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *er
 
 cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *setup, cairn_error *error)
 {
+    char path[CAIRN_PATH_BYTES];
     cairn_stream *const s = calloc(1, sizeof *s);
 
     if (s == NULL) {
@@ -367,6 +391,8 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
     s->setup = *setup;
     s->setup.directory = s->directory;
     (void)cairn_path_format(s->directory, NULL, "%s", setup->directory);
+    (void)cairn_rundir_child(path, s->directory, RUNDIR_SPOILED, 0, NULL);
+    (void)cairn_file_read_start(path, s->exact, sizeof s->exact);
     s->may_prompt = setup->step != NULL;
     s->open_rank = NO_RANK;
     s->ranks = calloc(setup->ranks, sizeof *s->ranks);

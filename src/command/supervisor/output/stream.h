@@ -22,6 +22,7 @@ typedef struct cairn_stream_setup {
     uint32_t ranks;
     const char *label; /* the pattern of what precedes each line, or NULL */
     bool is_errors, is_script;
+    bool may_be_data; /* it is standard output, and standard error goes elsewhere */
     bool is_watched;  /* the stand-in of this step prints to a terminal */
     const char *step; /* its directory; NULL: the run is no step */
 } cairn_stream_setup;
@@ -38,6 +39,8 @@ cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, 
 bool cairn_stream_is_pending(const cairn_stream *stream, double now);
 cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *error);
 void cairn_stream_check_end(cairn_stream *stream);
+/* If binary data has differed after a rollback, at any time in the run: the exact file. Or NULL. */
+const char *cairn_stream_spoiled(const cairn_stream *stream);
 
 /* Appends a pattern of cairn_stream_options for a rank. Returns whether it has the rank's number. */
 bool cairn_stream_expand(cairn_pack *text, const char *pattern, uint32_t rank, bool pads_with_zeros);
