@@ -367,6 +367,22 @@ static bool file_has(const char *name, const char *expected)
            strcmp(text, expected) == 0;
 }
 
+static void hashes_of_the_last_release_cause_no_failure(void)
+{
+    begin();
+    print(0, "\1\n\2");
+    CU_ASSERT(shows("\1\n"));
+    roll_back(0, (cairn_output_position){.bytes = 3, .lines = 1, .column = 1}); /* it has no letters */
+    const cairn_output_position snapshot = written[0];
+    for (int i = 0; i < 2; i++) {
+        print(0, "\3\n");
+        show();
+        roll_back(0, snapshot);
+    }
+    CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    end();
+}
+
 /* Both streams have one destination, so there is nothing beside `directory`. */
 static void begin_step(cairn_stream_options streams)
 {
@@ -570,6 +586,7 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
           {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing}, {"exponents", exponents_are_numbers},
           {"binary data", binary_data_may_not_differ_in_any_byte},
+          {"old hashes", hashes_of_the_last_release_cause_no_failure},
           {"lines of a failure", lines_in_place_of_a_failure_are_shown},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"numbers in a prompt", a_prompt_may_differ_in_numbers},

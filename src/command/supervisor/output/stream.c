@@ -25,7 +25,11 @@
 typedef struct rank_output {
     bool has_news, is_queued;
     uint64_t skipped, skipped_binary; /* bytes in this epoch */
-    cairn_recent_lines *recent;       /* of a script or a step, once it has printed */
+    /* Release 0.2.0 hashed only letters, and exponents too. So the writer's hash is adopted at the
+     * place of its last rollback, and a stored one may fail to match without a cause. */
+    cairn_output_position anchor;
+    bool has_own_hash;
+    cairn_recent_lines *recent; /* of a script or a step, once it has printed */
 } rank_output;
 
 struct cairn_stream {
@@ -134,7 +138,9 @@ const char *cairn_stream_spoiled(const cairn_stream *stream)
 
 static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
 {
-    const bool is_data = s->setup.may_be_data && is_binary(&s->ranks[rank]);
+    const bool is_comparable =
+        s->ranks[rank].has_own_hash || cairn_output_is_binary(&s->destination.readers[rank].shown);
+    const bool is_data = s->setup.may_be_data && is_comparable && is_binary(&s->ranks[rank]);
     bool *const has_warned = is_data ? &s->has_warned_of_binary : &s->has_warned_of_text;
     char path[CAIRN_PATH_BYTES];
     char printer[32] = "the script";
@@ -217,6 +223,7 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     const cairn_status status = cairn_output_read_rollback(s->directory, rank, &rollback, error);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
         cairn_output_follow(reader, &rollback);
+        r->anchor = rollback.to;
         r->skipped = r->skipped_binary = 0;
         if (r->recent != NULL) {
             r->recent->differs = false;
@@ -329,7 +336,13 @@ static cairn_status write_some(cairn_stream *s, size_t capacity, double now, cai
     } else {
         cairn_pack_bytes(&s->destination.text, data, bytes);
     }
-    cairn_output_advance(&reader->read, data, bytes);
+    if (r->anchor.bytes > start.bytes && r->anchor.bytes <= start.bytes + bytes) {
+        reader->read = r->anchor;
+    }
+    const size_t counted = (size_t)(reader->read.bytes - start.bytes);
+
+    cairn_output_advance(&reader->read, data + counted, bytes - counted);
+    r->has_own_hash = true;
     reader->shown = reader->read;
     if (r->recent == NULL && (s->setup.is_script || s->setup.step != NULL)) {
         r->recent = calloc(1, sizeof *r->recent);
