@@ -421,6 +421,23 @@ static void lines_in_place_of_a_failure_are_shown(void)
     end();
 }
 
+static void other_words_in_a_header_or_another_order_are_no_warning(void)
+{
+    begin_step((cairn_stream_options){0});
+    print(0, "Monday on alpha\nstep 1\nstep 2\nstep 3\n");
+    print(1, "a begins\nb begins\nc begins\n");
+    show();
+    (void)take(console.out);
+    replace_supervisor();
+    roll_back(0, (cairn_output_position){0});
+    roll_back(1, (cairn_output_position){0});
+    print(0, "Tuesday on beta\nstep 1\nstep 2\nstep 3\nstep 4\n");
+    print(1, "c begins\na begins\nb begins\nend\n");
+    CU_ASSERT(shows("step 4\nend\n"));
+    CU_ASSERT_FALSE(has_warned("warning"));
+    end();
+}
+
 static void a_step_shows_prompts_while_its_input_is_open(void)
 {
     begin_step((cairn_stream_options){.label = {"%2t%%: "}});
@@ -588,6 +605,7 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"binary data", binary_data_may_not_differ_in_any_byte},
           {"old hashes", hashes_of_the_last_release_cause_no_failure},
           {"lines of a failure", lines_in_place_of_a_failure_are_shown},
+          {"headers and order", other_words_in_a_header_or_another_order_are_no_warning},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"numbers in a prompt", a_prompt_may_differ_in_numbers},
           {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},

@@ -6,18 +6,29 @@
 
 #include "foundation/rundir/output.h"
 
-#define CAIRN_RECENT_LINES 64
-
-/* Begins as zeros. */
 typedef struct cairn_recent_lines {
+    bool differs; /* the repeat does, from `since` on */
+    cairn_output_position since;
+    uint64_t same_count; /* lines in a row that were as before */
+    uint64_t balance;    /* 0: the compared lines are the earlier ones in some order */
+    uint64_t capacity;
     struct {
         uint64_t number; /* from 1 */
         uint64_t letters;
-    } lines[CAIRN_RECENT_LINES];
-    bool differs; /* the repeat does, from `since` on */
-    cairn_output_position since;
-    unsigned same_count; /* lines in a row that were as before */
+    } lines[];
 } cairn_recent_lines;
+
+/* The caller frees it. NULL: no memory. */
+cairn_recent_lines *cairn_recent_new(bool is_script);
+/* Remembers the lines that an earlier supervisor has shown, if the rank's file still has them.
+ * Call it before the ranks start. */
+void cairn_recent_load(cairn_recent_lines *recent, const char *directory, uint32_t rank,
+                       const cairn_output_reader *reader);
+/* A repeat begins. */
+void cairn_recent_begin(cairn_recent_lines *recent);
+/* Whether the repeat ends as the output did before, or has only changed its order, as the lines of
+ * several steps do. No line is missing then. */
+bool cairn_recent_is_in_step(const cairn_recent_lines *recent);
 
 /* `data` has been shown, and has moved the reader from `start` to `end`. */
 void cairn_recent_remember(cairn_recent_lines *recent, const cairn_output_position *start,

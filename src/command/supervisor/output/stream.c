@@ -172,7 +172,14 @@ static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
 
     r->skipped += skipped;
     r->skipped_binary += cairn_output_count_binary(s->chunk, skipped);
-    if (r->recent != NULL && r->recent->differs && !is_binary(r) && (has_caught_up || is_exhausted)) {
+    if (skipped > 0 && has_caught_up && r->recent != NULL && !is_binary(r) && cairn_recent_is_in_step(r->recent)) {
+        if (reader->read.letters != reader->shown.letters) { /* a part's console only logs this */
+            cairn_console_print(s->setup.console, "rank %u has repeated its lines with other words or in another order",
+                                rank);
+        }
+        cairn_recent_begin(r->recent);
+        reader->shown = reader->read;
+    } else if (r->recent != NULL && r->recent->differs && !is_binary(r) && (has_caught_up || is_exhausted)) {
         warn_of_difference(s, rank, "other words than before, so both versions are shown");
         r->recent->differs = false;
         reader->read = reader->shown = r->recent->since;
@@ -226,7 +233,7 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
         r->anchor = rollback.to;
         r->skipped = r->skipped_binary = 0;
         if (r->recent != NULL) {
-            r->recent->differs = false;
+            cairn_recent_begin(r->recent);
         }
         cairn_stream_notice(s, rank);
     } else if (status == CAIRN_OK && got > 0) {
@@ -345,7 +352,7 @@ static cairn_status write_some(cairn_stream *s, size_t capacity, double now, cai
     r->has_own_hash = true;
     reader->shown = reader->read;
     if (r->recent == NULL && (s->setup.is_script || s->setup.step != NULL)) {
-        r->recent = calloc(1, sizeof *r->recent);
+        r->recent = cairn_recent_new(s->setup.is_script);
     }
     if (r->recent != NULL) {
         cairn_recent_remember(r->recent, &start, &reader->read, data);
@@ -424,6 +431,12 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
     if (status != CAIRN_OK) {
         cairn_stream_close(s);
         return status;
+    }
+    for (uint32_t i = 0; (setup->is_script || setup->step != NULL) && i < setup->ranks; i++) {
+        if (s->destination.readers[i].read.bytes > 0 &&
+            (s->ranks[i].recent = cairn_recent_new(setup->is_script)) != NULL) {
+            cairn_recent_load(s->ranks[i].recent, s->directory, i, &s->destination.readers[i]);
+        }
     }
     *out = s;
     return CAIRN_OK;
