@@ -36,6 +36,12 @@ normal_form() {
              END { printf "%s", later }'
 }
 
+# They are not taken from plain mpirun, which mixes the ranks' lines.
+undisturbed_lines() {
+    seq -f 'rank 0 line %g' "$lines"
+    seq -f 'rank 1 line %g' "$lines"
+}
+
 # disturb WHAT TOTAL ERRORS OPTION...: spreads the kills over TOTAL lines, and compares with $room/expected.
 disturb() {
     fresh
@@ -54,11 +60,15 @@ disturb() {
 }
 
 echo "- a job script"
-"${as_user[@]}" "$job" >"$room/expected" 2>&1 </dev/null
+for _ in 1 2; do
+    printf '+ %s\n' 'for round in 1 2' "mpirun -n 2 $program drip=$lines"
+    undisturbed_lines
+    echo '+ seq 20' && seq 20
+done >"$room/expected"
 disturb "a job script" $((4 * lines)) "$log" --script -- "$job"
 
 echo "- a program"
-"${as_user[@]}" mpirun "${raw[@]}" -n 2 "$program" drip="$lines" >"$room/expected" </dev/null
+undisturbed_lines >"$room/expected"
 disturb "a program" $((2 * lines)) "$room/errors" -n 2 -- "$program" drip="$lines"
 
 expect_none_left "the end"
