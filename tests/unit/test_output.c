@@ -348,8 +348,8 @@ static void binary_data_may_not_differ_in_any_byte(void)
 
     char log[1000] = "";
     begin();
-    for (char time = '1'; time <= '2'; time++) { /* a stray byte does not make a log binary */
-        (void)snprintf(log, sizeof log, "\1 took %c s%900s\n", time, "");
+    for (int time = 1; time <= 2; time++) { /* a stray byte does not make a log binary */
+        (void)snprintf(log, sizeof log, "\1 took %d s%900s\n", time, "");
         roll_back(0, (cairn_output_position){0});
         print(0, log);
         show();

@@ -1,5 +1,6 @@
 #include "command/supervisor/output.h"
 
+#include "command/supervisor/output/pattern.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -211,7 +212,7 @@ static cairn_status open_files(const cairn_run_options *options, const char *pat
 
     for (uint32_t rank = 0; status == CAIRN_OK && *fd < 0 && rank < options->ranks; rank++) {
         path.bytes = 0;
-        const bool is_per_rank = cairn_stream_expand(&path, pattern, rank, true);
+        const bool is_per_rank = cairn_pattern_expand(&path, pattern, rank, true);
 
         if (cairn_pack_string(&path) == NULL) {
             status = cairn_fail_errno(error, ENOMEM, pattern, "open");

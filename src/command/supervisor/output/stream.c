@@ -1,9 +1,8 @@
 #include "command/supervisor/output/stream.h"
 
+#include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/recent.h"
 #include "foundation/base/fail.h"
-#include "foundation/base/parse.h"
-#include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
@@ -20,7 +19,6 @@
 #define NO_RANK           UINT32_MAX
 /* Output is binary data if one byte in so many is no text. Of random bytes it is one in eight. */
 #define BINARY_SHARE 256
-#define WIDTH_MAX    10 /* of a rank's number in a pattern */
 
 typedef struct rank_output {
     bool has_news, is_queued;
@@ -285,29 +283,6 @@ static cairn_status fill_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
 
 /* ---------------------------------------------------------------- showing */
 
-bool cairn_stream_expand(cairn_pack *text, const char *pattern, uint32_t rank, bool pads_with_zeros)
-{
-    bool has_rank = false;
-
-    for (const char *at = pattern; *at != '\0';) {
-        const char *rest = at + 1;
-        uint32_t width = 0;
-
-        if (*at == '%') {
-            (void)cairn_take_u32(&rest, &width);
-        }
-        if (*at == '%' && cairn_take_text(&rest, "t")) {
-            cairn_pack_printf(text, pads_with_zeros ? "%0*u" : "%*u", width < WIDTH_MAX ? (int)width : WIDTH_MAX, rank);
-            has_rank = true;
-            at = rest;
-        } else {
-            cairn_pack_bytes(text, at, 1);
-            at += at[0] == '%' && at[1] == '%' ? 2 : 1;
-        }
-    }
-    return has_rank;
-}
-
 static void add_labelled(cairn_stream *s, const char *data, size_t bytes, bool begins_line)
 {
     cairn_pack *const text = &s->destination.text;
@@ -317,7 +292,7 @@ static void add_labelled(cairn_stream *s, const char *data, size_t bytes, bool b
         const size_t length = newline != NULL ? (size_t)(newline + 1 - data) - at : bytes - at;
 
         if (begins_line) {
-            (void)cairn_stream_expand(text, s->setup.label, s->chunk_rank, false);
+            (void)cairn_pattern_expand(text, s->setup.label, s->chunk_rank, false);
         }
         cairn_pack_bytes(text, data + at, length);
         at += length;
@@ -426,7 +401,8 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
 
     cairn_status status = cairn_destination_open(&s->destination, error);
     if (status == CAIRN_OK && (s->ranks == NULL || s->queue == NULL)) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", setup->ranks);
+        status = CAIRN_E_NOMEM;
+        (void)cairn_fail(error, status, "no memory for the output of %u ranks", setup->ranks);
     }
     if (status != CAIRN_OK) {
         cairn_stream_close(s);

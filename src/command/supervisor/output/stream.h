@@ -42,7 +42,4 @@ void cairn_stream_check_end(cairn_stream *stream);
 /* If binary data has differed after a rollback, at any time in the run: the exact file. Or NULL. */
 const char *cairn_stream_spoiled(const cairn_stream *stream);
 
-/* Appends a pattern of cairn_stream_options for a rank. Returns whether it has the rank's number. */
-bool cairn_stream_expand(cairn_pack *text, const char *pattern, uint32_t rank, bool pads_with_zeros);
-
 #endif
