@@ -1,7 +1,7 @@
 # The modules and tools of --transparent and --undo-files; src/CMakeLists.txt includes this file.
 cairn_module(transparent/port PURE stamped)
 cairn_module(transparent/image WITHOUT agent keeper loader USES ${xxhash})
-cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer USES ${xxhash})
+cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer supplier USES ${xxhash})
 cairn_module(transparent/undo_files LIBCAIRN MPI)
 list(APPEND rank_modules undo_files)
 cairn_module(transparent/remote MPI EXCEPTIONS)
@@ -69,6 +69,11 @@ add_executable(cairn_task transparent/task/main.c)
 target_link_libraries(cairn_task PRIVATE cairn_serial)
 target_link_options(cairn_task PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_task cairn-task)
+
+add_executable(cairn_supplier transparent/journal/supplier/main.c)
+target_link_libraries(cairn_supplier PRIVATE cairn_serial)
+target_link_options(cairn_supplier PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_supplier cairn-supplier)
 
 add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)

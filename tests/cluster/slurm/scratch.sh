@@ -73,8 +73,13 @@ EOF
     per_node=2 scratch_job stone "cairn resume run"
     expect_end FAILED
     expect_text "$log" "a step has left $scratch/.* no successor" "$what"
+    on stone sh -c "rm -r $scratch && : >$scratch" # in the place of the next step's working directory
     scratch_job cairn,stone "cairn resume run"
-    scratch_results 'no successor|0 attempts|had failed with exit status 66'
+    expect_end FAILED
+    expect_text "$log" "step 4: $scratch on stone is not the job's" "$what"
+    on stone rm "$scratch"
+    scratch_job cairn,stone "cairn resume run"
+    scratch_results 'no successor|is not the job|attempts|status 66|cannot continue'
 }
 
 scratch_follows_ranks() {

@@ -127,7 +127,8 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
         fit_to_ranks(options);
         status = !has_begun || open_streams(options->dir, request, &error) == CAIRN_OK ? cairn_supervise(options)
                                                                                        : fail(options, &error);
-    } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP) {
+    } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP &&
+               status != CAIRN_EXIT_NO_SNAPSHOT) {
         const bool is_killed = cairn_step_pass_signals(options->dir, 0) != 0; /* by the script */
 
         status = has_begun && !is_killed ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status);

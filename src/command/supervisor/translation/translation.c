@@ -2,6 +2,7 @@
 
 #include "command/supervisor/companion.h"
 #include "command/supervisor/steps/child.h"
+#include "command/supervisor/translation/supply.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -53,7 +54,8 @@ static int pass_on_result(const cairn_translation *t)
     const int status = t->survey.status;
 
     cairn_survey_print(&t->survey);
-    return status == CAIRN_EXIT_STOPPED || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE
+    return status == CAIRN_EXIT_STOPPED || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE ||
+                   status == CAIRN_EXIT_NO_SNAPSHOT
                ? CAIRN_EXIT_FAILURE
                : status;
 }
@@ -384,6 +386,11 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     }
     if (check_allocation(t, &error) != CAIRN_OK) {
         return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
+    }
+    const int supplied = translation_supply(t, options->step);
+
+    if (supplied != CAIRN_TRANSLATED) {
+        return supplied;
     }
     switch (survey_until_done(t, options)) {
     case SURVEY_DONE:

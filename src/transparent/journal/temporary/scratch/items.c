@@ -33,7 +33,7 @@ bool jn_items_put(jn_scratch_items *set, const jn_scratch_item *item, const char
     jn_scratch_item copy = *item;
 
     copy.path = malloc(length + strlen(target) + 2);
-    if (copy.path == NULL || !CAIRN_RESERVE(set->items, set->capacity, index + 1)) {
+    if (copy.path == NULL || !CAIRN_RESERVE(set->items, set->capacity, index + 1) || set->items == NULL) {
         free(copy.path);
         return false;
     }

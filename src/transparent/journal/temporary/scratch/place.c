@@ -151,7 +151,7 @@ static void add_site_directories(cairn_journal *journal, cairn_pack *origin)
     (void)cairn_allocations_read(journal->temporary.scratch.dir, 0, &first, NULL);
     const char *job = cairn_task_getenv(&first, "SLURM_JOB_ID");
 
-    add_if_local(journal, origin, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "");
+    add_if_local(journal, origin, journal->temporary.variable);
     if (job != NULL) {
         add_if_named(journal, origin, environ, job);
         add_if_named(journal, origin, first.items, job);

@@ -254,14 +254,14 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
 /* ---------------------------------------------------------------- once in a session */
 
 /* Sets *lists, which is to be freed, unless it is NULL. */
-static rebuilt_head read_rebuilt(const jn_scratch *scratch, char **lists, size_t *bytes)
+static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char **lists, size_t *bytes)
 {
     char path[CAIRN_PATH_BYTES];
     rebuilt_head head = {0};
     char *data = NULL;
     size_t size = 0;
 
-    cairn_path_join(path, jn_place_path(path, scratch, scratch->place), "rebuilt");
+    cairn_path_join(path, jn_place_path(path, scratch, place), "rebuilt");
     if (cairn_file_read(path, SIZE_MAX, &data, &size, NULL) == CAIRN_OK && size >= sizeof head) {
         memcpy(&head, data, sizeof head);
     }
@@ -277,6 +277,11 @@ static rebuilt_head read_rebuilt(const jn_scratch *scratch, char **lists, size_t
 static bool is_current(const jn_scratch *scratch, rebuilt_head head)
 {
     return head.session == scratch->session && head.boot == cairn_place_host();
+}
+
+bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place)
+{
+    return read_rebuilt(scratch, place, NULL, NULL).session == scratch->session;
 }
 
 /* What a killed step has left was saved only if a part has run on its host since. */
@@ -366,16 +371,18 @@ cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error 
     jn_scratch_log log = {0};
     rebuilding r = {&log, journal, &journal->disk.files, &set, force, .error = error};
 
-    if (is_current(scratch, read_rebuilt(scratch, NULL, NULL))) {
+    if (is_current(scratch, read_rebuilt(scratch, scratch->place, NULL, NULL))) {
         return CAIRN_OK;
     }
     cairn_status status = jn_scratch_read_made(journal, &r.made, &parents, error);
 
-    if (r.made.count > 0 || scratch->part == 0) {
+    /* Other places' files can be here only if this host has changed its place. */
+    if (scratch->part == 0 ||
+        (r.made.count > 0 && read_rebuilt(scratch, scratch->place, NULL, NULL).host != r.files->host)) {
         jn_scratch_load_paths(journal);
     }
     status = status == CAIRN_OK ? jn_log_open(&log, journal, scratch->place, error) : status;
-    const rebuilt_head head = read_rebuilt(scratch, NULL, NULL);
+    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
 
     r.was_here = head.host == r.files->host;
     status = status == CAIRN_OK && !is_current(scratch, head) ? rebuild(&r, &parents) : status;
@@ -395,7 +402,7 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
     char *used = NULL;
     size_t bytes = 0;
 
-    (void)read_rebuilt(scratch, &used, &bytes);
+    (void)read_rebuilt(scratch, scratch->place, &used, &bytes);
     for (const jn_list_name *name = log->lists; status == CAIRN_OK && name < log->lists + log->count; name++) {
         const bool was_used = used != NULL && memmem(used, bytes, name, sizeof *name) != NULL;
 

@@ -197,6 +197,7 @@ void jn_scratch_forget(jn_scratch *scratch);
 /* rebuild.c. CAIRN_E_BUSY: it is not possible on this host. */
 /* Does nothing if this host has been rebuilt in this session. */
 cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
+bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
 /* Corrects the paths for which that has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
 /* Makes these paths as `set` has them, with contents from the log. */

@@ -1,0 +1,87 @@
+/* cairn-supplier gives a host its temporary files before the launcher of a step looks there for a
+ * working directory or a program (temporary/scratch/scratch.h).
+ *
+ *   cairn-supplier pending STEP
+ *       Exits with 1 if another host than the script's has files to get in this session.
+ *   cairn-supplier report STEP/tasks/NAME ...
+ *       Rebuilds this host. It is started in place of cairn-task, and ignores the other words. A
+ *       refusal is left in RUNDIR_STEP_REFUSAL. */
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+#include "transparent/journal/state.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static void leave_text(const char *step, const char *text)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, step, RUNDIR_STEP_REFUSAL, 0, NULL);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    (void)(fd >= 0 && cairn_write_all(fd, text, strlen(text)));
+    cairn_close(&fd);
+}
+
+/* Only `force` causes any. The launcher's output is not shown, so the supervisor warns of that. */
+static void warn(void *context, const char *text)
+{
+    (void)context, (void)text;
+}
+
+static bool is_pending(const jn_scratch *scratch)
+{
+    CAIRN_DIR_EACH(entry, scratch->root) {
+        const char *at = entry.name;
+        uint64_t place = 0;
+
+        if (cairn_take_hex(&at, &place) && *at == '\0' && place != JN_SCRIPT_PLACE &&
+            (place <= scratch->last_place || place >= JN_NAMED_PLACE) && !jn_scratch_is_rebuilt(scratch, place) &&
+            jn_log_exists(scratch, place)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    const bool asks = argc == 3 && strcmp(argv[1], "pending") == 0;
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    cairn_journal *journal = NULL;
+    cairn_error error;
+
+    (void)cairn_path_format(step, NULL, "%s",
+                            argc < 3 ? ""
+                            : asks   ? argv[2]
+                                     : cairn_path_parent(dir, cairn_path_parent(path, argv[2])));
+    if (!cairn_step_locate(step, dir, &(uint64_t){0})) {
+        (void)fputs("cairn: cairn-supplier is started for the steps of a job script\n", stderr);
+        return CAIRN_EXIT_USAGE;
+    }
+    const cairn_journal_options options = {.directory = step, .tools = "/", .rank = 1, .warn = warn};
+    cairn_status status = cairn_journal_open(&journal, &options, &error);
+
+    if (status == CAIRN_OK) { /* as no part, for which all committed lists count */
+        journal->temporary.scratch.part = UINT64_MAX;
+        memcpy(journal->temporary.scratch.dir, dir, sizeof dir);
+        status = jn_scratch_locate(journal, &error);
+    }
+    const bool has_work = status == CAIRN_OK && asks && is_pending(&journal->temporary.scratch);
+
+    if (status == CAIRN_OK && !asks) {
+        status = jn_scratch_rebuild(journal, access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
+    }
+    if (status != CAIRN_OK && !asks) {
+        leave_text(step, error.text);
+    }
+    cairn_journal_close(journal);
+    return has_work ? 1 : 0;
+}
