@@ -1,5 +1,6 @@
 /* A job script and its steps are parts of one run, and each is restored alone. A file that one part
- * has open may since have been changed, replaced or removed by another, which is no foreign change. */
+ * has open may since have been changed, replaced or removed by another, which is no foreign
+ * change. */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SHARING_H
 #define CAIRN_IMAGE_DESCRIPTORS_SHARING_H
 

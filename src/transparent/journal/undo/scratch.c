@@ -1,6 +1,6 @@
 /* The temporary files of a job script and its steps, before and after the undo of a part. The file
- * `places` of the part's journal describes its last launch, as u64: the session, the attempt at which
- * files have last moved with ranks, and the place of each rank. */
+ * `places` of the part's journal describes its last launch, as u64: the session, the attempt at
+ * which files have last moved with ranks, and the place of each rank. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"

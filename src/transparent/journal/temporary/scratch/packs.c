@@ -1,5 +1,5 @@
 /* The contents of a file are chunks in a pack: three u64 (offset, length, digest), and the bytes.
- * Holes have none. Small files share a pack, which stays as long as a list refers to any of them. */
+ * Holes have none. Small files share a pack, which stays while a list refers to any of them. */
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -30,7 +30,7 @@ static uint64_t add_to_digest(uint64_t digest, const chunk *next)
     return cairn_digest_of(words, sizeof words).low;
 }
 
-/* Reads the chunk after `c` into journal->data. At the end its length is 0. Returns 0 or an errno. */
+/* Reads the chunk after `c` into journal->data. The last is empty. Returns 0 or an errno. */
 static int read_next(cairn_journal *journal, const jn_scratch_item *item, jn_range *data, chunk *c)
 {
     const jn_files *files = &journal->disk.files;

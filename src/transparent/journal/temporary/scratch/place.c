@@ -162,7 +162,7 @@ static void add_site_directories(cairn_journal *journal, cairn_pack *origin)
     cairn_strings_free(&first);
 }
 
-/* `origin` has paths, each with a NUL: the working directory, TMPDIR, and the site's directories. */
+/* `origin` has paths, each with a NUL: the working directory, TMPDIR, and those of the site. */
 static cairn_status write_origin(cairn_journal *journal, const char *path, cairn_error *error)
 {
     const jn_temporary *temporary = &journal->temporary;

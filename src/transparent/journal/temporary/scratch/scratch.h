@@ -10,23 +10,28 @@
  *
  * All is in the directory `scratch` of the script's journal:
  *
- *   origin               the script's first working directory and TMPDIR, and the site's directories
+ *   origin               the script's first working directory and TMPDIR; the site's directories
  *   made-HOST            the nodes that the run has made on a real host, which it may replace
  *   PLACE/list-N-PART-A  the Nth list, of a part's cut for attempt A
  *   PLACE/base           the sum of the oldest lists, once no rollback can lead before them
  *   PLACE/pack-ID        contents, to which lists refer
  *   PLACE/open-PART-R    the paths that rank R of a step has changed since its last list
+ *   PLACE/in-use         the lock of the log
  *   PLACE/rebuilt        in which session that was done, and with which lists
  *
  * A file calls only those above it:
  *
- *   items.c    sets of paths                 made.c     the nodes that the run has made
- *   log.c      reads and changes a log       packs.c    writes and reads contents
- *   place.c    which place this host is      record.c   makes a list
- *   lookup.c   answers about a path          rebuild.c  makes a host's disks match a log
+ *   items.c    sets of paths
+ *   made.c     the nodes that the run has made
+ *   log.c      reads and changes a log
+ *   packs.c    writes and reads contents
+ *   place.c    which place this host is
+ *   record.c   makes a list
+ *   lookup.c   answers about a path
+ *   rebuild.c  makes a host's disks match a log
  *   move.c     files that follow their ranks
  *
- * undo/scratch.c drives the last two on all ranks. */
+ * undo/scratch.c drives the last two on all ranks, and supplier/ rebuilds a host without any. */
 #ifndef CAIRN_JOURNAL_TEMPORARY_SCRATCH_SCRATCH_H
 #define CAIRN_JOURNAL_TEMPORARY_SCRATCH_SCRATCH_H
 
