@@ -1,5 +1,6 @@
 #include "command/supervisor/lock.h"
 
+#include "command/supervisor/monitor/processes.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
@@ -159,6 +160,18 @@ static cairn_status try_lock(cairn_dir_lock *lock, const char *dir, const holder
     return cairn_lock_take_with(&lock->lease, lock->path, &request, error);
 }
 
+/* The launcher of a step's killed supervisor has the lock until it ends, which may take long.
+ * Nothing else can be running there, since the script's supervisor holds the run's lock. */
+static void kill_orphans(const char *step)
+{
+    cairn_run_record *record = NULL;
+
+    if (cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
+        cairn_processes_kill((cairn_run_key){record->run, step});
+    }
+    cairn_run_record_free(record);
+}
+
 static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
                                const cairn_identity *identity, cairn_console *console, cairn_error *error)
 {
@@ -166,6 +179,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
     holder other = read_holder(path);
     bool has_asked = false;
     bool has_explained = false;
+    bool has_killed = false;
     double busy_since = started;
     cairn_status status;
 
@@ -187,6 +201,11 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
             }
             has_asked = true;
             ask_to_yield(&other, options, console);
+        }
+        if (is_orphaned && options->step > 0 && !has_killed && now - busy_since > ORPHAN_SECONDS) {
+            kill_orphans(options->dir);
+            has_killed = true;
+            busy_since = cairn_monotonic();
         }
         if (now - busy_since > (is_orphaned ? ORPHAN_SECONDS : PROBE_SECONDS) && waited > options->take_over) {
             return refuse(&other, options, error);

@@ -21,7 +21,9 @@ script=$(program_of 0) sibling=$(in_step 3 program_of 0) own=$(in_step 2 program
 open_gates b 1 && reach b 2
 in_step 2 kill_program 1 && await_step 2 2
 is_dead "$own" || fail "$what: the step was not rolled back"
-must_kill "$(supervisor_of 2)" && await_step 2 3
+supervisor=$(supervisor_of 2)
+kill -STOP "$(mpirun_of "$supervisor")" # it keeps the step's lock
+must_kill "$supervisor" && await_step 2 3
 ! is_dead "$script" || fail "$what: the script was killed with a step"
 must_kill "$script" && await "the script" has_step_events 0 computing 2
 ! is_dead "$sibling" || fail "$what: a step was killed with another part"
@@ -64,6 +66,7 @@ for letter in "${letters[@]}"; do
         nap "0.$(printf %03d $((RANDOM % 2 ? RANDOM % 50 : RANDOM % 500)))"
         if kill_some $((++turn % 4)) && [ $((turn % 4)) = 3 ]; then
             wait "$pid" 2>/dev/null
+            expect_none_left "$what: the steps die with the supervisor"
             start "${options[@]}"
         fi
     done
