@@ -10,6 +10,11 @@ typedef struct sample {
     const char *text;
 } sample;
 
+static bool run_is_script(const char *const *job)
+{
+    return run_detect_mode(job, false) == RUN_AS_SCRIPT;
+}
+
 static void check_texts(const char *interpreter, const sample *samples, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -60,11 +65,16 @@ static void python(void)
     check_texts("python3", samples, CAIRN_COUNT_OF(samples));
 }
 
-static bool file_is_script(const char *text, const char *const *job)
+static void write_text(const char *name, const char *text)
 {
-    FILE *const file = fopen("job", "we");
+    FILE *const file = fopen(name, "we");
 
     CU_ASSERT_TRUE_FATAL(file != NULL && fputs(text, file) >= 0 && fclose(file) == 0);
+}
+
+static bool file_is_script(const char *text, const char *const *job)
+{
+    write_text("job", text);
     return run_is_script(job);
 }
 
@@ -90,4 +100,44 @@ static void commands(void)
     sample_remove(dir);
 }
 
-UNIT_MAIN("script_detect", {"shells", shells}, {"Python", python}, {"commands and files", commands})
+static void guesses(void)
+{
+    static const struct {
+        run_mode mode;
+        const char *text;
+    } samples[] = {
+        {RUN_AS_GUESSED_SCRIPT, "#!/bin/sh\necho 1 >>results; cat \"$@\""},
+        {RUN_AS_GUESSED_SCRIPT, "#!/bin/sh\nlogged() { \"$@\" >log; }\nlogged mpirun prog"},
+        {RUN_AS_GUESSED_SCRIPT, "#!/bin/sh\n. ./settings\n./job"},
+        {RUN_AS_GUESSED_SCRIPT, "#!/usr/bin/python3\nprint(1)"},
+        {RUN_AS_SCRIPT, "#!/bin/sh\n. ./functions\nparallel prog"},
+        {RUN_AS_SCRIPT, "#!/bin/sh\nbash functions"},
+        {RUN_AS_SCRIPT, "#!/bin/sh\nmake -j2"},
+        {RUN_AS_RANKS, "#!/bin/sh\nprog >log.$PMIX_RANK"},
+        {RUN_AS_RANKS, "#!/bin/sh\n. ./functions\nf() { :; }\nexec \"$@\""},
+        {RUN_AS_RANKS, "#!/bin/sh\nnice \"$@\""},
+        {RUN_AS_RANKS, "#!/bin/sh\npython3 solver.py"},
+        {RUN_AS_RANKS, "#!/usr/bin/python3\nfrom petsc4py import PETSc"},
+    };
+    char dir[PATH_ROOM];
+
+    sample_folder(dir);
+    CU_ASSERT_EQUAL_FATAL(chdir(dir), 0);
+    write_text("settings", "MPIRUN=mpirun");
+    write_text("functions", "parallel() { mpirun \"$@\"; }");
+    write_text("Makefile", "all:\n\t@mpirun prog");
+    write_text("solver.py", "import mpi4py");
+    for (size_t i = 0; i < CAIRN_COUNT_OF(samples); i++) {
+        write_text("job", samples[i].text);
+        if (run_detect_mode(CAIRN_ARGV("./job"), true) != samples[i].mode || run_is_script(CAIRN_ARGV("./job"))) {
+            printf("wrongly judged: %s\n", samples[i].text);
+            CU_FAIL("a text");
+        }
+    }
+    CU_ASSERT_EQUAL(run_detect_mode(CAIRN_ARGV("sh", "-c", "prog"), true), RUN_AS_RANKS);
+    CU_ASSERT_EQUAL(chdir("/"), 0);
+    sample_remove(dir);
+}
+
+UNIT_MAIN("script_detect", {"shells", shells}, {"Python", python}, {"commands and files", commands},
+          {"guesses", guesses})

@@ -52,8 +52,10 @@ typedef struct cairn_run_options {
     bool undo_files;  /* files and standard output roll back without that */
 
     /* Job scripts, which are transparent (foundation/rundir/steps/step.h). */
-    bool script;   /* the job is one: a single rank on this host, whose launchers become steps */
-    uint32_t step; /* the job is the step with this number, and `dir` its directory; 0: it is none */
+    bool script;           /* the job is one: a single rank on this host, whose launchers become steps */
+    bool is_guess;         /* nothing has shown that (foundation/rundir/steps/guess.h) */
+    bool has_changed_mode; /* this process has started the job before, as a script or as ranks */
+    uint32_t step;         /* the job is the step with this number, and `dir` its directory; 0: it is none */
     const struct cairn_layout *layout; /* of a step's ranks (launcher/step/layout.h); otherwise NULL */
 
     /* What to do about an earlier run in DIR. */

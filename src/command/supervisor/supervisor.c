@@ -104,11 +104,13 @@ static int examine(supervisor *s)
     if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
-    if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images) {
+    if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images &&
+        !options->has_changed_mode) {
         cairn_console_print(&s->console,
                             "warning: nothing shows that %s uses MPI, and without -n it is started %u times, once for "
-                            "each core. To run it once, give -n 1",
-                            s->program.name, options->ranks);
+                            "each core. To run it once, give -n 1%s",
+                            s->program.name, options->ranks,
+                            options->transparent ? ", or --script if it is a job script" : "");
     }
     options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
     if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
@@ -206,8 +208,9 @@ static cairn_status prepare_steps(supervisor *s, cairn_error *error)
         cairn_step_share_copies(&s->run);
         return cairn_part_signals_prepare(options->dir, error);
     }
-    const cairn_status status = cairn_steps_discard_earlier(&s->run, error);
+    cairn_status status = cairn_steps_discard_earlier(&s->run, error);
 
+    status = status == CAIRN_OK && options->script ? cairn_transparent_note_guess(options, error) : status;
     return status == CAIRN_OK && options->script
                ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)
                : status;
@@ -223,7 +226,7 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && options->step > 0 && cairn_step_has_ended(options->dir)) {
         return CAIRN_EXIT_OK;
     }
-    if (status == CAIRN_OK && cairn_monitor_control_forbids_start(options, &s->console)) {
+    if (status == CAIRN_OK && !options->has_changed_mode && cairn_monitor_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
     cairn_summary_start(&s->console);
@@ -681,6 +684,7 @@ int cairn_supervise(const cairn_run_options *options)
     if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.has_result)) {
         exit_status = sync_output(&s, exit_status);
     }
+    cairn_monitor_control_hand_over(&s.control);
     cairn_summary_exit(&s.run, exit_status);
     exit_status = conclude_part(&s, exit_status);
     cairn_steps_close(s.control.steps);

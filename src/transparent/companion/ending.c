@@ -46,8 +46,9 @@ void ending_write(const companion *c)
     }
 }
 
-/* A barrier. If the program has turned out to be a job script, and no snapshot is lost by that, all
- * ranks then roll its files back, so that `cairn run` can start it again as one. */
+/* A barrier. If the program has turned out to be a job script, or a script to be a rank's wrapper,
+ * and no snapshot is lost by that, all ranks then roll its files back, so that `cairn run` can
+ * start it again in the other mode. */
 static cairn_status await_others(companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -65,9 +66,10 @@ static cairn_status await_others(companion *c)
     if (c->program.is_script_after_all &&
         cairn_rundir_path(path, c->process->dir, RUNDIR_IS_SCRIPT, NULL) == CAIRN_OK &&
         cairn_replace_file(path, "", 0, NULL) == CAIRN_OK && c->ending.text[0] != '\0') {
-        (void)snprintf(
-            c->ending.text, sizeof c->ending.text,
-            "the program has called a launcher, so it is a job script (--script); its files are rolled back");
+        (void)snprintf(c->ending.text, sizeof c->ending.text, "%s; its files are rolled back",
+                       c->is_script ? "the job has called MPI_Init without a launcher, so it runs in every rank (-n), "
+                                      "and is no job script (--script)"
+                                    : "the program has called a launcher, so it is a job script (--script)");
     }
     return cairn_barrier(c->process);
 }

@@ -50,6 +50,16 @@ static void settle_file_pointers(void)
     }
 }
 
+static void tell_agent(void)
+{
+    void (*note)(void) = NULL;
+
+    *(void **)&note = dlsym(RTLD_DEFAULT, "cairn_agent_note_lone_mpi");
+    if (note != NULL) {
+        note();
+    }
+}
+
 /* `provided` is NULL for the functions that have no such parameter. */
 static int init(const char *name, int *argc, char ***argv, int required, int *provided)
 {
@@ -62,6 +72,7 @@ static int init(const char *name, int *argc, char ***argv, int required, int *pr
     const bool is_lone = !is_within && find(CAIRN_OPEN_MPI_SYMBOL) != NULL;
     char **removed = NULL;
 
+    tell_agent();
     if (next.symbol == NULL || (is_lone && (removed = lone_settings_apply(LONE_ALL_WINDOWS)) == NULL)) {
         (void)dprintf(STDERR_FILENO, "cairn: %s calls %s, but %s\n", program_invocation_short_name, name,
                       next.symbol == NULL ? "has loaded no MPI" : "has no memory");

@@ -43,11 +43,57 @@ open_gates
 run_transparent -- wrapper
 expect_code 0 "$what"
 
-afresh "a launcher that the text does not show"
+afresh "a serial script runs once"
+printf '#!/bin/sh\necho once >>count\n' | write serial
+run_transparent -- serial
+expect_code 0 "$what"
+expect_count "$work/count" once 1
+
+afresh "a script that names an MPI program is a wrapper"
+run_transparent -- solver
+expect_code 0 "$what"
+expect_text "$dir/run.json" "$cores" "$what"
+expect_no_text "$err" 'starting again' "$what"
+
+afresh "a wrapper that its text does not give away"
+printf '#!/bin/sh\ngate 1\nprogram=solver\n$program\n' | write veiled
+open_gates
+run_transparent -- veiled
+expect_code 0 "$what"
+expect_text "$err" 'starting again in every rank' "$what"
+expect_text "$dir/run.json" "$cores" "$what"
+
+afresh "the same after a snapshot, until --script settles it"
+begin_transparent -- veiled
+reach 1 && stop_script
+open_gates
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_code 2 "$what"
+expect_text "$err" 'MPI_Init without a launcher.* -n .*--script' "$what"
+run_transparent --script -- veiled
+expect_code 0 "$what"
+
+afresh "after a launcher, a guessed script may use MPI without one"
+printf '#!/bin/sh\nlogged() { "$@" >>log; }\nlogged mpirun -n 1 true\nlogged solver\n' | write indirect
+run_transparent -- indirect
+expect_code 0 "$what"
+expect_script "$dir"
+
+for request in 'kill -TERM "$pid"' 'touch "$dir/stop"'; do
+    afresh "a stop while the mode changes: $request"
+    begin_transparent -n 1 --interval off -- bash -c 'gate 1; launcher=$0; $launcher -n 1 gate 2' mpirun
+    reach 1 && kill -STOP "$pid" && : >"$gates/1"
+    await "the rollback" test -e "$dir/status/is-script"
+    eval "$request"
+    kill -CONT "$pid" && finish
+    expect_code 85 "$what"
+done
+
+afresh "a launcher in what seems to be a wrapper"
 echo 'mpirun -n 2 solver' | write hidden
 write outer <<'SCRIPT'
 #!/bin/bash
-cat >>input
+cat >>input # as if for $OMPI_COMM_WORLD_RANK
 echo once >>count
 . hidden
 SCRIPT

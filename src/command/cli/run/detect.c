@@ -1,5 +1,6 @@
 #include "command/cli/run/detect.h"
 
+#include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/program.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
@@ -11,8 +12,23 @@
 
 #define TEXT_BYTES ((size_t)1 << 20)
 #define WORD_BYTES 256
+#define LOOKS_MAX  200 /* at the programs and files that a script names */
 
 typedef enum language { LANGUAGE_NONE, LANGUAGE_SHELL, LANGUAGE_MAKE, LANGUAGE_OTHER } language;
+
+/* What the text of a job, or of a file that it names, shows. */
+typedef struct signs {
+    bool is_text;
+    bool calls_launcher; /* or has #SBATCH lines */
+    bool names_launcher; /* in a variable */
+    bool knows_ranks;    /* by their variables, or by a module for MPI */
+    bool runs_arguments;
+    bool links_mpi;      /* of a program that it runs */
+    unsigned *looks;     /* how many are left; NULL: only the text counts */
+    struct signs *named; /* gets those of the files that it names; NULL: they are not read */
+} signs;
+
+static void follow(const char *name, language kind, signs *found);
 
 static bool matches(const char *word, const char *const *patterns)
 {
@@ -112,10 +128,24 @@ static const char *skip_document(const char *at, const char *delimiter)
     return at;
 }
 
-/* Looks at the first word of each command, and at the values of variables. */
-static bool shell_calls_launcher(const char *at, language kind)
+/* `word` is in the place of a command, and `previous` is the word before it. */
+static void read_command(const char *word, const char *previous, signs *found)
 {
+    if (strcmp(previous, ".") == 0 || strcmp(previous, "source") == 0) {
+        follow(word, LANGUAGE_SHELL, found);
+    } else if (language_of(word) == LANGUAGE_MAKE) {
+        follow("Makefile", LANGUAGE_MAKE, found);
+    } else {
+        follow(word, language_of(previous), found);
+    }
+}
+
+/* Looks at the first word of each command, and at the values of variables. */
+static void read_shell(const char *at, language kind, signs *found)
+{
+    const bool has_functions = strstr(at, "()") != NULL || strstr(at, "function ") != NULL;
     char word[WORD_BYTES];
+    char previous[WORD_BYTES] = "";
     char delimiter[WORD_BYTES] = "";
     bool is_command = true;
 
@@ -128,29 +158,50 @@ static bool shell_calls_launcher(const char *at, language kind)
         } else if (cairn_starts_with(at, "<<")) {
             at = at[2] == '<' ? at + 3 : take_word(at + 2 + strspn(at + 2, "- "), delimiter);
         } else if (strchr(" \t\n;&|()`<", *at) != NULL) {
-            is_command = is_command || strchr(" \t<", *at) == NULL;
+            if (strchr(" \t<", *at) == NULL) {
+                is_command = true;
+                previous[0] = '\0';
+            }
             at++;
         } else {
             at = take_word(at, word);
             const char *const value = strchr(word, '=');
             const char *const name = word + (kind == LANGUAGE_MAKE ? strspn(word, "@-+") : 0);
 
-            if (is_command && names_launcher(value != NULL ? value + 1 : name)) {
-                return true;
+            if (is_command && value != NULL) {
+                found->names_launcher = found->names_launcher || names_launcher(value + 1);
+            } else if (is_command && names_launcher(name)) {
+                found->calls_launcher = true;
+            } else if (is_command && kind == LANGUAGE_SHELL && matches(word, CAIRN_ARGV("$[@*]", "${[@*]}"))) {
+                found->runs_arguments = found->runs_arguments || !has_functions || strcmp(previous, "exec") == 0;
+            } else if (is_command || matches(previous, CAIRN_ARGV(".", "source")) ||
+                       language_of(previous) != LANGUAGE_NONE) {
+                read_command(name, previous, found);
             }
+            (void)snprintf(previous, sizeof previous, "%s", is_command ? name : "");
             is_command = (is_command && (is_prefix(word) || is_argument_of_prefix(word) ||
                                          matches(word, CAIRN_ARGV("if", "then", "else", "elif", "while", "until", "do",
                                                                   "!", "{", "exec", "eval", "export", "set", "\n")))) ||
                          (kind == LANGUAGE_MAKE && matches(word, CAIRN_ARGV("=", "[:?]=")));
         }
     }
-    return false;
 }
 
 /* ---------------------------------------------------------------- Python and the like */
 
+static bool begins_with_mpi_module(const char *at)
+{
+    const char *const *module =
+        CAIRN_ARGV("mpi4py", "petsc4py", "MPI.", "using MPI", "Parallel::MPI", "Rmpi", "pbdMPI");
+
+    while (*module != NULL && !cairn_starts_with(at, *module)) {
+        module++;
+    }
+    return *module != NULL;
+}
+
 /* Looks at the beginnings of strings. Those in triple quotes often say how to run the program. */
-static bool other_calls_launcher(const char *at)
+static void read_other(const char *at, signs *found)
 {
     bool has_name = false;
     bool starts_commands = false;
@@ -165,8 +216,9 @@ static bool other_calls_launcher(const char *at)
         } else if (*at == '"' || *at == '\'' || *at == '`') {
             has_name = has_name || names_launcher(at + 1);
             at = skip_quoted(at);
-        } else if (cairn_starts_with(at, "mpi4py") || cairn_starts_with(at, "MPI.")) {
-            return false;
+        } else if (begins_with_mpi_module(at)) {
+            found->knows_ranks = true;
+            return;
         } else {
             starts_commands = starts_commands || cairn_starts_with(at, "subprocess") ||
                               cairn_starts_with(at, "system") || cairn_starts_with(at, "popen") ||
@@ -174,15 +226,24 @@ static bool other_calls_launcher(const char *at)
             at++;
         }
     }
-    return has_name && starts_commands;
+    found->calls_launcher = found->calls_launcher || (has_name && starts_commands);
 }
 
 /* ---------------------------------------------------------------- commands */
 
-static bool text_is_script(const char *text, language kind)
+static void read_text(const char *text, language kind, signs *found)
 {
-    return cairn_starts_with(text, "#SBATCH") || strstr(text, "\n#SBATCH") != NULL ||
-           (kind == LANGUAGE_OTHER ? other_calls_launcher(text) : shell_calls_launcher(text, kind));
+    for (const char *const *name = CAIRN_ARGV("OMPI_COMM_WORLD_", "PMI_", "PMIX_", "SLURM_PROCID", "SLURM_LOCALID");
+         *name != NULL; name++) {
+        found->knows_ranks = found->knows_ranks || strstr(text, *name) != NULL;
+    }
+    if (cairn_starts_with(text, "#SBATCH") || strstr(text, "\n#SBATCH") != NULL) {
+        found->calls_launcher = true;
+    } else if (kind == LANGUAGE_OTHER) {
+        read_other(text, found);
+    } else {
+        read_shell(text, kind, found);
+    }
 }
 
 static language language_of_first_line(const char *text)
@@ -205,18 +266,19 @@ static bool is_file(const char *path)
 }
 
 /* With LANGUAGE_NONE the file must name its interpreter. */
-static bool file_is_script(const char *path, language kind)
+static void read_file(const char *path, language kind, signs *found)
 {
     char *const text = is_file(path) ? malloc(TEXT_BYTES) : NULL;
-    const bool found = text != NULL && cairn_file_read_start(path, text, TEXT_BYTES) > 0 &&
-                       (kind != LANGUAGE_NONE || cairn_starts_with(text, "#!")) &&
-                       text_is_script(text, kind != LANGUAGE_NONE ? kind : language_of_first_line(text));
 
+    if (text != NULL && cairn_file_read_start(path, text, TEXT_BYTES) > 0 &&
+        (kind != LANGUAGE_NONE || cairn_starts_with(text, "#!"))) {
+        found->is_text = true;
+        read_text(text, kind != LANGUAGE_NONE ? kind : language_of_first_line(text), found);
+    }
     free(text);
-    return found;
 }
 
-static bool make_is_script(const char *const *arguments)
+static void read_make(const char *const *arguments, signs *found)
 {
     const char *directory = ".";
     const char *name = NULL;
@@ -229,21 +291,24 @@ static bool make_is_script(const char *const *arguments)
     for (const char *const *usual = CAIRN_ARGV("GNUmakefile", "makefile", "Makefile"); *usual != NULL; usual++) {
         name = name == NULL && is_file(cairn_path_join(path, directory, *usual)) ? *usual : name;
     }
-    return name != NULL &&
-           file_is_script(name[0] == '/' ? name : cairn_path_join(path, directory, name), LANGUAGE_MAKE);
+    if (name != NULL) {
+        read_file(name[0] == '/' ? name : cairn_path_join(path, directory, name), LANGUAGE_MAKE, found);
+    }
 }
 
-static bool interpreter_is_script(const char *const *arguments, language kind)
+static void read_interpreter(const char *const *arguments, language kind, signs *found)
 {
     for (; *arguments != NULL && strcmp(*arguments, "-m") != 0; arguments++) {
         if (matches(*arguments, CAIRN_ARGV("-c", "-[a-z]c", "-[a-z][a-z]c", kind == LANGUAGE_OTHER ? "-e" : NULL))) {
-            return arguments[1] != NULL && text_is_script(arguments[1], kind);
+            found->looks = NULL; /* nothing is guessed from a command line */
+            read_text(arguments[1] != NULL ? arguments[1] : "", kind, found);
+            return;
         }
         if (is_file(*arguments)) {
-            return file_is_script(*arguments, kind);
+            read_file(*arguments, kind, found);
+            return;
         }
     }
-    return false;
 }
 
 static const char *const *skip_prefixes(const char *const *job)
@@ -261,20 +326,52 @@ static bool find_program(const char *name, char path[CAIRN_PATH_BYTES])
     return cairn_find_in_path(name, path) || is_file(cairn_path_join(path, name[0] == '/' ? "/" : ".", name));
 }
 
-bool run_is_script(const char *const *job)
+static void follow(const char *name, language kind, signs *found)
 {
     char path[CAIRN_PATH_BYTES];
+
+    if (found->looks == NULL || *found->looks == 0 || !find_program(name, path)) {
+        return;
+    }
+    (*found->looks)--;
+    const cairn_inspection program = cairn_inspect(path, &(cairn_elf){0});
+
+    found->links_mpi = found->links_mpi || program.uses_mpi || program.other_mpi[0] != '\0';
+    if (found->named != NULL) {
+        read_file(path, kind, found->named);
+    }
+}
+
+run_mode run_detect_mode(const char *const *job, bool may_guess)
+{
+    char path[CAIRN_PATH_BYTES];
+    unsigned looks = LOOKS_MAX;
+    signs named = {.looks = &looks};
+    signs own = {.looks = may_guess ? &looks : NULL, .named = &named};
 
     job = skip_prefixes(job);
     const language kind = language_of(job[0]);
 
     if (cairn_is_launcher_name(cairn_path_base(job[0]))) {
-        return true;
+        return RUN_AS_SCRIPT;
     }
-    if (kind != LANGUAGE_NONE) {
-        return kind == LANGUAGE_MAKE ? make_is_script(job + 1) : interpreter_is_script(job + 1, kind);
+    if (kind == LANGUAGE_MAKE) {
+        read_make(job + 1, &own);
+    } else if (kind != LANGUAGE_NONE) {
+        read_interpreter(job + 1, kind, &own);
+    } else if (find_program(job[0], path)) {
+        read_file(path, LANGUAGE_NONE, &own);
     }
-    return find_program(job[0], path) && file_is_script(path, LANGUAGE_NONE);
+    if (own.calls_launcher || own.names_launcher) {
+        return RUN_AS_SCRIPT;
+    }
+    if (!may_guess || !own.is_text || own.knows_ranks || own.runs_arguments) {
+        return RUN_AS_RANKS;
+    }
+    if (named.calls_launcher) { /* a variable does not count: a wrapper may source a site's settings */
+        return RUN_AS_SCRIPT;
+    }
+    return own.links_mpi || named.links_mpi || named.knows_ranks ? RUN_AS_RANKS : RUN_AS_GUESSED_SCRIPT;
 }
 
 /* The value of a launcher's option is hardly ever an executable, and would only give DIR another

@@ -31,6 +31,7 @@ typedef struct command_line {
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_origin origin;
+    run_mode mode;
     bool implies_undo_files, implies_script;
 } command_line;
 
@@ -92,8 +93,14 @@ static int resolve_script(command_line *line)
                       "of ranks",
                       options->ranks);
     }
-    line->implies_script = line->implies_script || (options->transparent && !options->script && options->step == 0 &&
-                                                    options->ranks <= 1 && run_chooses_script(options));
+    if (options->transparent && !options->script && options->step == 0 && options->ranks <= 1 &&
+        !options->has_changed_mode) {
+        line->mode = run_choose_mode(options);
+    }
+    line->implies_script = line->mode != RUN_AS_RANKS;
+    /* `cairn resume` has its --script from the earlier start. */
+    options->is_guess = line->mode == RUN_AS_GUESSED_SCRIPT ||
+                        (options->script && line->settings.usage != &cairn_run_usage && run_has_guessed(options->dir));
     options->script = options->script || line->implies_script;
     if (options->script) {
         options->ranks = 1;
@@ -375,13 +382,13 @@ static int describe(command_line *line)
     return CONTINUE;
 }
 
-/* Sets *is_script if the job is to be started again as one. */
-static int start(const run_settings *settings, bool *is_script)
+/* Sets *is_changed if the job is to be started again, in the new *mode. */
+static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
     static int (*const steps[])(command_line *) = {
         resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin, resolve_launcher,
         check_snapshots, check_transparent, check_undo_files, check_others,   describe};
-    command_line line = {.settings = *settings, .implies_script = *is_script};
+    command_line line = {.settings = *settings, .mode = *mode};
     int status = CONTINUE;
 
     for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
@@ -392,8 +399,9 @@ static int start(const run_settings *settings, bool *is_script)
         const cairn_run_options options = of_run->script ? cairn_script_options(of_run) : *of_run;
 
         status = cairn_supervise(&options);
-        *is_script = status == CAIRN_EXIT_USAGE && options.transparent && !options.script &&
-                     run_may_start_as_script(&options) && settings->run.ranks <= 1;
+        *is_changed = status == CAIRN_EXIT_USAGE && options.transparent && run_may_change_mode(&options) &&
+                      settings->run.ranks <= 1 && (!options.script || line.mode == RUN_AS_GUESSED_SCRIPT);
+        *mode = options.script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
     }
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);
@@ -401,16 +409,23 @@ static int start(const run_settings *settings, bool *is_script)
     return status;
 }
 
+/* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
 int run_start(const run_settings *settings)
 {
-    bool is_script = false;
-    const int status = start(settings, &is_script);
+    run_settings next = *settings;
+    run_mode mode = RUN_AS_RANKS;
 
-    if (!is_script) {
-        return status;
+    for (;;) {
+        bool is_changed = false;
+        const int status = start(&next, &mode, &is_changed);
+
+        if (!is_changed) {
+            return status;
+        }
+        fprintf(stderr, "cairn: %s: starting again %s\n", settings->usage->name,
+                mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
+        next.run.has_changed_mode = true;
     }
-    fprintf(stderr, "cairn: %s: starting again with --script\n", settings->usage->name);
-    return start(settings, &is_script);
 }
 
 int cairn_cli_run(int argc, char **argv)

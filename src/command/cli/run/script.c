@@ -4,12 +4,20 @@
 #include "command/supervisor/record.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/guess.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-bool run_chooses_script(const cairn_run_options *options)
+bool run_has_guessed(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(cairn_path_join(path, dir, CAIRN_GUESS_FILE), F_OK) == 0;
+}
+
+run_mode run_choose_mode(const cairn_run_options *options)
 {
     cairn_run_record *record = NULL;
     const bool continues =
@@ -17,13 +25,20 @@ bool run_chooses_script(const cairn_run_options *options)
         record->transparent > 0 && (!record->finished || options->back_to > 0) &&
         cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
         (record->script || record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
-    const bool found = continues ? record->script : run_is_script(options->job);
+    /* A script would run outside the container. */
+    const bool may_guess = options->ranks == 0 && options->container == NULL;
+    run_mode mode = RUN_AS_RANKS;
 
+    if (!continues) {
+        mode = run_detect_mode(options->job, may_guess);
+    } else if (record->script) {
+        mode = may_guess && run_has_guessed(options->dir) ? RUN_AS_GUESSED_SCRIPT : RUN_AS_SCRIPT;
+    }
     cairn_run_record_free(record);
-    return found;
+    return mode;
 }
 
-bool run_may_start_as_script(const cairn_run_options *options)
+bool run_may_change_mode(const cairn_run_options *options)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_run_record *record = NULL;

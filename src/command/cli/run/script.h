@@ -2,12 +2,15 @@
 #ifndef CAIRN_CLI_RUN_SCRIPT_H
 #define CAIRN_CLI_RUN_SCRIPT_H
 
+#include "command/cli/run/detect.h"
 #include "command/supervisor/options.h"
 
 /* Before the start. A run that has snapshots keeps its mode, whatever has become of its text. */
-bool run_chooses_script(const cairn_run_options *options);
-/* After a refusal: whether the ranks have met a launcher, and have rolled their files back.
- * Standard input is then ready to be read again. */
-bool run_may_start_as_script(const cairn_run_options *options);
+run_mode run_choose_mode(const cairn_run_options *options);
+/* Whether the script in DIR is still one on a guess. */
+bool run_has_guessed(const char *dir);
+/* After a refusal: whether the ranks have met a launcher, or a guessed script MPI_Init, and the
+ * files are rolled back. Standard input is then ready to be read again. */
+bool run_may_change_mode(const cairn_run_options *options);
 
 #endif

@@ -35,6 +35,8 @@ void cairn_agent_note_refusal(const char *text);
 _Noreturn void cairn_agent_end_run(int exit_status, const char *text);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */
 const char *cairn_agent_script_dir(void);
+/* A process calls MPI_Init without a launcher. Ends the run if the script is one on a guess. */
+void cairn_agent_note_lone_mpi(void);
 /* Whether a process has sent this signal that is neither in the tree nor its owner. */
 bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */

@@ -5,6 +5,7 @@
  * In a script, the commands that change Slurm's jobs are replaced too, so that no rollback repeats
  * them (supervisor/steps/command.h). */
 #include "foundation/base/array.h"
+#include "foundation/rundir/steps/guess.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/standin.h"
 
@@ -149,6 +150,26 @@ static void start_standin(const char *launcher, char **argv)
     free((void *)variables);
 }
 
+/* Makes a system call on CAIRN_GUESS_FILE. Returns whether that has succeeded. */
+static bool call_on_guess(long number)
+{
+    char path[sizeof cairn_self.control->script.dir + sizeof CAIRN_GUESS_FILE];
+
+    (void)snprintf(path, sizeof path, "%s/" CAIRN_GUESS_FILE, cairn_agent_script_dir());
+    return CAIRN_SYSTEM_CALL(number, path, F_OK) == 0;
+}
+
+void cairn_agent_note_lone_mpi(void)
+{
+    if (cairn_agent_script_dir() != NULL && call_on_guess(SYS_access)) {
+        cairn_self.control->is_script_after_all = true;
+        refuse(CAIRN_EXIT_USAGE, program_invocation_short_name,
+               "has called MPI_Init without a launcher, in a job that was taken for a job script. If the job is to "
+               "run in every rank, give `cairn run` -n RANKS and --start-over; to continue with one process, give it "
+               "--script");
+    }
+}
+
 /* This is the agent's first constructor, so no snapshot has a launcher before its replacement. */
 __attribute__((constructor(101))) static void replace_launcher(int argc, char **argv)
 {
@@ -177,6 +198,9 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
         refuse(CAIRN_EXIT_USAGE, name,
                "was called by a rank of a transparent run: to run a job script, whose launchers become steps, use "
                "`cairn run --transparent --script`");
+    }
+    if (kind == LAUNCHER) {
+        (void)call_on_guess(SYS_unlink);
     }
     start_standin(path, argv);
     char reason[200];
