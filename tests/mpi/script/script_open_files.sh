@@ -37,4 +37,18 @@ touch "$gate.2"
 run_transparent --interval off -- "$job" "$gate" "$room/out"
 expect_code 0 "$what"
 printf '%s\n' "no directory" "2 3 4" "2 3 4" "2 3" "2 3" end | diff - "$work/result" || fail "$what: the result differs"
+
+what="listings omit the default DIR"
+write_job <<'EOF'
+mkdir -p case/cairn-job.sh case/.cairn
+mpirun -n 1 true
+shopt -s dotglob
+echo */ && find . -mindepth 1 | LC_ALL=C sort | xargs
+EOF
+for dir in "$work/cairn-job.sh" "$work/.cairn/17"; do
+    fresh
+    run_transparent -- "$job"
+    expect_code 0 "$what"
+    expect_lines "$out" "$what" case/ './case ./case/.cairn ./case/cairn-job.sh'
+done
 report

@@ -2,6 +2,7 @@
 #ifndef CAIRN_IMAGE_AGENT_IDS_H
 #define CAIRN_IMAGE_AGENT_IDS_H
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,6 +18,8 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 /* proc.c: `fd` has just been opened for reading by this path of the program's. If it would show new
  * ids or start times, it is replaced by a copy with the old ones. */
 void cairn_proc_correct(int fd, const char *path);
+/* Returns the entry, which may be NULL, or a copy with the old id until the next call. */
+struct dirent64 *cairn_proc_correct_entry(DIR *directory, struct dirent64 *entry);
 
 /* broker.c: replaces a request by its reply. `fd` goes with it, unless that is -1. Returns the
  * reply's descriptor, 0 or a negative errno. No stop must be possible meanwhile. */

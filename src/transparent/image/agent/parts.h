@@ -34,6 +34,7 @@
  *     clone.c      the ids of restored threads      paths.c     paths in /proc
  *     proc.c       the contents of /proc            dlopen.c    $ORIGIN
  *     owners.c     other users and groups           broker.c    asks the keeper outside
+ *     listings.c   entries of directories
  *
  * writes/ lets writes pass the journal's filter, and has a map of its own.
  *

@@ -157,7 +157,7 @@ static bool lists_ids(DIR *directory)
 }
 
 /* The old id may have more digits than the entry has space for. */
-static struct dirent64 *correct_entry(DIR *directory, struct dirent64 *entry)
+struct dirent64 *cairn_proc_correct_entry(DIR *directory, struct dirent64 *entry)
 {
     static _Thread_local struct dirent64 copy;
     const cairn_tree_control *control = cairn_self.control;
@@ -173,14 +173,4 @@ static struct dirent64 *correct_entry(DIR *directory, struct dirent64 *entry)
     memcpy(&copy, entry, offsetof(struct dirent64, d_name));
     *put_number(copy.d_name, stable_of(real)) = '\0';
     return &copy;
-}
-
-CAIRN_WRAPPER struct dirent64 *readdir64(DIR *directory)
-{
-    return correct_entry(directory, CAIRN_NEXT(readdir64)(directory));
-}
-
-CAIRN_WRAPPER struct dirent *readdir(DIR *directory)
-{
-    return (struct dirent *)correct_entry(directory, (struct dirent64 *)CAIRN_NEXT(readdir)(directory));
 }

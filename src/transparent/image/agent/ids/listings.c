@@ -1,0 +1,71 @@
+/* Listings of directories. A job script's default DIR lies in its working directory, where the
+ * script would not have found it without Cairn: a loop over all subdirectories would enter it, and
+ * `cp -a` would put an old copy back. So its listings omit that entry. */
+#include "transparent/image/agent/parts.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define JOBS_NAME  ".cairn" /* holds the DIRs of `cairn sbatch` */
+#define RUN_PREFIX "cairn-"
+
+/* The length of the start of DIR's path that an entry with this name may be, or 0. */
+static size_t length_up_to(const char *dir, const char *name)
+{
+    if (strcmp(name, JOBS_NAME) == 0) {
+        const char *const found = strstr(dir, "/" JOBS_NAME "/");
+
+        return found != NULL ? (size_t)(found - dir) + strlen("/" JOBS_NAME) : 0;
+    }
+    const char *const last = strrchr(dir, '/');
+
+    return strncmp(name, RUN_PREFIX, strlen(RUN_PREFIX)) == 0 && last != NULL && strcmp(last + 1, name) == 0
+               ? strlen(dir)
+               : 0;
+}
+
+/* It is not inlined, so that other entries need little stack. */
+__attribute__((noinline)) static bool is_entry_of(DIR *directory, const char *name, const char *dir, size_t length)
+{
+    char path[PATH_MAX];
+    struct stat own = {0};
+    struct stat found = {0};
+
+    memcpy(path, dir, length);
+    path[length] = '\0';
+    return CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, path, &own, 0) == 0 &&
+           CAIRN_SYSTEM_CALL(SYS_newfstatat, dirfd(directory), name, &found, AT_SYMLINK_NOFOLLOW) == 0 &&
+           own.st_dev == found.st_dev && own.st_ino == found.st_ino;
+}
+
+static bool is_omitted(DIR *directory, const struct dirent64 *entry)
+{
+    const cairn_tree_control *const control = cairn_self.control;
+    const size_t length = control != NULL ? length_up_to(control->script.dir, entry->d_name) : 0;
+
+    return length > 0 && length < PATH_MAX && is_entry_of(directory, entry->d_name, control->script.dir, length);
+}
+
+static struct dirent64 *next_entry(DIR *directory)
+{
+    struct dirent64 *entry = CAIRN_NEXT(readdir64)(directory);
+
+    if (entry != NULL && is_omitted(directory, entry)) {
+        entry = CAIRN_NEXT(readdir64)(directory);
+    }
+    return cairn_proc_correct_entry(directory, entry);
+}
+
+CAIRN_WRAPPER struct dirent64 *readdir64(DIR *directory)
+{
+    return next_entry(directory);
+}
+
+/* The two types are the same on x86-64. */
+CAIRN_WRAPPER struct dirent *readdir(DIR *directory)
+{
+    return (struct dirent *)next_entry(directory);
+}
