@@ -438,6 +438,39 @@ static void other_words_in_a_header_or_another_order_are_no_warning(void)
     end();
 }
 
+static void a_script_may_repeat_its_lines_in_any_order(void)
+{
+    begin_step((cairn_stream_options){0});
+    options = (cairn_run_options){.ranks = 1, .script = true};
+    replace_supervisor();
+    print(0, "start\n");
+    const cairn_output_position snapshot = written[0];
+    print(0, "step 11\nstep 21\ntook 5 s\nstep 12\nstep 22\nKilled\n");
+    CU_ASSERT(shows("start\nstep 11\nstep 21\ntook 5 s\nstep 12\nstep 22\nKilled\n"));
+
+    replace_supervisor();
+    roll_back(0, snapshot);
+    print(0, "step 21\nstep 22\nstep 23\ntook 10 s\nstep 24\n");
+    CU_ASSERT(shows(""));
+    print(0, "step 11\nstep 12\nstep 13\n");
+    now += 2;
+    CU_ASSERT(shows("step 23\nstep 24\nstep 13\n"));
+
+    roll_back(0, snapshot);
+    print(0, "step 11\nstep 12\nstep 13\nstep 14\nstep 21\nstep 22\nstep 23\nstep 24\ntook 7 s\nmore\nhalf");
+    show_rest(CAIRN_OUTPUT_PAUSED);
+    CU_ASSERT(shows("step 14\nmore\n"));
+
+    CU_ASSERT_EQUAL(cairn_output_sync(output, &console, NULL), CAIRN_OK);
+    replace_supervisor();
+    roll_back(0, written[0]);
+    print(0, " a line\nend");
+    show_rest(CAIRN_OUTPUT_ENDED);
+    CU_ASSERT(shows("half a line\nend"));
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
+    end();
+}
+
 static void a_step_shows_prompts_while_its_input_is_open(void)
 {
     begin_step((cairn_stream_options){.label = {"%2t%%: "}});
@@ -606,6 +639,7 @@ UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers}
           {"old hashes", hashes_of_the_last_release_cause_no_failure},
           {"lines of a failure", lines_in_place_of_a_failure_are_shown},
           {"headers and order", other_words_in_a_header_or_another_order_are_no_warning},
+          {"any order", a_script_may_repeat_its_lines_in_any_order},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"numbers in a prompt", a_prompt_may_differ_in_numbers},
           {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},

@@ -7,6 +7,7 @@
  *
  *   output/stream.c       reads the ranks' files, and leaves out what they repeat
  *   output/recent.c       finds new lines among the repeats
+ *   output/pool.c         does so by content for a script
  *   output/destination.c  writes, and records what was shown
  *   output/batch.c        lets a file get everything exactly once */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_H

@@ -109,6 +109,34 @@ lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slu
 expect_lines "$work/copy" "the script's copy" "${lines[@]}"
 expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
 
+echo "- steps that print at once, and a script that rolls back: killed alone, and with its host"
+fresh
+write_job <<EOF
+$gate
+for n in 1 2; do
+    mpirun -n 1 sh -c 'for i in 1 2 3 4; do until [ -e \$0\$i ]; do sleep 0.02; done; echo "step \$0\$i"; done' \$n &
+done
+wait
+gate last
+EOF
+begin_logged
+await_step 1
+await_step 2
+for line in 21 11 22 12; do
+    touch "$work/$line"
+    await_text "$log" "^step $line"
+done
+kill_program 0
+touch "$work"/{13,23}
+await_text "$log" '^step .3' 2
+kill_job
+touch "$work"/{14,24,last}
+begin_logged
+finish
+expect_code 0 "several steps"
+sort "$log" >"$room/sorted"
+expect_lines "$room/sorted" "several steps" "step "{1,2}{1,2,3,4}
+
 echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
 fresh
 write_job <<EOF

@@ -11,8 +11,8 @@
 /* After so many equal lines, the different ones were only another date or host name. */
 #define SAME_LINES   3
 #define RANK_LINES   64
-#define SCRIPT_LINES 8192 /* its steps repeat their lines in blocks */
-#define LINE_BYTES   128  /* on average, at most */
+#define SCRIPT_LINES 16384 /* its steps repeat their lines in blocks */
+#define LINE_BYTES   128   /* on average, at most */
 
 cairn_recent_lines *cairn_recent_new(bool is_script)
 {
@@ -44,6 +44,19 @@ static uint64_t letters_of(const char *line, size_t bytes)
     return cairn_digest_of(&position.letters, sizeof position.letters).low;
 }
 
+uint64_t cairn_recent_exact(const char *line, size_t bytes)
+{
+    return cairn_digest_of(line, bytes).low;
+}
+
+cairn_recent_line cairn_recent_describe(uint64_t number, const char *line, size_t bytes)
+{
+    return (cairn_recent_line){.number = number,
+                               .letters = letters_of(line, bytes),
+                               .exact = cairn_recent_exact(line, bytes),
+                               .is_binary = cairn_output_count_binary(line, bytes) > 0};
+}
+
 void cairn_recent_remember(cairn_recent_lines *recent, const cairn_output_position *start,
                            const cairn_output_position *end, const char *data)
 {
@@ -54,8 +67,8 @@ void cairn_recent_remember(cairn_recent_lines *recent, const cairn_output_positi
         const char *const previous = memrchr(data, '\n', (size_t)(line_end - data));
         const char *const line = previous != NULL ? previous + 1 : data;
 
-        recent->lines[number % recent->capacity].number = previous != NULL || start->column == 0 ? number : 0;
-        recent->lines[number % recent->capacity].letters = letters_of(line, (size_t)(line_end - line));
+        recent->lines[number % recent->capacity] =
+            cairn_recent_describe(previous != NULL || start->column == 0 ? number : 0, line, (size_t)(line_end - line));
         line_end = previous;
     }
 }

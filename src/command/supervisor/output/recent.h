@@ -6,16 +6,24 @@
 
 #include "foundation/rundir/output.h"
 
+typedef struct cairn_recent_line {
+    uint64_t number;         /* from 1; 0: the line is unknown */
+    uint64_t letters, exact; /* hashes */
+    bool is_binary;
+    bool comes_again; /* for pool.c */
+} cairn_recent_line;
+
+/* These take a line without its newline. */
+uint64_t cairn_recent_exact(const char *line, size_t bytes);
+cairn_recent_line cairn_recent_describe(uint64_t number, const char *line, size_t bytes);
+
 typedef struct cairn_recent_lines {
     bool differs; /* the repeat does, from `since` on */
     cairn_output_position since;
     uint64_t same_count; /* lines in a row that were as before */
     uint64_t balance;    /* 0: the compared lines are the earlier ones in some order */
     uint64_t capacity;
-    struct {
-        uint64_t number; /* from 1 */
-        uint64_t letters;
-    } lines[];
+    cairn_recent_line lines[];
 } cairn_recent_lines;
 
 /* The caller frees it. NULL: no memory. */

@@ -1,7 +1,7 @@
 #include "command/supervisor/output/stream.h"
 
 #include "command/supervisor/output/pattern.h"
-#include "command/supervisor/output/recent.h"
+#include "command/supervisor/output/pool.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -37,6 +37,8 @@ struct cairn_stream {
     cairn_output_phase phase;
     bool has_warned_of_text, has_warned_of_binary, has_warned_of_removal;
     char exact[CAIRN_PATH_BYTES]; /* the contents of RUNDIR_SPOILED, or "" */
+    cairn_pool pool;              /* of a script, which is one rank */
+    bool is_held;                 /* until the pool's hold_until */
     bool may_prompt;              /* the input of this step may still grow */
 
     rank_output *ranks;
@@ -192,6 +194,18 @@ static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
     return skipped;
 }
 
+/* The lines that are left in the pool have not come again. */
+static void end_pool(cairn_stream *s)
+{
+    if (s->setup.may_be_data) {
+        warn_of_difference(s, 0, "other words than before, so both versions are shown");
+    } else { /* a part's console only logs this */
+        cairn_console_print(s->setup.console, "some lines of the script have not come again after a rollback");
+    }
+    s->destination.readers[0].shown = s->destination.readers[0].read;
+    s->pool = (cairn_pool){0};
+}
+
 void cairn_stream_check_end(cairn_stream *stream)
 {
     for (uint32_t i = 0; i < stream->setup.ranks; i++) {
@@ -227,7 +241,14 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     /* The reader's epoch was read earlier, and no epoch returns. */
     const cairn_status status = cairn_output_read_rollback(s->directory, rank, &rollback, error);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
+        const cairn_output_position before = reader->read;
+        /* The lines up to the snapshot may be new, although the count says otherwise. */
+        const bool stays = s->pool.is_on && rollback.previous_epoch == reader->epoch &&
+                           before.bytes <= rollback.to.bytes && reader->repeats == 0;
+
         cairn_output_follow(reader, &rollback);
+        reader->read = stays ? before : reader->read;
+        s->pool = s->setup.is_script && r->recent != NULL ? cairn_pool_begin(r->recent, reader) : (cairn_pool){0};
         r->anchor = rollback.to;
         r->skipped = r->skipped_binary = 0;
         if (r->recent != NULL) {
@@ -263,10 +284,17 @@ static cairn_status fill_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     s->ranks[rank].has_news = false;
 
     const cairn_status status = read_chunk(s, rank, bytes, error);
-    const size_t start = skip_repeated(s, rank, bytes);
+    const bool has_line = memchr(s->chunk, '\n', *bytes) != NULL;
+    const bool is_last = s->phase == CAIRN_OUTPUT_ENDED || (s->phase == CAIRN_OUTPUT_PAUSED && s->pool.new_since > 0);
+
+    if (s->pool.is_on && !has_line && !s->ranks[rank].has_news && (is_last || *bytes == CHUNK_BYTES)) {
+        end_pool(s);
+    }
+    s->pool.has_looked_ahead = false;
+    const size_t start = s->pool.is_on ? 0 : skip_repeated(s, rank, bytes);
     const char *const newline = memrchr(s->chunk + start, '\n', *bytes - start);
     const bool is_full = *bytes == CHUNK_BYTES;
-    const bool shows_part = shows_incomplete(s);
+    const bool shows_part = !s->pool.is_on && shows_incomplete(s);
 
     s->chunk_rank = rank;
     s->chunk_at = start;
@@ -275,7 +303,7 @@ static cairn_status fill_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     } else {
         s->chunk_end = shows_part || rank == s->open_rank || (is_full && start == 0) ? *bytes : start;
     }
-    if (is_full || (shows_part && s->chunk_end < *bytes)) {
+    if (is_full || (s->pool.is_on && has_line) || (shows_part && s->chunk_end < *bytes)) {
         cairn_stream_notice(s, rank);
     }
     return status;
@@ -338,8 +366,39 @@ static cairn_status write_some(cairn_stream *s, size_t capacity, double now, cai
     return cairn_destination_add(&s->destination, s->chunk_rank, error);
 }
 
+/* Shows or leaves out the next line. */
+static cairn_status offer_line(cairn_stream *s, double now, cairn_error *error)
+{
+    const char *const line = s->chunk + s->chunk_at;
+    const char *const newline = memchr(line, '\n', s->chunk_end - s->chunk_at);
+    char path[CAIRN_PATH_BYTES];
+
+    if (newline == NULL || cairn_pool_is_stale(&s->pool, now)) {
+        end_pool(s);
+        return CAIRN_OK;
+    }
+    const size_t bytes = (size_t)(newline + 1 - line);
+
+    (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, 0, NULL);
+    const cairn_pool_verdict verdict = cairn_pool_offer(&s->pool, s->ranks[0].recent, &s->destination.readers[0], path,
+                                                        line, bytes, now, s->phase == CAIRN_OUTPUT_RUNNING);
+    s->is_held = verdict == CAIRN_POOL_UNDECIDED;
+    s->chunk_at += s->is_held ? 0 : bytes;
+    if (verdict != CAIRN_POOL_NEW) {
+        /* The next supervisor finds the pool only through a reader of this epoch. */
+        const bool has_caught_up = !s->pool.is_on && s->destination.text.bytes == 0;
+
+        return has_caught_up ? cairn_destination_settle(&s->destination, error) : CAIRN_OK;
+    }
+    cairn_pack_bytes(&s->destination.text, line, bytes);
+    return cairn_destination_add(&s->destination, 0, error);
+}
+
 static bool has_work(const cairn_stream *s, double now)
 {
+    if (s->is_held && s->phase == CAIRN_OUTPUT_RUNNING && now < s->pool.hold_until) {
+        return false;
+    }
     return s->chunk_at < s->chunk_end || (s->queue_length > 0 && !awaits_open_line(s, now));
 }
 
@@ -363,8 +422,11 @@ cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *er
         if (capacity == 0 || !has_work(s, now)) {
             break;
         }
-        status = s->chunk_at < s->chunk_end ? write_some(s, capacity, now, error)
-                                            : fill_chunk(s, next_rank(s), &bytes, error);
+        if (s->chunk_at == s->chunk_end) {
+            status = fill_chunk(s, next_rank(s), &bytes, error);
+        } else {
+            status = s->pool.is_on ? offer_line(s, now, error) : write_some(s, capacity, now, error);
+        }
         chunks += bytes == CHUNK_BYTES;
     }
     /* Also after a failure to read, since the readers count what has been added. */
