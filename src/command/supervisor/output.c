@@ -275,6 +275,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                 .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                 .is_script = options->script,
                                 .is_watched = pattern == NULL && is_watched(options, i),
+                                .dir = options->dir,
                                 .step = options->step > 0 ? options->dir : NULL};
 
     if (pattern != NULL) {

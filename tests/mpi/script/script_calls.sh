@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # A launcher becomes a step however the script calls it, and is refused where it cannot.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

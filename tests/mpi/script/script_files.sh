@@ -2,6 +2,7 @@
 # Files that a job script and its steps share, while either side is killed or the run is stopped.
 # With an argument, only the cases whose names contain it are run.
 # timeout: 300
+# wide
 # shellcheck disable=SC2016 # for the job scripts
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

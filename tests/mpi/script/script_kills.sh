@@ -1,6 +1,7 @@
 #!/bin/bash
 # A job script with several steps, under kills of each kind of process. SEED repeats the choices.
 # timeout: 300
+# wide
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # The standard streams of a launcher in a script: files, pipes, and what it leaves of its input.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Stopping and resuming a job script, its floor, and steps that Cairn cannot continue.
 # timeout: 200
+# wide
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
 

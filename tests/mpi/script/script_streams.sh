@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 300
+# wide
 # The standard streams of a job script and its steps: each line once and in order, through rollbacks.
 in_memory=yes
 # shellcheck source=tests/mpi/script/common.sh

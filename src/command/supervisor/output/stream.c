@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CHUNK_BYTES (1 << 20) /* a longer line is shown before it is complete */
@@ -160,6 +161,26 @@ static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
                         is_data ? "other binary data than before, so what came out is a WRONG mix of both" : how, path);
 }
 
+/* Whether the script may read the output of several steps, whose lines it repeats in any order. */
+static bool has_several_printers(const cairn_stream *s)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *steps = NULL;
+    size_t count = 0;
+    size_t printers = 0;
+    struct stat file;
+
+    (void)cairn_rundir_path(path, s->setup.dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_STEP, &steps, &count, NULL);
+    for (size_t i = 0; i < count && printers < 2; i++) {
+        (void)cairn_rundir_numbered(path, s->setup.dir, RUNDIR_STEP, steps[i], NULL);
+        (void)cairn_rundir_child(path, path, s->setup.is_errors ? RUNDIR_STEP_ERRORS : RUNDIR_STEP_OUTPUT, 0, NULL);
+        printers += stat(path, &file) == 0 && file.st_size > 0;
+    }
+    free(steps);
+    return printers > 1;
+}
+
 /* *bytes becomes the result if the reader has gone back, to show lines after all. */
 static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
 {
@@ -170,6 +191,10 @@ static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
     const bool has_caught_up = !cairn_output_is_before(&reader->read, &reader->shown);
     const bool is_exhausted = s->phase != CAIRN_OUTPUT_RUNNING && *bytes < CHUNK_BYTES;
 
+    /* Without a pool, lines are left out by their count. */
+    if (s->setup.is_script && r->skipped == 0 && skipped > 0 && has_several_printers(s)) {
+        warn_of_difference(s, rank, "lines of several steps again, so some may be missing or doubled here");
+    }
     r->skipped += skipped;
     r->skipped_binary += cairn_output_count_binary(s->chunk, skipped);
     if (skipped > 0 && has_caught_up && r->recent != NULL && !is_binary(r) && cairn_recent_is_in_step(r->recent)) {

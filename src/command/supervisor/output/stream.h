@@ -24,6 +24,7 @@ typedef struct cairn_stream_setup {
     bool is_errors, is_script;
     bool may_be_data; /* it is standard output, and standard error goes elsewhere */
     bool is_watched;  /* the stand-in of this step prints to a terminal */
+    const char *dir;  /* DIR */
     const char *step; /* its directory; NULL: the run is no step */
 } cairn_stream_setup;
 
