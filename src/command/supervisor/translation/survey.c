@@ -206,13 +206,24 @@ bool cairn_survey_was_cut(const cairn_launcher_survey *survey)
            survey->status == CAIRN_EXIT_CANNOT_WRITE;
 }
 
-static cairn_survey_outcome judge_failure(const cairn_launcher_survey *survey)
+static bool has_printed(const cairn_launcher_survey *survey, const char *text)
 {
     const cairn_pack *const errors = &survey->printed[1];
+
+    return errors->bytes > 0 && memmem(errors->data, errors->bytes, text, strlen(text)) != NULL;
+}
+
+bool cairn_survey_has_collided(const cairn_launcher_survey *survey)
+{
+    return has_printed(survey, "session_dir");
+}
+
+static cairn_survey_outcome judge_failure(const cairn_launcher_survey *survey)
+{
     bool is_disturbed = cairn_survey_was_cut(survey);
 
-    for (size_t i = 0; errors->bytes > 0 && i < CAIRN_COUNT_OF(disturbances); i++) {
-        is_disturbed |= memmem(errors->data, errors->bytes, disturbances[i], strlen(disturbances[i])) != NULL;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(disturbances); i++) {
+        is_disturbed |= has_printed(survey, disturbances[i]);
     }
     return is_disturbed ? SURVEY_DISTURBED : SURVEY_REFUSED;
 }

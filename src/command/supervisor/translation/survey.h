@@ -44,6 +44,9 @@ void cairn_survey_end(cairn_launcher_survey *survey);
 
 /* Whether the launcher was killed, or a task could not write to DIR. */
 bool cairn_survey_was_cut(const cairn_launcher_survey *survey);
+/* Whether mpirun could not make its session directory. All of a user's mpiruns share the parent of
+ * that, and one that ends removes it even if another has just found it. */
+bool cairn_survey_has_collided(const cairn_launcher_survey *survey);
 
 /* CAIRN_EXIT_STOPPED if the run is to stop; the signal that says so stays pending. The step's
  * result if the script has ended it. Otherwise 0. */

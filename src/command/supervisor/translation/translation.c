@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define CONTINUE            CAIRN_TRANSLATED
+#define COLLISIONS_MAX      10
 #define BACKOFF_SECONDS_MAX 30.0
 #define REASON_BYTES        300
 
@@ -212,6 +213,7 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
     const bool in_job = getenv("SLURM_JOB_ID") != NULL;
     const bool has_hosts = in_job || t->present.whole.nodes.count > 0;
     bool was_refused = false;
+    unsigned collisions = 0;
     double backoff = 0;
 
     (void)cairn_present_find_lost(&t->present, t->dir, true);
@@ -222,6 +224,9 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
 
         if (outcome == SURVEY_DONE || outcome == SURVEY_STOPPED) {
             return outcome;
+        }
+        if (cairn_survey_has_collided(&t->survey) && collisions++ < COLLISIONS_MAX) {
+            continue;
         }
         if (cairn_present_find_lost(&t->present, t->dir, true)) {
             continue;
