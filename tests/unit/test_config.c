@@ -10,7 +10,10 @@ static void names_are_distinct(void)
         for (cairn_config b = 0; b < a; b++) {
             CU_ASSERT_STRING_NOT_EQUAL(cairn_config_name(a), cairn_config_name(b));
         }
-        CU_ASSERT_EQUAL(cairn_config_is_forwarded(a), a != CONFIG_TOKEN && a != CONFIG_LOCK_TOKEN);
+        const bool is_of_command = a == CONFIG_TOKEN || a == CONFIG_LOCK_TOKEN || a == CONFIG_RUN_OPTIONS ||
+                                   a == CONFIG_GRACE || a == CONFIG_GUARD || a == CONFIG_REQUEUES;
+
+        CU_ASSERT_EQUAL(cairn_config_is_forwarded(a), !is_of_command);
     }
 }
 
