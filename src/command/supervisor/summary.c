@@ -25,12 +25,19 @@ void cairn_summary_start(cairn_console *console)
     cairn_event_log_add(&console->record, &start);
 }
 
+/* With these Cairn ends a run that it cannot continue, and no step has got a result from that. */
+static bool is_cairns_status(uint64_t status)
+{
+    return status == CAIRN_EXIT_NO_SNAPSHOT || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE ||
+           status == (uint64_t)cairn_exit_code(CAIRN_E_IO);
+}
+
 void cairn_summary_resumed(const cairn_run *run)
 {
     const cairn_run_event *const end = cairn_run_events_last(&run->console->record.events, RUN_EVENT_END);
 
     if (run->options->script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
-        end->exit_status != 0) {
+        end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
         cairn_console_print(run->console,
                             "warning: this run had failed with exit status %llu, and the script resumes from its last "
                             "snapshot. Steps that "

@@ -89,6 +89,7 @@ EOF
     [ ! -s "$out" ] || fail "$what: the script has seen the step's end"
     start && finish
     expect_code 0 "$what: resumed"
+    ! grep -e --start-over "$err" || fail "$what: it is taken for a failure of the script"
     [ "$(cat "$out")" = "$({ echo waiting && seq 2000000; } | cksum)"$'\nstatus 0' ] || fail "$what: $(cat "$out")"
 fi
 report
