@@ -100,6 +100,8 @@ given_dir() {
     printf '#!/bin/sh\n#CAIRN --dir run\nmpirun -n 1 echo "$1"; exit "$2"\n' >"$work/job.sh"
     log=$work/log show=$log
     local submit=(user cairn sbatch --quiet --wait --output=log --open-mode=append)
+    "${submit[@]}" --cairn-interval=x job.sh 2>&1 | grep -q 'interval x: must be' || fail "$what: a wrong option"
+    user cairn sbatch --resume 99999 2>&1 | grep -q 'neither a directory nor a job' || fail "$what: an unknown job"
     "${submit[@]}" job.sh first 0 || fail "$what: the first run"
     "${submit[@]}" job.sh second 3
     [ $? -eq 3 ] || fail "$what: a run after a finished one"

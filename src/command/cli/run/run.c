@@ -409,6 +409,19 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
     return status;
 }
 
+int run_check_for_script(const run_settings *settings)
+{
+    command_line line = {.settings = *settings};
+    cairn_run_options *const options = &line.settings.run;
+
+    options->transparent = options->script = true;
+    options->in_place = options->spares != NO_SPARES;
+    int status = check_snapshots(&line);
+
+    status = status == CONTINUE ? check_transparent(&line) : status;
+    return status == CONTINUE ? check_others(&line) : status;
+}
+
 /* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
 int run_start(const run_settings *settings)
 {

@@ -28,6 +28,9 @@ run_settings run_default_settings(const cairn_usage *usage);
 int run_read_options(run_settings *settings, int argc, char **argv, const char **operand);
 int run_take_option(run_settings *settings, const cairn_usage_row *row, const char *value);
 
+/* The checks for a job script that do not depend on its allocation. */
+int run_check_for_script(const run_settings *settings);
+
 /* Checks the settings, and runs their job. Returns the exit status. */
 int run_start(const run_settings *settings);
 

@@ -149,7 +149,12 @@ static int recall_script(call *c)
     if (c->operands[0] != NULL || fields_get(&c->line.seen, "wrap") || fields_get(&c->line.seen, "array")) {
         return REFUSE("--resume takes no script, --wrap or --array");
     }
-    if (!cairn_cli_locate("sbatch", fields_get(&c->line.seen, "resume"), given, NULL) || realpath(given, dir) == NULL) {
+    const char *const resumed = fields_get(&c->line.seen, "resume");
+
+    if (slurm_is_id(resumed) && access(resumed, F_OK) != 0 && !index_find(resumed, given)) {
+        return fail(resumed, "neither a directory nor a job that Cairn knows; give the run's DIR");
+    }
+    if (!cairn_cli_locate("sbatch", resumed, given, NULL) || realpath(given, dir) == NULL) {
         return CAIRN_EXIT_FAILURE;
     }
     const cairn_status status = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error);
@@ -265,6 +270,24 @@ static int read_own_options(call *c)
     status = status == CONTINUE ? take_own_options(c, "the command line", c->line.own.items) : status;
     cairn_strings_free(&implied);
     free((void *)words);
+    return status;
+}
+
+/* The job would refuse them only after its time in the queue. */
+static int check_own_options(call *c)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    cairn_strings argv = {0};
+
+    cairn_strings_add(&argv, "sbatch");
+    FIELDS_EACH(option, &c->submission, "option") {
+        cairn_strings_add(&argv, "--%s", option);
+    }
+    int status = run_read_options(&settings, (int)argv.count, argv.items, NULL);
+
+    status = status == CONTINUE ? run_check_for_script(&settings) : status;
+    cairn_strings_free(&settings.given);
+    cairn_strings_free(&argv);
     return status;
 }
 
@@ -444,8 +467,9 @@ static int show_help(call *c)
 
 int cairn_cli_sbatch(int argc, char **argv)
 {
-    static int (*const steps[])(call *) = {show_help,     get_script,      merge_requests, read_own_options,
-                                           read_withheld, add_first_words, complete,       submit};
+    static int (*const steps[])(call *) = {show_help,        get_script,        merge_requests,
+                                           read_own_options, check_own_options, read_withheld,
+                                           add_first_words,  complete,          submit};
     call c = {0};
     int status = CONTINUE;
 
