@@ -29,7 +29,7 @@ void cairn_summary_start(cairn_console *console)
 static bool is_cairns_status(uint64_t status)
 {
     return status == CAIRN_EXIT_NO_SNAPSHOT || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE ||
-           status == (uint64_t)cairn_exit_code(CAIRN_E_IO);
+           status == CAIRN_EXIT_IO;
 }
 
 void cairn_summary_resumed(const cairn_run *run)

@@ -15,6 +15,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/files.h"
+#include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
@@ -445,6 +446,9 @@ static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const 
         }
         cairn_summary_gave_up(&s->run, s->restarts.count);
         return CAIRN_EXIT_GAVE_UP;
+    }
+    if (s->options.layout != NULL && !cairn_step_relaunches(&s->options, &s->hosts)) {
+        return stop(s, NULL);
     }
     back_off(s, evidence);
     if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE) {

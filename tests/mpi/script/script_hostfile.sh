@@ -41,5 +41,25 @@ touch "$work/open"
 finish
 expect_code 0 "a lost host"
 [ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] || show=$out fail "not all ranks are on the host that is left"
+expect_text "$err" 'warning: host moss was lost' "a lost host"
+
+echo "- a host with temporary files is lost"
+fresh
+write_job <<'JOB'
+mkdir tmp
+mpirun --host stone,moss sh -c 'touch "$PWD/tmp/$OMPI_COMM_WORLD_RANK"' || exit
+mpirun --host stone,moss "$where" --until open
+JOB
+begin_transparent -- "$job"
+await_step 2
+companion=$(in_step 2 companion_of 1)
+must_kill "$(ps -o ppid= -p "$companion" | tr -d ' ')" "$companion"
+finish
+expect_code 85 "a lost host with files"
+expect_text "$err" 'host moss was lost, and steps have temporary files' "a lost host with files"
+touch "$work/open"
+run_transparent -- "$job"
+expect_code 0 "the resume on both hosts"
+expect_text "$out" '^rank 1 of 2 .* on moss ' "the resume on both hosts"
 expect_none_left "steps on several hosts"
 report

@@ -3,6 +3,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/settings.h"
+#include "command/cli/sbatch/submission.h"
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/command.h"
@@ -107,6 +108,25 @@ static int execute(const cairn_run_options *options, const cairn_step_request *r
     return status == CAIRN_OK ? end_unstarted(options, result) : fail(options, &error);
 }
 
+/* DIR may have been submitted once, and now be resumed in another way. */
+static cairn_job_kind job_kind(const char *step)
+{
+    char dir[CAIRN_PATH_BYTES];
+    const slurm_start start = slurm_this_start();
+    cairn_strings state = {0};
+    cairn_strings submission = {0};
+    cairn_job_kind kind = CAIRN_JOB_OTHER;
+
+    if (start.id[0] != '\0' && cairn_step_locate(step, dir, &(uint64_t){0}) &&
+        fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK && fields_equal(&state, "job", start.id)) {
+        (void)fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL);
+        kind = fields_get(&submission, "guard") != NULL ? CAIRN_JOB_NO_KILL : CAIRN_JOB_ENDS_WITH_HOST;
+    }
+    cairn_strings_free(&state);
+    cairn_strings_free(&submission);
+    return kind;
+}
+
 /* A step that has begun must not be skipped because this allocation does not suit it. So the reason
  * goes to the user, and the script sees nothing. */
 static int supervise(cairn_run_options *options, const cairn_step_request *request)
@@ -121,7 +141,7 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     if (!has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }
-    int status = cairn_translate(request, options, &translation);
+    int status = cairn_translate(request, job_kind(options->dir), options, &translation);
 
     if (status == CAIRN_TRANSLATED) {
         fit_to_ranks(options);

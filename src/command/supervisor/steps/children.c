@@ -3,6 +3,7 @@
 
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
+#include "command/supervisor/steps/lost.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/signals.h"
@@ -153,6 +154,7 @@ void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status)
         note_loss(steps, s);
         fail(steps, s->number, wait_status != 0 ? WEXITSTATUS(wait_status) : CAIRN_EXIT_FAILURE);
     }
+    cairn_steps_record_lost(steps->options->dir, steps->outcome.stopper > 0, &steps->lost_hosts, steps->console);
 }
 
 bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid)

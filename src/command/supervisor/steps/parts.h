@@ -46,7 +46,8 @@ struct cairn_steps {
     char reply[CAIRN_PATH_BYTES]; /* to the outstanding request for a snapshot; "": there is none */
     double retry_at;
 
-    int stop_signal; /* the last that was sent; 0: none */
+    int stop_signal;   /* the last that was sent; 0: none */
+    size_t lost_hosts; /* that have an event */
     cairn_steps_outcome outcome;
 };
 

@@ -1,11 +1,11 @@
 #include "command/supervisor/translation/present.h"
 
 #include "command/supervisor/launcher/step/layout.h"
+#include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/call.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
 
 #include <ctype.h>
@@ -95,15 +95,9 @@ static void add_lost(cairn_present *present, const char *name)
 bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_slurm)
 {
     const size_t known = present->lost.count;
-    char path[CAIRN_PATH_BYTES];
-    char *text = NULL;
     cairn_hosts failed = {.hostfile = ""};
 
-    (void)cairn_rundir_path(path, dir, RUNDIR_LOST_HOSTS, NULL);
-    (void)cairn_file_read(path, LIST_BYTES_MAX, &text, NULL, NULL);
-    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
-        add_lost(present, line);
-    }
+    cairn_steps_read_lost(dir, &present->lost);
     if (asks_slurm && present->is_slurm && present->whole.nodes.count > 1) {
         (void)cairn_allocation_find_lost(&present->whole, &failed, &(cairn_console){.out = -1, .err = -1});
     }
@@ -111,7 +105,6 @@ bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_
         add_lost(present, failed.lost.names[i]);
     }
     cairn_nodelist_free(&failed.lost);
-    free(text);
     list_left(present);
     if (present->hosts.count == 0 && present->whole.nodes.count > 0) { /* they may be back */
         cairn_strings_free(&present->lost);

@@ -1,6 +1,7 @@
 #include "command/supervisor/translation/supply.h"
 
 #include "command/supervisor/steps/child.h"
+#include "command/supervisor/steps/lost.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -8,8 +9,6 @@
 
 #include <fcntl.h>
 #include <unistd.h>
-
-#define TOOL "cairn-supplier"
 
 static bool is_pending(const cairn_translation *t, const char *tool)
 {
@@ -56,7 +55,7 @@ int translation_supply(cairn_translation *t, uint32_t step)
     char path[CAIRN_PATH_BYTES];
     char text[sizeof(cairn_error)];
 
-    cairn_path_join(tool, cairn_path_parent(path, t->tool), TOOL);
+    cairn_path_join(tool, cairn_path_parent(path, t->tool), CAIRN_SUPPLIER_TOOL);
     if (!is_pending(t, tool)) {
         return CAIRN_TRANSLATED;
     }

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/companion.h"
 #include "command/supervisor/steps/child.h"
+#include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/supply.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
@@ -218,6 +219,9 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
 
     (void)cairn_present_find_lost(&t->present, t->dir, true);
     for (uint32_t failures = 0;;) {
+        if (!cairn_step_continues_without(t->step, t->layout.job, &t->present.lost)) {
+            return SURVEY_STOPPED;
+        }
         const cairn_survey_outcome outcome = survey_programs(t, options);
         const bool is_refused =
             outcome == SURVEY_REFUSED || (!has_hosts && t->survey.status > 0 && !cairn_survey_was_cut(&t->survey));
@@ -340,6 +344,16 @@ static cairn_status check_allocation(const cairn_translation *t, cairn_error *er
                             "a checkpointed script can call srun only within a job: submit it with `cairn sbatch`");
 }
 
+/* A recovery in place may move a rank to another host, away from the files of earlier steps. */
+static void rule_out_spares(cairn_translation *t, cairn_run_options *options)
+{
+    if (options->in_place && cairn_step_has_files_elsewhere(t->step)) {
+        options->in_place = false;
+        options->spares = 0;
+        cairn_strings_add(&t->layout.notes, "--spares is ignored, since steps have temporary files on their hosts");
+    }
+}
+
 /* A step that has begun needs no survey to continue. */
 static int carry_stored(cairn_translation *t, cairn_run_options *options, const char *reason)
 {
@@ -368,7 +382,8 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
 }
 
-int cairn_translate(const cairn_step_request *request, cairn_run_options *options, cairn_translation **translation)
+int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
+                    cairn_translation **translation)
 {
     cairn_translation *const t = *translation = calloc(1, sizeof *t);
     char table[CAIRN_PATH_BYTES];
@@ -380,6 +395,7 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     }
     t->files = -1;
     t->request = request;
+    t->layout.job = job;
     t->step = options->dir;
     (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
     if (open_parts(t, options, table, &error) != CAIRN_OK) {
@@ -397,6 +413,7 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     if (supplied != CAIRN_TRANSLATED) {
         return supplied;
     }
+    rule_out_spares(t, options);
     switch (survey_until_done(t, options)) {
     case SURVEY_DONE:
         return carry_surveyed(t, options, table);
@@ -409,7 +426,9 @@ int cairn_translate(const cairn_step_request *request, cairn_run_options *option
     case SURVEY_STOPPED:
         break;
     }
-    return cairn_survey_stop_status(t->step);
+    const int status = cairn_survey_stop_status(t->step);
+
+    return status != 0 ? status : CAIRN_EXIT_STOPPED;
 }
 
 void cairn_translation_free(cairn_translation *translation)

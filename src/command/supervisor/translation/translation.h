@@ -3,6 +3,7 @@
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 #define CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 
+#include "command/supervisor/launcher/step/job_kind.h"
 #include "command/supervisor/options.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -20,11 +21,12 @@ typedef struct cairn_translation cairn_translation;
  * *translation is freed, which the caller does in any case; that also releases srun's resources.
  *
  * Returns CAIRN_TRANSLATED if the step is to be supervised. CAIRN_EXIT_STOPPED: a blocked SIGUSR2,
- * SIGTERM or SIGQUIT is pending. CAIRN_EXIT_CANNOT_WRITE, CAIRN_EXIT_GAVE_UP: Cairn cannot
- * continue, and has told the user. Anything else is the step's result: an option was refused, the
- * launcher has failed, or there was nothing to launch. The text for the script has then been
- * written to descriptors 1 and 2. */
-int cairn_translate(const cairn_step_request *request, cairn_run_options *options, cairn_translation **translation);
+ * SIGTERM or SIGQUIT is pending, or a lost host stops the run. CAIRN_EXIT_CANNOT_WRITE,
+ * CAIRN_EXIT_GAVE_UP: Cairn cannot continue, and has told the user. Anything else is the step's
+ * result: an option was refused, the launcher has failed, or there was nothing to launch. The text
+ * for the script has then been written to descriptors 1 and 2. */
+int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
+                    cairn_translation **translation);
 void cairn_translation_free(cairn_translation *translation);
 
 #endif

@@ -3,6 +3,8 @@
  *
  *   cairn-supplier pending STEP
  *       Exits with 1 if another host than the script's has files to get in this session.
+ *   cairn-supplier elsewhere STEP
+ *       Exits with 0 only if no other host than the script's has had any files.
  *   cairn-supplier report STEP/tasks/NAME ...
  *       Rebuilds this host. It is started in place of cairn-task, and ignores the other words. A
  *       refusal is left in RUNDIR_STEP_REFUSAL. */
@@ -34,15 +36,15 @@ static void warn(void *context, const char *text)
     (void)context, (void)text;
 }
 
-static bool is_pending(const jn_scratch *scratch)
+static bool has_other_log(const jn_scratch *scratch, bool only_pending)
 {
     CAIRN_DIR_EACH(entry, scratch->root) {
         const char *at = entry.name;
         uint64_t place = 0;
 
         if (cairn_take_hex(&at, &place) && *at == '\0' && place != JN_SCRIPT_PLACE &&
-            (place <= scratch->last_place || place >= JN_NAMED_PLACE) && !jn_scratch_is_rebuilt(scratch, place) &&
-            jn_log_exists(scratch, place)) {
+            (place <= scratch->last_place || place >= JN_NAMED_PLACE) &&
+            !(only_pending && jn_scratch_is_rebuilt(scratch, place)) && jn_log_exists(scratch, place)) {
             return true;
         }
     }
@@ -51,7 +53,8 @@ static bool is_pending(const jn_scratch *scratch)
 
 int main(int argc, char **argv)
 {
-    const bool asks = argc == 3 && strcmp(argv[1], "pending") == 0;
+    const bool asks_pending = argc == 3 && strcmp(argv[1], "pending") == 0;
+    const bool asks = asks_pending || (argc == 3 && strcmp(argv[1], "elsewhere") == 0);
     char step[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     char dir[CAIRN_PATH_BYTES];
@@ -74,7 +77,8 @@ int main(int argc, char **argv)
         memcpy(journal->temporary.scratch.dir, dir, sizeof dir);
         status = jn_scratch_locate(journal, &error);
     }
-    const bool has_work = status == CAIRN_OK && asks && is_pending(&journal->temporary.scratch);
+    const bool has_files =
+        asks && (status == CAIRN_OK ? has_other_log(&journal->temporary.scratch, asks_pending) : !asks_pending);
 
     if (status == CAIRN_OK && !asks) {
         status = jn_scratch_rebuild(journal, access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
@@ -83,5 +87,5 @@ int main(int argc, char **argv)
         leave_text(step, error.text);
     }
     cairn_journal_close(journal);
-    return has_work ? 1 : 0;
+    return has_files ? 1 : 0;
 }

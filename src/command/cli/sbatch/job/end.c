@@ -2,9 +2,14 @@
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"
+#include "command/supervisor/launcher/slurm.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
+
+#define NODE_POLL_SECONDS 3.0
+#define NODE_WAIT_SECONDS 600.0 /* twice the default of SlurmdTimeout */
 
 cairn_status job_save(job *j, cairn_error *error)
 {
@@ -88,6 +93,36 @@ void job_follow_slurm(job *j)
     }
 }
 
+static bool runs_with_failed_node(const job *j)
+{
+    slurm_job said;
+    cairn_allocation now = {0};
+    cairn_hosts failed = {.hostfile = ""};
+    bool is_found = false;
+
+    if (slurm_fate_of(&j->start, &said) == SLURM_RUNNING &&
+        cairn_nodelist_parse(&now.nodes, said.nodes, NULL) == CAIRN_OK) {
+        (void)cairn_allocation_find_lost(&now, &failed, &(cairn_console){.out = -1, .err = -1});
+    }
+    for (uint32_t i = 0; i < now.nodes.count; i++) {
+        is_found = is_found || cairn_hosts_is_lost(&failed, now.nodes.names[i]);
+    }
+    cairn_nodelist_free(&failed.lost);
+    cairn_allocation_free(&now);
+    return is_found;
+}
+
+/* The job cannot leave a node that does not respond until Slurm sets that down. If it was requeued
+ * before, Slurm starts it in that instant, without the usual delay, and that start may fail. */
+static void await_node_down(const job *j)
+{
+    const double until = cairn_monotonic() + NODE_WAIT_SECONDS;
+
+    while (runs_with_failed_node(j) && cairn_monotonic() < until) {
+        cairn_sleep(NODE_POLL_SECONDS);
+    }
+}
+
 int job_conclude(job *j, int status)
 {
     char by[128];
@@ -96,6 +131,10 @@ int job_conclude(job *j, int status)
         (void)end_run(j, status);
         contents_remove_bulk(j->dir);
         return status;
+    }
+    if (status == CAIRN_EXIT_STOPPED && j->exit_status == CONTINUE && cairn_rundir_has(j->dir, RUNDIR_LOST_HOSTS) &&
+        cairn_stop_read(j->dir, by, sizeof by) == CAIRN_STOP_NONE) {
+        await_node_down(j);
     }
     job_follow_slurm(j);
     if (j->exit_status != CONTINUE) {

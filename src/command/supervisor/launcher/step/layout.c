@@ -5,7 +5,6 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
-#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,9 +58,9 @@ uint32_t cairn_layout_assign(const cairn_layout *layout, const bool *is_left, ui
 }
 
 /* The supervisor opens the file only to write it, so other hosts see all of it. */
-static cairn_status write_text(const char *path, int mode, cairn_pack *text, cairn_error *error)
+static cairn_status write_text(const char *path, cairn_pack *text, cairn_error *error)
 {
-    int fd = cairn_pack_ok(text) ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC | mode, 0644) : -1;
+    int fd = cairn_pack_ok(text) ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644) : -1;
     const cairn_status status = fd >= 0 && cairn_write_all(fd, text->data, text->bytes)
                                     ? CAIRN_OK
                                     : cairn_fail_errno(error, errno, path, "cannot be written");
@@ -69,20 +68,6 @@ static cairn_status write_text(const char *path, int mode, cairn_pack *text, cai
     cairn_close(&fd);
     free(text->data);
     return status;
-}
-
-/* Without the note a later step finds the loss by itself, which only takes longer. */
-static void note_lost(const char *step, const char *host)
-{
-    char dir[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-    cairn_pack line = {0};
-
-    if (cairn_step_locate(step, dir, &(uint64_t){0})) {
-        (void)cairn_rundir_path(path, dir, RUNDIR_LOST_HOSTS, NULL);
-        cairn_pack_printf(&line, "%s\n", host);
-        (void)write_text(path, O_APPEND, &line, NULL);
-    }
 }
 
 /* The placement has the pool's hosts in their order, without the lost ones. It has none if the
@@ -96,9 +81,6 @@ static void find_left(const cairn_launch_plan *plan, bool *is_left)
     for (uint32_t i = 0; i < all->count; i++) {
         is_left[i] = left->count == 0 || (at < left->count && strcmp(all->names[i], left->names[at]) == 0);
         at += is_left[i];
-        if (!is_left[i]) {
-            note_lost(plan->options->dir, all->names[i]);
-        }
     }
 }
 
@@ -130,7 +112,7 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
     free(is_left);
     free(host_of);
     (void)cairn_rundir_path(path, plan->options->dir, RUNDIR_HOSTS_BY_RANK, NULL);
-    return write_text(path, O_TRUNC, &lines, error);
+    return write_text(path, &lines, error);
 }
 
 /* ---------------------------------------------------------------- a script */

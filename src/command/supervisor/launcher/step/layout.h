@@ -4,8 +4,10 @@
 #define CAIRN_SUPERVISOR_LAUNCHER_STEP_LAYOUT_H
 
 #include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/step/job_kind.h"
 
 typedef struct cairn_layout {
+    cairn_job_kind job;
     cairn_allocation pool; /* the hosts that the step may use, and their slots */
     uint32_t *host_of;     /* for each rank, an index into the pool */
     bool is_in_order;      /* mpirun numbers its daemons as the pool's hosts */
@@ -18,7 +20,7 @@ typedef struct cairn_layout {
  * pool. */
 uint32_t cairn_layout_assign(const cairn_layout *layout, const bool *is_left, uint32_t ranks, uint32_t count,
                              uint32_t *host_of);
-/* Before a launch of a step: writes RUNDIR_HOSTS_BY_RANK, and tells later steps of lost hosts. */
+/* Before a launch of a step: writes RUNDIR_HOSTS_BY_RANK. */
 cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *console, cairn_error *error);
 /* Before a launch of a script: records the allocation (rundir/steps/allocations.h). */
 cairn_status cairn_layout_record_allocation(const cairn_run_options *options, cairn_error *error);
