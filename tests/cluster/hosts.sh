@@ -259,7 +259,9 @@ power_off() {
     local all
     cut_off "$1"
     mapfile -t all < <(ps -eo pid=,ppid= | awk -v root="${host_of[$1]}" '{ parent[$1] = $2 } END {
-        for (pid in parent) for (p = parent[pid]; p in parent; p = parent[p]) if (p == root) print pid }')
+        for (pid in parent) { depth = 0
+            for (p = parent[pid]; p in parent && ++depth; p = parent[p]) if (p == root) print depth, pid } }' |
+        sort -n | cut -d ' ' -f 2) # parents first, so that none reports the death of its child
     kill -KILL "${all[@]}" 2>/dev/null
 }
 
