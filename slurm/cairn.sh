@@ -108,9 +108,10 @@ cairn_split() {
     fi
 }
 
-# Sets cairn_dir, the run directory of this call, which is the same in each start of the job. Without
-# CAIRN_DIR each call has its own. With it, a call that follows a finished one has CAIRN_DIR-2 and so
-# on, unless it begins with that one's snapshot: it would be skipped as finished, too.
+# Sets cairn_dir, the run directory of this call, which is the same in each start of the job.
+# Without CAIRN_DIR each call has its own. With it, a call that follows a finished one has
+# CAIRN_DIR-2 and so on, unless it begins with that one's snapshot: it would be skipped as finished,
+# too.
 cairn_calls=0
 cairn_own_dir=
 declare -gA cairn_finished=() # the number of runs, by CAIRN_DIR

@@ -1,6 +1,6 @@
 /* mpi_files [-n COUNT] OPERATION...: the time of small operations on files, in the working
- * directory. It must have the directory `old`, and for "rename-kept" and "read-kept" the files old/kept-0 and so
- * on. */
+ * directory. It must have the directory `old`, and for "rename-kept" and "read-kept" the files
+ * old/kept-0 and so on. */
 #include "bench.h"
 
 #include <fcntl.h>

@@ -218,7 +218,8 @@ user_directory() {
     mkdir -p "$1" && chown -R 65534:65534 "$1"
 }
 
-# as_cluster_user DIRECTORY COMMAND...: the user types it there on the login node, with `cairn` in PATH.
+# as_cluster_user DIRECTORY COMMAND...: the user types it there on the login node, with `cairn` in
+# PATH.
 as_cluster_user() {
     on head setpriv --reuid=65534 --regid=65534 --clear-groups env -C "$1" -u XDG_STATE_HOME HOME="$room/home" \
         USER=ada LOGNAME=ada PATH="${user_cairn%/*}:$PATH" "${@:2}"

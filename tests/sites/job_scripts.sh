@@ -101,8 +101,8 @@ lost_node() {
     power_on "$host"
 }
 
-# Leaves out what differs between two undisturbed jobs: times, hosts, process ids, the lines of Slurm
-# itself, and grompp's output, which has some random bytes.
+# Leaves out what differs between two undisturbed jobs: times, hosts, process ids, the lines of
+# Slurm itself, and grompp's output, which has some random bytes.
 mask() {
     find "$1" -name '*.tpr' -delete
     find "$1" -type f \( -name '*.log' -o -name 'log.*' -o -name '*.txt' -o -name '*.err' \) -exec sed -i -E '

@@ -124,7 +124,8 @@ int gethostname(char *name, size_t capacity)
 }
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
-/* Bit i of `lost`: file i is as at its last sync. The next bit: the log has its size, with zeros. */
+/* Bit i of `lost`: file i is as at its last sync. The next bit: the log has its size, with
+ * zeros. */
 static void lose_power(unsigned lost)
 {
     struct stat before;
@@ -145,7 +146,8 @@ static void lose_power(unsigned lost)
 
 /* ---------------------------------------------------------------- a job */
 
-/* The times differ in each start. The rounds have different lengths, to move the batches' bodies. */
+/* The times differ in each start. The rounds have different lengths, to move the batches'
+ * bodies. */
 static void add_round(cairn_pack *text, int round, int start)
 {
     for (int line = 0; line < 3 + (round % 3 * 40); line++) {

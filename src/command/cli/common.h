@@ -32,11 +32,13 @@ bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES]);
 /* If the argument is the id of a Slurm job with a DIR, and no directory has that name, returns that
  * DIR, which stays valid. Otherwise returns the argument, which may be NULL. */
 char *cairn_cli_job_dir(const char *argument);
-/* Whether `cairn sbatch` has prepared DIR for a run that has not begun. If so, `why` explains that. */
+/* Whether `cairn sbatch` has prepared DIR for a run that has not begun. If so, `why` explains
+ * that. */
 bool cairn_cli_is_queued(const char *dir, cairn_error *why);
 
-/* Resolves an argument that is a job's id, DIR, DIR/snapshots or DIR/snapshots/000007. *number is 0 if it names
- * no snapshot; with `number` NULL it must name none. On failure, reports it and returns false. */
+/* Resolves an argument that is a job's id, DIR, DIR/snapshots or DIR/snapshots/000007. *number is 0
+ * if it names no snapshot; with `number` NULL it must name none. On failure, reports it and returns
+ * false. */
 bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number);
 /* The same for a DIR alone, which is the default one if `argument` is NULL. Returns -1 to continue,
  * or the exit status. */

@@ -36,7 +36,8 @@ void cairn_output_pass_others(cairn_output *output, bool passes_others);
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */
 cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, cairn_error *error);
 
-/* Returns whether there is output to show, and for poll(2) the events that allow it. Accepts NULL. */
+/* Returns whether there is output to show, and for poll(2) the events that allow it. Accepts
+ * NULL. */
 bool cairn_output_watch(const cairn_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS]);
 /* Shows a limited amount of it, without waiting for a destination. */
 cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *error);

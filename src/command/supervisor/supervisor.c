@@ -83,7 +83,8 @@ static int examine(supervisor *s)
     }
     /* Images need nothing of the program's file, which may have been replaced or removed. */
     const bool resumes_images = options->transparent && cairn_transparent_resumes(options);
-    /* Only the container has the program, or the translation of a step has examined its programs. */
+    /* Only the container has the program, or the translation of a step has examined its
+     * programs. */
     const bool is_elsewhere = options->container != NULL || options->layout != NULL;
     if (resumes_images) {
         s->program.name = options->job[0];

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# The srun and mpirun of a job script: their ranks lie where, and see what, they would without Cairn.
-# Steps use the present allocation after a resume, and the hosts that are left after a loss.
+# The srun and mpirun of a job script: their ranks lie where, and see what, they would without
+# Cairn. Steps use the present allocation after a resume, and the hosts that are left after a loss.
 
 # script_in NAME <<EOF: makes $work, with that as job.sh.
 script_in() {
@@ -69,8 +69,8 @@ JOB
         show=$work/differences fail "the steps differ from plain ones"
 }
 
-# One step runs and one waits for its core when the job stops. Then "stone" and "cairn" become "moss"
-# and "cairn", in which the first has the other's position.
+# One step runs and one waits for its core when the job stops. Then "stone" and "cairn" become
+# "moss" and "cairn", in which the first has the other's position.
 on_other_hosts() {
     local what="a resume on other hosts" first
     script_in moved <<'JOB'
@@ -102,7 +102,8 @@ has_queued() {
     compgen -G "$1/tasks/survey-*"
 }
 
-# When Slurm requeues the job, it refuses the step that waits for a core. That is not the step's result.
+# When Slurm requeues the job, it refuses the step that waits for a core. That is not the step's
+# result.
 requeued_while_queued() {
     local what="a job is requeued while a step waits"
     script_in requeued <<'JOB'

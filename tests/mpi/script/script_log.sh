@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
-# A log that is appended to has each line once, although supervisors are killed at random moments and
-# another process appends its own lines. SEED=n repeats the choices, and KILLS=n makes more.
+# A log that is appended to has each line once, although supervisors are killed at random moments
+# and another process appends its own lines. SEED=n repeats the choices, and KILLS=n makes more.
 in_memory=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
@@ -43,7 +43,8 @@ undisturbed_lines() {
     seq -f 'rank 1 line %g' "$lines"
 }
 
-# disturb WHAT TOTAL ERRORS OPTION...: spreads the kills over TOTAL lines, and compares with $room/expected.
+# disturb WHAT TOTAL ERRORS OPTION...: spreads the kills over TOTAL lines, and compares with
+# $room/expected.
 disturb() {
     fresh
     : >"$log" && give "$log"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
-# The standard streams of a job script and its steps: each line once and in order, through rollbacks.
+# The standard streams of a job script and its steps: each line once and in order, through
+# rollbacks.
 in_memory=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

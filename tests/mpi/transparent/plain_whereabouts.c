@@ -1,5 +1,5 @@
-/* plain_whereabouts [--until FILE] [VARIABLE...]: each rank prints one line on what its launcher has
- * given it. With --until, rank 0 first prints "waiting", and all wait until the file exists. */
+/* plain_whereabouts [--until FILE] [VARIABLE...]: each rank prints one line on what its launcher
+ * has given it. With --until, rank 0 first prints "waiting", and all wait until the file exists. */
 #include <mpi.h>
 #include <sched.h>
 #include <stdio.h>

@@ -141,7 +141,8 @@ static int list(void *context, uint64_t key, const jn_claim **claims, size_t *co
 
 static int add(void *context, const jn_claim *claim)
 {
-    /* The script's read may leave a directory unclaimed, and then sees only the changes before it. */
+    /* The script's read may leave a directory unclaimed, and then sees only the changes before
+     * it. */
     const bool is_peek = claim->part == JN_SCRIPT && claim->mode == JN_CLAIM_READ;
 
     (void)context;

@@ -1,9 +1,9 @@
 /* A run whose job cannot be requeued is a chain of jobs. Each link submits its successor when it
- * starts, so that the run continues even if the link's nodes are lost, and the user's dependent jobs
- * wait for that successor. The last link takes them back, and cancels it.
+ * starts, so that the run continues even if the link's nodes are lost, and the user's dependent
+ * jobs wait for that successor. The last link takes them back, and cancels it.
  *
- * RUNDIR_SBATCH_STATE has these fields (fields.h), also for a job that is requeued. Only the running
- * job writes them.
+ * RUNDIR_SBATCH_STATE has these fields (fields.h), also for a job that is requeued. Only the
+ * running job writes them.
  *
  *   token      of the submission
  *   job        the id of the newest job that has started, and its `restarts`

@@ -24,8 +24,8 @@ void fields_print(const cairn_strings *fields, const char *prefix, cairn_pack *t
 cairn_status fields_parse(const char *text, const char *prefix, const char *path, cairn_strings *fields,
                           cairn_error *error);
 
-/* Replaces the contents of `fields`, which are empty after a failure. CAIRN_E_NOT_FOUND: there is no
- * such file. CAIRN_E_ACCESS: another user may have written it. */
+/* Replaces the contents of `fields`, which are empty after a failure. CAIRN_E_NOT_FOUND: there is
+ * no such file. CAIRN_E_ACCESS: another user may have written it. */
 cairn_status fields_read(const char *dir, cairn_rundir_entry entry, cairn_strings *fields, cairn_error *error);
 /* Creates DIR/batch if necessary. The file is durable and private. */
 cairn_status fields_write(const char *dir, cairn_rundir_entry entry, const cairn_strings *fields, cairn_error *error);

@@ -1,6 +1,6 @@
 /* From the id of a Slurm job to its DIR. Slurm forgets a job minutes after its end, so each id is
- * also a symbolic link in $XDG_STATE_HOME/cairn/jobs/CLUSTER. The id of an array leads to a directory
- * that has a DIR for each task, named by its number. */
+ * also a symbolic link in $XDG_STATE_HOME/cairn/jobs/CLUSTER. The id of an array leads to a
+ * directory that has a DIR for each task, named by its number. */
 #ifndef CAIRN_CLI_SBATCH_INDEX_H
 #define CAIRN_CLI_SBATCH_INDEX_H
 
@@ -9,7 +9,8 @@
 /* The parent of the default DIRs, in a job's working directory. */
 #define INDEX_DEFAULT_PARENT ".cairn"
 
-/* Writes the directory that has the index of each cluster. Returns false if the user has no home. */
+/* Writes the directory that has the index of each cluster. Returns false if the user has no
+ * home. */
 bool index_root(char root[CAIRN_PATH_BYTES]);
 /* A failure is ignored, since the run does not depend on it. `root` may be NULL. */
 void index_add(const char *root, const char *id, const char *dir);

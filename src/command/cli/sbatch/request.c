@@ -16,8 +16,8 @@
 #define NAME_BYTES     48
 #define SIGNAL_SECONDS 60 /* sbatch's default */
 
-/* sbatch's options up to Slurm 24.05, as NAME or NAME/LETTER. The value of a flag, if it has one, is
- * in the same word. */
+/* sbatch's options up to Slurm 24.05, as NAME or NAME/LETTER. The value of a flag, if it has one,
+ * is in the same word. */
 static const char flags[] =
     "contiguous exclusive get-user-env help/h hold/H ignore-pbs nice no-kill/k no-requeue oom-kill-step overcommit/O "
     "oversubscribe/s parsable propagate quiet/Q reboot requeue resv-ports spread-job stepmgr test-only usage "
@@ -165,7 +165,8 @@ void request_quote(cairn_pack *line, const char *word)
     cairn_pack_printf(line, "%s", quote);
 }
 
-/* Splits the rest of a line into words, up to a # that is not quoted. NULL: a quote is not closed. */
+/* Splits the rest of a line into words, up to a # that is not quoted. NULL: a quote is not
+ * closed. */
 static char **split_directive(const char *text)
 {
     size_t length = 0;

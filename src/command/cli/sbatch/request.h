@@ -1,6 +1,7 @@
 /* What the user asks of sbatch, by #SBATCH lines, SBATCH_* variables and the command line. Most
- * options are only noted, and reach sbatch as they were given. Those that differ between the jobs of
- * one run, such as --dependency and --signal, are withheld: `cairn sbatch` passes them on itself. */
+ * options are only noted, and reach sbatch as they were given. Those that differ between the jobs
+ * of one run, such as --dependency and --signal, are withheld: `cairn sbatch` passes them on
+ * itself. */
 #ifndef CAIRN_CLI_SBATCH_REQUEST_H
 #define CAIRN_CLI_SBATCH_REQUEST_H
 

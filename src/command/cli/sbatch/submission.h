@@ -16,14 +16,16 @@
  *   guard      seconds between the checks of the batch node, with --no-kill
  *   requeues   their maximum number
  *   open-mode  the user's; own-log: no other job has a log of this name
- *   continues  `dir` holds the run, also in an array; follows: the job before this one in a chain */
+ *   continues  `dir` holds the run, also in an array
+ *   follows    the job before this one in a chain */
 #ifndef CAIRN_CLI_SBATCH_SUBMISSION_H
 #define CAIRN_CLI_SBATCH_SUBMISSION_H
 
 #include "command/cli/sbatch/control.h"
 #include "command/cli/sbatch/fields.h"
 
-/* Slurm sends it when the time limit is near, which may have been shortened. It harms no process. */
+/* Slurm sends it when the time limit is near, which may have been shortened. It harms no
+ * process. */
 #define SUBMISSION_WAKE_SIGNAL SIGURG
 
 /* The seconds before the time limit at which the last snapshot begins in a long job. */

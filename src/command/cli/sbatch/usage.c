@@ -1,4 +1,5 @@
-/* The help of `cairn sbatch`. Its options are read by request.c, since most of them are sbatch's. */
+/* The help of `cairn sbatch`. Its options are read by request.c, since most of them are
+ * sbatch's. */
 #include "command/cli/cli.h"
 
 static const cairn_usage_row rows[] = {

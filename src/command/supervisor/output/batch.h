@@ -31,8 +31,8 @@ typedef enum cairn_batch_progress {
 /* Notes what has become of the newest batch. That matters if the file is moved or emptied later. */
 void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress);
 
-/* Appends the newest batch's state to `state`, and what its file lacks to `missing`. The rest of the
- * batch is durable afterwards. CAIRN_E_NOT_FOUND: there is no batch. */
+/* Appends the newest batch's state to `state`, and what its file lacks to `missing`. The rest of
+ * the batch is durable afterwards. CAIRN_E_NOT_FOUND: there is no batch. */
 cairn_status cairn_batch_recover(cairn_batch_log *log, cairn_pack *state, cairn_pack *missing, cairn_error *error);
 /* Call it once the state is stored elsewhere. */
 void cairn_batch_remove(cairn_batch_log *log);

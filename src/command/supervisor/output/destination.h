@@ -1,8 +1,9 @@
 /* Where one stream of a run is shown, and the record of how much of each rank's output is there.
  *
  * A regular file gets its output in batches (batch.h). A thread writes and syncs them, so that the
- * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived: RUNDIR_SHOWN
- * is updated after each write, and a supervisor that is killed in between repeats that write. */
+ * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived:
+ * RUNDIR_SHOWN is updated after each write, and a supervisor that is killed in between repeats that
+ * write. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 #define CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 

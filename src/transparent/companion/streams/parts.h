@@ -58,7 +58,8 @@ typedef struct stream_inlet {
 
 /* Makes a new connection, which begins at this offset. */
 void inlet_begin(stream_inlet *in, uint64_t from, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
-/* When inlet_move is to look for more input, by cairn_monotonic; INFINITY: it waits for the pipe. */
+/* When inlet_move is to look for more input, by cairn_monotonic; INFINITY: it waits for the
+ * pipe. */
 double inlet_due(const stream_inlet *in);
 void inlet_move(stream_inlet *in, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
 /* The bytes that the program has read. */

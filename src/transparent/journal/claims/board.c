@@ -116,7 +116,8 @@ static int add(void *context, const jn_claim *claim)
     if (is_made) {
         return 0;
     }
-    /* The file system has no hard links, or no more for that file. Its ctime dates the last claim. */
+    /* The file system has no hard links, or no more for that file. Its ctime dates the last
+     * claim. */
     (void)jn_touch(sharing->anchor);
     return jn_touch(path);
 }

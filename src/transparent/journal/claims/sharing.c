@@ -67,7 +67,8 @@ static int find_workdirs(jn_sharing *sharing)
     return 0;
 }
 
-/* DIR may have been moved. Without the link, a file that the journal keeps shows a name too many. */
+/* DIR may have been moved. Without the link, a file that the journal keeps shows a name too
+ * many. */
 static void replace_link(const char *directory, const char *name, const char *target)
 {
     char link[CAIRN_PATH_BYTES];

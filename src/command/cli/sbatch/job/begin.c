@@ -70,7 +70,8 @@ static cairn_status store_submission(job *j, cairn_error *error)
     return status == CAIRN_OK ? fields_write(j->dir, RUNDIR_SBATCH_SUBMISSION, &j->submission, error) : status;
 }
 
-/* A successor starts however the job before it has ended. Returns the exit status if the run is over. */
+/* A successor starts however the job before it has ended. Returns the exit status if the run is
+ * over. */
 static int check_predecessor(job *j)
 {
     const char *const before = fields_get(&j->submission, "follows");

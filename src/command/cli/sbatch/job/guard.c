@@ -85,7 +85,8 @@ static bool has_other_nodes(const slurm_job *job, const char *list, uint64_t nee
 }
 
 /* If the lost node comes back, its slurmd takes the old start of the job for alive. It refuses the
- * new one, and Slurm drains the node and holds the job. So the new start goes elsewhere, if it can. */
+ * new one, and Slurm drains the node and holds the job. So the new start goes elsewhere, if it
+ * can. */
 static bool exclude(char *const *words, const slurm_job *job)
 {
     char id[SLURM_ID_BYTES + 8];
@@ -124,9 +125,9 @@ int guard_release(char *const *words)
     }
 }
 
-/* Without slurmdbd, Slurm lets nobody update a job that has lost a node until its old start is over,
- * and the guard is a part of that. So the job is requeued in a held state, and either the guard or a
- * small job excludes the node and releases it. */
+/* Without slurmdbd, Slurm lets nobody update a job that has lost a node until its old start is
+ * over, and the guard is a part of that. So the job is requeued in a held state, and either the
+ * guard or a small job excludes the node and releases it. */
 static bool requeue(char *const *words, const slurm_start *start, const slurm_job *job)
 {
     char name[2 * SLURM_ID_BYTES];

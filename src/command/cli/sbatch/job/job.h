@@ -1,5 +1,5 @@
-/* The process that Slurm starts for `cairn sbatch`. It runs the script under `cairn run`, stops that
- * before the time limit, and has the job requeued or followed by another one. */
+/* The process that Slurm starts for `cairn sbatch`. It runs the script under `cairn run`, stops
+ * that before the time limit, and has the job requeued or followed by another one. */
 #ifndef CAIRN_CLI_SBATCH_JOB_JOB_H
 #define CAIRN_CLI_SBATCH_JOB_JOB_H
 

@@ -35,8 +35,8 @@ void job_log_truncate(const cairn_strings *submission)
     }
 }
 
-/* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***" may
- * follow an incomplete line of the script. */
+/* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***"
+ * may follow an incomplete line of the script. */
 size_t job_log_find_notice(const char *text, const char *id)
 {
     const size_t length = strlen(text);
