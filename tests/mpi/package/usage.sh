@@ -24,7 +24,7 @@ says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
 says 2 "to run it as a job: $cairn run -- /bin/true" /bin/true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
-says 2 '--s: ambiguous; it could be --spares, --start-over, --survive, --srun-args' run --s -- true
+says 2 '--s: ambiguous; it could be --spares, --script, --start-over, --survive, --srun-args' run --s -- true
 says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
 says 2 "-host is an option of mpirun" run -host a -- true
 says 2 "--map-by is an option of mpirun" run --map-by node -- true
