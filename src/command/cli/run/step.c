@@ -151,7 +151,7 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
                status != CAIRN_EXIT_NO_SNAPSHOT) {
         const bool is_killed = cairn_step_pass_signals(options->dir, 0) != 0; /* by the script */
 
-        status = has_begun && !is_killed ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status);
+        status = has_begun && !is_killed ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status & ~CAIRN_OF_LAUNCHER);
     }
     cairn_translation_free(translation);
     return status;

@@ -142,7 +142,8 @@ static void write_batch(cairn_destination *d)
     }
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN);
-        (void)(d->is_awaited && write_shown(d, d->state.data, d->state.bytes, 0));
+        /* A script may wait for this record. Once it exists, it can be renewed on a full disk. */
+        (void)write_shown(d, d->state.data, d->state.bytes, 0);
         cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT);
     } else if (sync_text(d) && write_shown(d, d->state.data, d->state.bytes, 0)) {
         cairn_batch_remove(&d->log);

@@ -21,8 +21,7 @@ typedef struct cairn_destination {
     const char *directory; /* of the ranks' files */
     const char *name;      /* for messages */
     int fd;
-    uint32_t count;  /* of ranks */
-    bool is_awaited; /* a script may wait for its output, and reads RUNDIR_SHOWN */
+    uint32_t count; /* of ranks */
 
     cairn_output_reader *readers; /* the caller advances one, and adds to `text` what that shows */
     cairn_pack text;

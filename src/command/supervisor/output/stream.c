@@ -483,8 +483,7 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
                                          .directory = s->directory,
                                          .name = setup->name,
                                          .fd = setup->fd,
-                                         .count = setup->ranks,
-                                         .is_awaited = setup->is_script};
+                                         .count = setup->ranks};
 
     cairn_status status = cairn_destination_open(&s->destination, error);
     if (status == CAIRN_OK && (s->ranks == NULL || s->queue == NULL)) {

@@ -53,13 +53,8 @@ static const char *reason_of(const cairn_launcher_survey *survey, char text[REAS
 
 static int pass_on_result(const cairn_translation *t)
 {
-    const int status = t->survey.status;
-
     cairn_survey_print(&t->survey);
-    return status == CAIRN_EXIT_STOPPED || status == CAIRN_EXIT_GAVE_UP || status == CAIRN_EXIT_CANNOT_WRITE ||
-                   status == CAIRN_EXIT_NO_SNAPSHOT
-               ? CAIRN_EXIT_FAILURE
-               : status;
+    return CAIRN_OF_LAUNCHER | t->survey.status;
 }
 
 /* ---------------------------------------------------------------- surveys */

@@ -7,7 +7,9 @@
 #include "command/supervisor/options.h"
 #include "foundation/rundir/steps/step.h"
 
-#define CAIRN_TRANSLATED (-1) /* instead of an exit status */
+/* Marks the exit status of a launcher, which may equal one of Cairn's. */
+#define CAIRN_OF_LAUNCHER 0x100
+#define CAIRN_TRANSLATED  (-1) /* instead of an exit status */
 
 typedef struct cairn_translation cairn_translation;
 
@@ -22,9 +24,10 @@ typedef struct cairn_translation cairn_translation;
  *
  * Returns CAIRN_TRANSLATED if the step is to be supervised. CAIRN_EXIT_STOPPED: a blocked SIGUSR2,
  * SIGTERM or SIGQUIT is pending, or a lost host stops the run. CAIRN_EXIT_CANNOT_WRITE,
- * CAIRN_EXIT_GAVE_UP: Cairn cannot continue, and has told the user. Anything else is the step's
- * result: an option was refused, the launcher has failed, or there was nothing to launch. The text
- * for the script has then been written to descriptors 1 and 2. */
+ * CAIRN_EXIT_GAVE_UP, CAIRN_EXIT_NO_SNAPSHOT: Cairn cannot continue, and has told the user.
+ * Anything else, without CAIRN_OF_LAUNCHER, is the step's result: an option was refused, the
+ * launcher has failed, or there was nothing to launch. The text for the script has then been
+ * written to descriptors 1 and 2. */
 int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
                     cairn_translation **translation);
 void cairn_translation_free(cairn_translation *translation);
