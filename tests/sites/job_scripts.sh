@@ -108,7 +108,7 @@ mask() {
     find "$1" -type f \( -name '*.log' -o -name 'log.*' -o -name '*.txt' -o -name '*.err' \) -exec sed -i -E '
         /^(slurmstepd[^ ]*|srun): /d
         /^ *(Dynamic load balancing report|R E A L +C Y C L E)/,/^Finished mdrun/d
-        /^(Process ID|Started |Writing checkpoint|Finished mdrun|DD +step|Hardware detected on host)/d
+        /^(Process ID|Started |Writing checkpoint|Finished (mdrun|decomposition)|DD +step|Hardware detected on host)/d
         /Core t \(s\)|^ +Time: |^Performance: |ExecutionTime|^Loop time|^Total wall time|CPU = /d
         /^(Date|Time|Host|PID) +:|^ *\(?[a-z]+[. ][0-9]+\)?$|^Setting the LD random seed/d' {} +
 }
