@@ -88,17 +88,30 @@ preemption() {
     await 60 "a preemption" for_all has_restarted 1 || report
 }
 
-# A host of the first job loses its power, and later comes back.
+hosts_of() {
+    on head scontrol show hostnames "$(on head squeue --noheader --jobs="${job_of[$1]}" --format=%N)"
+}
+
+# Hosts lose their power and come back, until each job has lost one.
 lost_node() {
-    local hosts host
-    await_random_moment
-    id=${job_of[${subjects[0]}]}
-    mapfile -t hosts < <(on head scontrol show hostnames "$(on head squeue --noheader --jobs="$id" --format=%N)")
-    host=${hosts[RANDOM % 2]}
-    echo "  $host is lost; the first job runs on ${hosts[*]}"
-    power_off "$host"
-    await 60 "a lost node" has_restarted 1 || report
-    power_on "$host"
+    local subject other hosts host
+    local -A has_lost=()
+    for subject in "${subjects[@]}"; do
+        [ -z "${has_lost[$subject]-}" ] || continue
+        await_random_moment
+        mapfile -t hosts < <(hosts_of "$subject")
+        host=${hosts[RANDOM % 2]}
+        for other in "${subjects[@]}"; do
+            if hosts_of "$other" | grep -qx "$host"; then
+                has_lost[$other]=yes
+                echo "  $other loses $host"
+            fi
+        done
+        power_off "$host"
+        id=${job_of[$subject]}
+        await 60 "a lost node" has_restarted 1 || report
+        power_on "$host"
+    done
 }
 
 # Leaves out what differs between two undisturbed jobs: times, hosts, process ids, the lines of
