@@ -36,16 +36,16 @@ cluster "${names[@]}" "${rough[@]}" || report
 # the other, since programs write it into their files.
 submit_script() {
     local home=$room/$1
-    mkdir -p "$home/work" && cp -r "$top"/tests/sites/job_scripts/* "$home/work" &&
-        cp "$top/tests/mpi/transparent/inputs/gmx/water.top" "$home/work/water" && give "$home"
-    as_cluster_user "$home/work" "${@:3}" --parsable "$1.sbatch" "$2"
+    mkdir -p "$home/case" && cp -r "$top"/tests/sites/job_scripts/* "$home/case" &&
+        cp "$top/tests/mpi/transparent/inputs/gmx/water.top" "$home/case/water" && give "$home"
+    as_cluster_user "$home/case" "${@:3}" --parsable "$1.sbatch" "$2"
 }
 
 # for_all COMMAND...: it holds for each job, as $id.
 for_all() {
     local subject
     for subject in "${subjects[@]}"; do
-        id=${job_of[$subject]} log=$room/$subject/work/job.log show=$room/$subject/work/job.log
+        id=${job_of[$subject]} log=$room/$subject/case/job.log show=$room/$subject/case/job.log
         "$@" || return
     done
 }
@@ -129,8 +129,8 @@ mask() {
 compare() {
     local home=$room/$subject
     [ "$(state_of "$id")" = COMPLETED ] || fail "$subject: the plain job has ended as $(state_of "$id")"
-    mask "$home/work" && mask "$home/disturbed"
-    diff -r --exclude=.cairn "$home/work" "$home/disturbed" >"$room/difference" ||
+    mask "$home/case" && mask "$home/disturbed"
+    diff -r --exclude=.cairn "$home/case" "$home/disturbed" >"$room/difference" ||
         show=$room/difference fail "$subject: the files differ from those of a plain job"
 }
 
@@ -148,11 +148,11 @@ done
 await 150 "the end of all jobs" for_all is_over || report
 
 for subject in "${subjects[@]}"; do
-    home=$room/$subject id=${job_of[$subject]} show=$room/$subject/work/job.log
+    home=$room/$subject id=${job_of[$subject]} show=$room/$subject/case/job.log
     [ "$(state_of "$id")" = COMPLETED ] || fail "$subject: it has ended as $(state_of "$id")"
-    rounds=$(grep -c '^round [0-9]* is done$' "$home/work/job.log") || give_up "$subject: no round is done"
+    rounds=$(grep -c '^round [0-9]* is done$' "$home/case/job.log") || give_up "$subject: no round is done"
     echo "  $subject: $rounds rounds, $(restarts_of "$id") restarts"
-    mv "$home/work" "$home/disturbed" && rm "$home/enough"
+    mv "$home/case" "$home/disturbed" && rm "$home/enough"
     job_of[$subject]=$(submit_script "$subject" "$rounds" sbatch --time=60)
 done
 await 300 "the plain jobs" for_all is_over || report

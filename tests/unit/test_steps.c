@@ -52,7 +52,7 @@ static void reads_the_samples(void)
         CU_ASSERT_EQUAL_FATAL(cairn_step_request_read(step, &request, NULL), CAIRN_OK);
         CU_ASSERT(request.arguments.count == 5 && strcmp(request.arguments.items[4], "\377a") == 0);
         CU_ASSERT(request.environment.count == 2 && request.limits.count == 2 && request.umask == 022);
-        CU_ASSERT(request.merges_errors == 1 && strcmp(request.workdir, "/work/case") == 0);
+        CU_ASSERT(request.merges_errors == 1 && strcmp(request.workdir, "/scratch/case") == 0);
         CU_ASSERT_EQUAL(cairn_step_request_write(step, &request, NULL), CAIRN_OK);
         cairn_step_request_free(&request);
     }

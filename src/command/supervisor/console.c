@@ -122,7 +122,7 @@ void cairn_console_tell_user(cairn_console *console, const char *data, size_t by
     }
 }
 
-/* Whether a line says that results may be wrong, or that work may be lost. */
+/* Whether a message warns of wrong results or of lost work. */
 static bool is_warning(const char *line, size_t bytes)
 {
     static const char *const marks[] = {"warning: ",   "WARNING: ",     " cannot be saved",    " may be lost",

@@ -255,8 +255,7 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
     if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
-    /* Like a failure of the program's own, this goes to a script, since no resumed run can mend
-     * it. */
+    /* A script gets this status like a failure of its program, since a resume cannot fix it. */
     if (status == CAIRN_OK && has_ended && cairn_output_check_end(output, &error) != CAIRN_OK &&
         verdict.outcome == CAIRN_OUTCOME_DONE) {
         verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
