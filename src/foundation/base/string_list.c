@@ -66,3 +66,13 @@ void cairn_strings_remove(cairn_strings *list, const char *name)
     }
     list->count = kept;
 }
+
+void cairn_strings_vset(cairn_strings *list, const char *name, const char *format, va_list arguments)
+{
+    cairn_pack item = {0};
+
+    cairn_pack_printf(&item, "%s=", name);
+    cairn_pack_vprintf(&item, format, arguments);
+    cairn_strings_remove(list, name);
+    cairn_strings_take(list, &item);
+}

@@ -6,6 +6,7 @@
 #include "foundation/base/pack.h"
 
 #include <cairn/status.h>
+#include <stdarg.h>
 
 typedef struct cairn_strings {
     char **items; /* ends with NULL; is NULL until something is added */
@@ -22,5 +23,8 @@ void cairn_strings_free(cairn_strings *list);
 /* Returns the first such item, or NULL. */
 const char *cairn_strings_find(const cairn_strings *list, const char *name);
 void cairn_strings_remove(cairn_strings *list, const char *name);
+/* Replaces the items of this name by one with the formatted value. */
+void cairn_strings_vset(cairn_strings *list, const char *name, const char *format, va_list arguments)
+    CAIRN_PRINTF(3, 0);
 
 #endif

@@ -47,15 +47,11 @@ uint64_t fields_number(const cairn_strings *fields, const char *name)
 
 void fields_set(cairn_strings *fields, const char *name, const char *format, ...)
 {
-    cairn_pack field = {0};
     va_list arguments;
 
-    cairn_pack_printf(&field, "%s=", name);
     va_start(arguments, format);
-    cairn_pack_vprintf(&field, format, arguments);
+    cairn_strings_vset(fields, name, format, arguments);
     va_end(arguments);
-    cairn_strings_remove(fields, name);
-    cairn_strings_take(fields, &field);
 }
 
 void fields_print(const cairn_strings *fields, const char *prefix, cairn_pack *text)

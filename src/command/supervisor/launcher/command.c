@@ -13,15 +13,11 @@ void cairn_command_add(cairn_command *command, const char *const *arguments)
 
 void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...)
 {
-    cairn_pack text = {0};
     va_list arguments;
 
-    cairn_pack_printf(&text, "%s=", name);
     va_start(arguments, format);
-    cairn_pack_vprintf(&text, format, arguments);
+    cairn_strings_vset(&command->environment, name, format, arguments);
     va_end(arguments);
-    cairn_strings_remove(&command->environment, name);
-    cairn_strings_take(&command->environment, &text);
 }
 
 void cairn_command_unsetenv(cairn_command *command, const char *name)
