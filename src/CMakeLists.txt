@@ -53,6 +53,11 @@ cairn_module(rank LIBCAIRN MPI WITHOUT ${rank_parts})
 
 # mpi. The front needs only the foundation, mpi/match and some back that implements mpi/back.h.
 cairn_module(mpi/match PURE .)
+cairn_module(mpi/handles)
+file(GLOB_RECURSE local_files CONFIGURE_DEPENDS mpi/local/*.c)
+if(cairn_mpich_include AND local_files)
+  cairn_module(mpi/local MPI ABI mpich EXCEPTIONS)
+endif()
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)
 cairn_module(mpi/front MPI EXCEPTIONS)

@@ -8,14 +8,15 @@ function(cairn_library_objects name)
                         EXCLUDE_FROM_ALL ON)
 endfunction()
 
-# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
+# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
 #   LIBCAIRN  it is a part of libcairn and libcairnmpi
 #   MPI       it includes mpi.h; the others make up cairn_serial
+#   ABI       with MPI: that mpi.h is the one of this binary interface, not of Cairn's own MPI
 #   EXCEPTIONS  C++ exceptions may pass through it
 #   PURE      its files that are protocol cores: no I/O, clock or thread (lint.core_symbols)
 #   WITHOUT   subdirectories that are modules of their own
 function(cairn_module directory)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" PURE "WITHOUT;USES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" "PURE;ABI" "WITHOUT;USES")
   if(arg_MPI AND NOT CAIRN_MPI)
     return()
   endif()
@@ -29,7 +30,9 @@ function(cairn_module directory)
   cairn_library_objects(${name})
   target_compile_options(${name} PRIVATE $<$<BOOL:${arg_EXCEPTIONS}>:-fexceptions>)
   set_property(GLOBAL APPEND PROPERTY CAIRN_MODULES ${name})
-  if(arg_MPI)
+  if(arg_ABI)
+    target_include_directories(${name} SYSTEM PRIVATE ${cairn_${arg_ABI}_include})
+  elseif(arg_MPI)
     target_include_directories(${name} SYSTEM PRIVATE ${MPI_C_INCLUDE_DIRS})
   else()
     set_property(GLOBAL APPEND PROPERTY CAIRN_SERIAL_MODULES ${name})

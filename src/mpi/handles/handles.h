@@ -1,0 +1,62 @@
+/* Handles of MPICH's family are ints, which are also their numbers in Fortran. A table maps those
+ * of one kind to Cairn's objects. Any thread may use it, and a lookup takes no lock. */
+#ifndef CAIRN_MPI_HANDLES_H
+#define CAIRN_MPI_HANDLES_H
+
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* MPICH's numbers, which its predefined handles have in the same bits. */
+typedef enum handle_kind {
+    HANDLE_COMMUNICATOR = 1,
+    HANDLE_GROUP = 2,
+    HANDLE_DATATYPE = 3,
+    HANDLE_FILE = 4,
+    HANDLE_ERRHANDLER = 5,
+    HANDLE_OPERATION = 6,
+    HANDLE_INFO = 7,
+    HANDLE_WINDOW = 8,
+    HANDLE_KEYVAL = 9,
+    HANDLE_MESSAGE = 10,
+    HANDLE_REQUEST = 11
+} handle_kind;
+
+#define HANDLE_INDEX_BITS 26
+#define HANDLE_CHUNK_BITS 14
+#define HANDLE_CHUNK      (1U << HANDLE_CHUNK_BITS)
+
+typedef struct handle_slot {
+    void *object;
+    uint32_t next_free; /* an index plus 1, or 0 */
+} handle_slot;
+
+/* A static table that is all zeros is empty. */
+typedef struct handle_table {
+    handle_slot *chunks[1U << (HANDLE_INDEX_BITS - HANDLE_CHUNK_BITS)]; /* never moved or freed */
+    _Atomic uint32_t count;
+    uint32_t first_free;
+} handle_table;
+
+/* The handle with index 0. No predefined handle has the highest bit. */
+static inline uint32_t handle_first(handle_kind kind)
+{
+    return 1U << 31 | (uint32_t)kind << HANDLE_INDEX_BITS;
+}
+
+/* Returns NULL for a handle that is predefined, of another kind, freed or garbage. */
+static inline void *handle_object(const handle_table *table, handle_kind kind, int handle)
+{
+    const uint32_t index = (uint32_t)handle - handle_first(kind);
+
+    return index < atomic_load_explicit(&table->count, memory_order_acquire)
+               ? table->chunks[index >> HANDLE_CHUNK_BITS][index % HANDLE_CHUNK].object
+               : NULL;
+}
+
+/* Returns 0 without memory, or if the table is full. */
+int handle_new(handle_table *table, handle_kind kind, void *object);
+/* A later object may get the same handle. */
+void handle_drop(handle_table *table, handle_kind kind, int handle);
+
+#endif
