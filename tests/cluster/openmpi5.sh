@@ -9,15 +9,10 @@
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 top=${CAIRN_SOURCE:-$(cd "$here/../.." && pwd)}
-folder=${CAIRN_BUILD:-$top/build}/openmpi5
-prefix=$folder/prefix
-
-install() {
-    [ ! -e "$folder/installed" ] || return 0
-    rm -rf "$prefix"
-    timeout 300 micromamba create -y -q -p "$prefix" --override-channels -c conda-forge 'openmpi=5.0' &&
-        touch "$folder/installed"
-}
+build=${CAIRN_BUILD:-$top/build}
+folder=$build/openmpi5
+prefix=$build/mpis/ompi5
+. "$top/tests/mpi/mpis/common.sh"
 
 # Open MPI 5 has the library interface of 4: the programs that were built with that run with it. They
 # find its libraries, and no other one of conda's.
@@ -40,16 +35,11 @@ if [ "${CAIRN_OPENMPI5-}" = debian13 ] || ! command -v micromamba >/dev/null; th
     [ "${1-}" != install ] || set -- true
     exec bash "$here/openmpi5/debian13.sh" "$@"
 fi
-mkdir -p "$folder"
-exec 9>"$folder/lock"
-flock 9
-if ! install >"$folder/install.log" 2>&1; then
-    tail -n 5 "$folder/install.log"
-    echo "SKIPPED: OPEN MPI 5 IS NOT TESTED ON THIS MACHINE: micromamba could not install it"
+if ! conda_install ompi5; then
+    echo "SKIPPED: OPEN MPI 5 IS NOT TESTED ON THIS MACHINE: $mpi_missing"
     exit 77
 fi
 [ "${1-}" != install ] || exit 0
-exec 9>&-
 . "$top/tests/mpi/common.sh"
 compiles || fail "Cairn cannot be compiled with it"
 use_it
