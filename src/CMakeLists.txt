@@ -60,7 +60,14 @@ if(cairn_mpich_include AND local_files)
 endif()
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)
-cairn_module(mpi/front MPI EXCEPTIONS)
+# The front for Cairn's own MPI is cairn_mpi_front. cairn_front_ABI names that for each interface.
+set(cairn_front_${cairn_mpi_family} cairn_mpi_front)
+cairn_module(mpi/front MPI ABI ${cairn_mpi_family} EXCEPTIONS WITHOUT ${cairn_other_family})
+if(cairn_other_family IN_LIST cairn_fronts)
+  set(cairn_front_${cairn_other_family} cairn_mpi_front_${cairn_other_family})
+  cairn_module(mpi/front NAME cairn_mpi_front_${cairn_other_family} MPI ABI ${cairn_other_family} EXCEPTIONS
+               WITHOUT ${cairn_mpi_family})
+endif()
 set_source_files_properties(rank/snapshot/safepoint.c rank/snapshot/stop.c PROPERTIES COMPILE_OPTIONS -fexceptions)
 
 if(CAIRN_TRANSPARENT)

@@ -17,9 +17,9 @@ find_package(HDF5 1.10.5 REQUIRED COMPONENTS C)
 if(CAIRN_MPI OR HDF5_IS_PARALLEL)
   find_package(MPI REQUIRED COMPONENTS C)
 endif()
-find_path(CAIRN_MPICH_INCLUDE mpi.h PATHS /usr/include/${CMAKE_LIBRARY_ARCHITECTURE}/mpich NO_DEFAULT_PATH
-          DOC "the directory with the mpi.h of MPICH's family")
-set(cairn_mpich_include ${CAIRN_MPICH_INCLUDE})
+if(CAIRN_MPI)
+  include(${CMAKE_CURRENT_LIST_DIR}/Interfaces.cmake)
+endif()
 if(HDF5_IS_PARALLEL) # its headers include mpi.h
   list(APPEND HDF5_C_INCLUDE_DIRS ${MPI_C_INCLUDE_DIRS})
 endif()

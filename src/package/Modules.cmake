@@ -8,19 +8,25 @@ function(cairn_library_objects name)
                         EXCLUDE_FROM_ALL ON)
 endfunction()
 
-# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
+# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [NAME target] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
 #   LIBCAIRN  it is a part of libcairn and libcairnmpi
 #   MPI       it includes mpi.h; the others make up cairn_serial
 #   ABI       with MPI: that mpi.h is the one of this binary interface, not of Cairn's own MPI
+#   NAME      of a further build of a module; it is not in the list of modules
 #   EXCEPTIONS  C++ exceptions may pass through it
 #   PURE      its files that are protocol cores: no I/O, clock or thread (lint.core_symbols)
 #   WITHOUT   subdirectories that are modules of their own
 function(cairn_module directory)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" "PURE;ABI" "WITHOUT;USES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" "PURE;ABI;NAME" "WITHOUT;USES")
   if(arg_MPI AND NOT CAIRN_MPI)
     return()
   endif()
   string(REPLACE / _ name cairn_${directory})
+  if(arg_NAME)
+    set(name ${arg_NAME})
+  else()
+    set_property(GLOBAL APPEND PROPERTY CAIRN_MODULES ${name})
+  endif()
   file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${directory}/*.c)
   foreach(subdirectory ${arg_WITHOUT})
     list(FILTER files EXCLUDE REGEX "^${directory}/${subdirectory}/")
@@ -29,8 +35,8 @@ function(cairn_module directory)
   target_link_libraries(${name} PRIVATE cairn_flags ${arg_USES})
   cairn_library_objects(${name})
   target_compile_options(${name} PRIVATE $<$<BOOL:${arg_EXCEPTIONS}>:-fexceptions>)
-  set_property(GLOBAL APPEND PROPERTY CAIRN_MODULES ${name})
   if(arg_ABI)
+    target_compile_definitions(${name} PRIVATE HAVE_VISIBILITY) # or MPICH's mpi.h exports nothing
     target_include_directories(${name} SYSTEM PRIVATE ${cairn_${arg_ABI}_include})
   elseif(arg_MPI)
     target_include_directories(${name} SYSTEM PRIVATE ${MPI_C_INCLUDE_DIRS})

@@ -4,7 +4,10 @@ cairn_module(transparent/image WITHOUT agent keeper loader USES ${xxhash})
 cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer supplier USES ${xxhash})
 cairn_module(transparent/undo_files LIBCAIRN MPI)
 list(APPEND rank_modules undo_files)
-cairn_module(transparent/remote MPI EXCEPTIONS)
+cairn_module(transparent/remote MPI EXCEPTIONS WITHOUT openmpi mpich)
+foreach(abi ${cairn_fronts})
+  cairn_module(transparent/remote/${abi} MPI ABI ${abi})
+endforeach()
 cairn_module(transparent/companion/relay MPI)
 cairn_module(transparent/companion MPI WITHOUT relay)
 
@@ -82,10 +85,19 @@ cairn_tool(cairn_tracer cairn-tracer)
 
 if(CAIRN_MPI)
   # The same front over the back of a transparent run. Of cairn_serial it takes only base, os and the port.
-  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_transparent_remote>)
+  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_transparent_remote>
+              $<TARGET_OBJECTS:cairn_transparent_remote_${cairn_mpi_family}>)
   target_link_libraries(cairn_remote PRIVATE cairn_serial cairn_agent MPI::MPI_C rt)
   target_link_options(cairn_remote PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL LINKER:-z,defs)
   cairn_tool(cairn_remote cairn-remote)
+  if("mpich" IN_LIST cairn_fronts)
+    add_library(cairn_front_mpich MODULE $<TARGET_OBJECTS:${cairn_front_mpich}> $<TARGET_OBJECTS:cairn_transparent_remote>
+                $<TARGET_OBJECTS:cairn_transparent_remote_mpich> $<$<TARGET_EXISTS:cairn_mpi_local>:$<TARGET_OBJECTS:cairn_mpi_local>>)
+    target_link_libraries(cairn_front_mpich PRIVATE cairn_serial cairn_agent rt)
+    target_link_options(cairn_front_mpich PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL
+                        LINKER:-Bsymbolic-functions)
+    cairn_tool(cairn_front_mpich cairn-front-mpich)
+  endif()
   add_executable(cairn_companion_tool $<TARGET_OBJECTS:cairn_transparent_companion>
                  $<TARGET_OBJECTS:cairn_transparent_companion_relay>)
   target_link_libraries(cairn_companion_tool PRIVATE cairn_inside cairn_flags MPI::MPI_C m)

@@ -16,11 +16,6 @@ static MPI_Comm quiet = MPI_COMM_NULL;
  * on it are fatal until it sets a handler. */
 static bool self_has_default = true;
 
-/* Open MPI exports this for its language bindings. It calls a handler of any language. */
-extern int ompi_errhandler_invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call);
-
-enum { INVOKE_COMMUNICATOR = 1, INVOKE_FILE = 3 }; /* Open MPI's ompi_errhandler_type_t */
-
 _Noreturn void fault_end(int code, const char *call)
 {
     char why[MPI_MAX_ERROR_STRING];
@@ -32,14 +27,14 @@ _Noreturn void fault_end(int code, const char *call)
     if (PMPI_Error_string(code, why, &length) != MPI_SUCCESS || length == 0) {
         (void)snprintf(why, sizeof why, "error code %d", code);
     }
+    (void)PMPI_Error_class(code, &code);
     /* The exit status is the error class, as with Open MPI alone, unless Cairn uses that status. */
     back_abort(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE, "%s: %s", call, why);
 }
 
-/* Open MPI passes the name of the call behind the code. */
 _Noreturn static void end_in_handler(int code, va_list more)
 {
-    const char *call = va_arg(more, const char *);
+    const char *call = abi_failing_call(more);
 
     fault_end(code, call == NULL ? "MPI" : call);
 }
@@ -78,6 +73,7 @@ void fault_begin(void)
         (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_fatal);
     }
     (void)PMPI_Errhandler_free(&of_self);
+    abi_begin(fault_end);
 }
 
 MPI_Comm fault_quiet(void)
@@ -135,18 +131,21 @@ void fault_inherit(MPI_Comm parent, MPI_Comm child)
 }
 
 /* The handler may not return, so the reference is freed first. The object still has one. */
-static int invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call)
+static MPI_Errhandler prepare(MPI_Errhandler handler, int code, const char *call)
 {
+    if (handler == comm_fatal || handler == file_fatal) {
+        fault_end(code, call);
+    }
     (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
-    (void)ompi_errhandler_invoke(handler, object, kind, code, call);
-    return code;
+    return handler;
 }
 
 int communicator_error(const communicator *comm, int code, const char *call)
 {
     MPI_Comm handle = comm->own != MPI_COMM_NULL ? comm->own : MPI_COMM_WORLD;
 
-    return invoke(handler_of(handle), handle, INVOKE_COMMUNICATOR, code, call);
+    abi_invoke_on_comm(prepare(handler_of(handle), code, call), handle, code, call);
+    return code;
 }
 
 int MPI_Comm_set_errhandler(MPI_Comm handle, MPI_Errhandler handler)
@@ -214,7 +213,8 @@ int fault_on_file(MPI_File file, int code, const char *call)
     MPI_Errhandler handler;
 
     (void)PMPI_File_get_errhandler(file, &handler);
-    return invoke(handler, file, INVOKE_FILE, code, call);
+    abi_invoke_on_file(prepare(handler, code, call), file, code, call);
+    return code;
 }
 
 int MPI_File_set_errhandler(MPI_File file, MPI_Errhandler handler)

@@ -7,23 +7,23 @@
  *                                 |
  *                            mpi/back.h
  *
- * One thread at a time is in the front (threads.h). */
+ * One thread at a time is in the front (threads.h).
+ * The front is compiled once for each binary interface of MPI (abi.h). */
 #ifndef CAIRN_MPI_FRONT_H
 #define CAIRN_MPI_FRONT_H
 
 #include "mpi/back.h"
+#include "mpi/front/abi.h"
 #include "mpi/front/comm/roster.h"
 #include "mpi/front/memory.h"
 #include "mpi/front/threads.h"
 #include "mpi/match/match.h"
 
-#include <mpi.h>
-
 typedef struct schedule schedule;
 
 typedef struct communicator {
     struct communicator *next; /* in its list */
-    MPI_Comm own;              /* the program's handle, where Open MPI keeps the name and the error handler */
+    MPI_Comm own;              /* the program's handle, where MPI keeps the name and the error handler */
     bool freed;                /* by the program; requests may still use it */
     uint32_t context;          /* of the program's messages; those of collectives have the next one */
     uint32_t calls;            /* collective ones so far */
@@ -45,7 +45,7 @@ typedef struct communicator {
 
 typedef enum request_kind { REQUEST_RECEIVE, REQUEST_SEND, REQUEST_SCHEDULE, REQUEST_GENERAL } request_kind;
 
-/* What an MPI_Request points to. */
+/* The object of an MPI_Request. */
 typedef struct request {
     match_receive receive; /* the core's; first, so that one is the other */
     match_send answered;   /* a synchronous send's */
@@ -71,9 +71,9 @@ typedef struct request {
     struct general *general; /* general.c */
     schedule *of;            /* the collective call that this is a part of, or is */
     struct request *next_free;
-    MPI_Request fortran; /* its stand-in (fortran.c), or NULL */
-    bool nonblocking;    /* it may be complete while the program does not know */
-    bool got;            /* message_state.c has it in a list */
+    int number;       /* abi.h, or openmpi/fortran.c; it stays when the memory is used again */
+    bool nonblocking; /* it may be complete while the program does not know */
+    bool got;         /* message_state.c has it in a list */
     struct request *next_got, *before_got;
     /* with --watch (audit.h) */
     bool is_handed_out;        /* the program has its handle */
@@ -85,6 +85,17 @@ typedef struct request {
     int source, got_tag, error;
     size_t bytes;
 } request;
+
+/* The handle is not MPI_REQUEST_NULL. */
+static inline request *request_of(MPI_Request handle)
+{
+    return OBJECT_OF(REQUEST, handle);
+}
+
+static inline MPI_Request request_handle(request *r)
+{
+    return HANDLE_OF(REQUEST, r);
+}
 
 /* ---------------------------------------------------------------- request.c */
 

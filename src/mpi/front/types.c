@@ -39,12 +39,12 @@ static bool has_name(MPI_Datatype type)
 /* Types with names are never freed, so what is known of them stays true. */
 size_t types_look_up(MPI_Datatype type)
 {
-    size_t at = ((uintptr_t)type >> 4) * 31 % KNOWN;
+    size_t at = HANDLE_HASH(type) * 31 % KNOWN;
     MPI_Aint from;
     MPI_Aint extent;
     int size;
 
-    while (known[at].type != type && known[at].type != NULL) {
+    while (known[at].type != type && known[at].type != 0) {
         at = (at + 1) % KNOWN;
     }
     if (known[at].type == type) {
@@ -222,7 +222,7 @@ void types_free(void *room, MPI_Datatype type)
 /* Where the type is in its list, or the end of that. */
 static held_type **find_held(MPI_Datatype type)
 {
-    held_type **at = &held[(uintptr_t)type / 16 % HELD_LISTS];
+    held_type **at = &held[HANDLE_HASH(type) % HELD_LISTS];
 
     while (*at != NULL && (*at)->type != type) {
         at = &(*at)->next;
@@ -292,7 +292,7 @@ bool types_reducible(MPI_Datatype type, MPI_Op op)
         MPI_Datatype type;
         MPI_Op op;
     } right[PAIRS]; /* types and operations that are freed leave no wrong pair behind */
-    const size_t at = ((uintptr_t)type * 31 + (uintptr_t)op) / 64 % PAIRS;
+    const size_t at = (HANDLE_HASH(type) * 31 + HANDLE_HASH(op)) % PAIRS;
     const MPI_Comm asked[] = {MPI_COMM_WORLD, MPI_COMM_SELF};
     MPI_Errhandler handlers[2];
     int code;
@@ -304,7 +304,11 @@ bool types_reducible(MPI_Datatype type, MPI_Op op)
         (void)PMPI_Comm_get_errhandler(asked[i], &handlers[i]);
         (void)PMPI_Comm_set_errhandler(asked[i], MPI_ERRORS_RETURN);
     }
-    code = PMPI_Reduce_local(NULL, NULL, 0, type, op);
+    /* MPI_NO_OP is the last predefined one. MPICH checks those only if it has an element. */
+    const bool is_of_program = (unsigned)PMPI_Op_c2f(op) > (unsigned)PMPI_Op_c2f(MPI_NO_OP);
+    const bool has_element = !is_of_program && type != MPI_DATATYPE_NULL && has_name(type);
+
+    code = PMPI_Reduce_local((long double[4]){0}, (long double[4]){0}, has_element, type, op);
     for (int i = 0; i < 2; i++) {
         (void)PMPI_Comm_set_errhandler(asked[i], handlers[i]);
         (void)PMPI_Errhandler_free(&handlers[i]);
@@ -312,7 +316,7 @@ bool types_reducible(MPI_Datatype type, MPI_Op op)
     if (code == MPI_SUCCESS) {
         right[at].type = type;
         right[at].op = op;
-        has_program_ops = has_program_ops || PMPI_Op_c2f(op) > PMPI_Op_c2f(MPI_NO_OP); /* MPI's last */
+        has_program_ops = has_program_ops || is_of_program;
     }
     return code == MPI_SUCCESS;
 }

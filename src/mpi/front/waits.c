@@ -57,7 +57,7 @@ static wait_frame *whole(wait_frame *frame)
     wait_frame *outer = frame != NULL && frame->kind == WAIT_REQUEST ? frame->outer : NULL;
 
     for (int i = 0; outer != NULL && outer->kind == WAIT_ALL && i < outer->several.count; i++) {
-        if ((const void *)outer->several.handles[i] == frame->request) {
+        if (request_of(outer->several.handles[i]) == frame->request) {
             return outer;
         }
     }
@@ -207,7 +207,7 @@ static void add_requests(cairn_blocked *b, const wait_frame *frame)
 
     for (int i = 0; i < frame->several.count; i++) {
         MPI_Request handle = frame->several.handles[i];
-        const request *r = (const request *)(const void *)handle;
+        const request *r = request_of(handle);
 
         if (handle != MPI_REQUEST_NULL && r->active && !add_request(b, r) && frame->kind == WAIT_ANY) {
             b->terms.count = first;

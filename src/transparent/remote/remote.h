@@ -3,7 +3,8 @@
  * between any two instructions, which only routes.c has to know. A file calls only those above it.
  *
  *   attach.c      the port, and what the companion is told about the program
- *   lone.c        Open MPI as a lone process, for the front's datatypes, attributes and files
+ *   openmpi/      Open MPI as a lone process, for the front's datatypes, attributes and files
+ *   mpich/        the local half (mpi/local) in its place
  *   exports.c     lookups in libmpi itself lead to the front too
  *   routes.c      putting one piece; waking its receiver
  *   outbox.c      sends that are cut into pieces, and wait for space

@@ -86,7 +86,7 @@ COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init,
     if (s != NULL) {
         collective_broadcast(s, buffer, count, type, root);
     }
-    return collective_declare(s, &(collective_call){KIND_BCAST, call, &data, &data, root, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_BCAST, call, &data, &data, root, 0}, code);
 }
 
 COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
@@ -102,7 +102,7 @@ COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
     if (s != NULL) {
         collective_gather(s, in, in_count, in_type, &received, root);
     }
-    return collective_declare(s, &(collective_call){KIND_GATHER, call, &sent, &received, root, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_GATHER, call, &sent, &received, root, 0}, code);
 }
 
 COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
@@ -118,7 +118,7 @@ COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
     if (s != NULL) {
         collective_gather(s, in, in_count, in_type, &received, root);
     }
-    return collective_declare(s, &(collective_call){KIND_GATHERV, call, &sent, &received, root, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_GATHERV, call, &sent, &received, root, 0}, code);
 }
 
 COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
@@ -134,7 +134,7 @@ COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
     if (s != NULL) {
         collective_scatter(s, &sent, out, out_count, out_type, root);
     }
-    return collective_declare(s, &(collective_call){KIND_SCATTER, call, &sent, &received, root, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_SCATTER, call, &sent, &received, root, 0}, code);
 }
 
 COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
@@ -151,7 +151,7 @@ COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
     if (s != NULL) {
         collective_scatter(s, &sent, out, out_count, out_type, root);
     }
-    return collective_declare(s, &(collective_call){KIND_SCATTERV, call, &sent, &received, root, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_SCATTERV, call, &sent, &received, root, 0}, code);
 }
 
 COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
@@ -166,7 +166,7 @@ COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
     if (s != NULL) {
         collective_allgather(s, in, in_count, in_type, &received);
     }
-    return collective_declare(s, &(collective_call){KIND_ALLGATHER, call, &sent, &received, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_ALLGATHER, call, &sent, &received, 0, 0}, code);
 }
 
 COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
@@ -181,7 +181,7 @@ COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
     if (s != NULL) {
         collective_allgather(s, in, in_count, in_type, &received);
     }
-    return collective_declare(s, &(collective_call){KIND_ALLGATHERV, call, &sent, &received, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_ALLGATHERV, call, &sent, &received, 0, 0}, code);
 }
 
 COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
@@ -196,7 +196,7 @@ COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
     if (s != NULL) {
         collective_alltoall(s, &sent, &received);
     }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALL, call, &sent, &received, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALL, call, &sent, &received, 0, 0}, code);
 }
 
 COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
@@ -213,7 +213,7 @@ COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
     if (s != NULL) {
         collective_alltoall(s, &sent, &received);
     }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALLV, call, &sent, &received, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALLV, call, &sent, &received, 0, 0}, code);
 }
 
 COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
@@ -230,5 +230,5 @@ COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
     if (s != NULL) {
         collective_alltoall(s, &sent, &received);
     }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALLW, call, &sent, &received, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALLW, call, &sent, &received, 0, 0}, code);
 }

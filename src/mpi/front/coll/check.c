@@ -490,7 +490,7 @@ void check_describe(call_check *k, schedule *s, const collective_call *call)
                                                       : PASSIVE;
         k->own.flags = info->root_process == info->rank ? HAS_ROOT : 0;
     }
-    k->is_combined = call->op != NULL;
+    k->is_combined = call->op != 0;
     k->is_only_wait = (flow == FLOW_FROM_ROOT && (call->root < 0 || info->root_process == info->rank)) ||
                       (flow == FLOW_TO_ROOT && info->root_process != info->rank) ||
                       ((call->kind == KIND_SCAN || call->kind == KIND_EXSCAN) && k->on->rank == 0);

@@ -17,7 +17,7 @@ typedef struct collective_call {
     const char *function;
     const pieces *in, *out; /* what this rank sends to each of its peers, and receives from each */
     int root;               /* 0 if it has none */
-    MPI_Op op;              /* NULL if it has none */
+    MPI_Op op;              /* 0 if it has none */
 } collective_call;
 
 /* The schedule of a call. NULL: the arguments are wrong, and *code is what the program gets. */

@@ -10,7 +10,7 @@ static schedule *exchange(collective_kind kind, const char *call, MPI_Comm comm,
     if (s != NULL && !(sends_same ? collective_neighbours_same(s, in, out) : collective_neighbours(s, in, out))) {
         schedule_fail(s, MPI_ERR_TOPOLOGY);
     }
-    return collective_declare(s, &(collective_call){kind, call, in, out, 0, NULL}, code);
+    return collective_declare(s, &(collective_call){kind, call, in, out, 0, 0}, code);
 }
 
 COLLECTIVE(MPI_Neighbor_allgather, MPI_Ineighbor_allgather, MPIX_Neighbor_allgather_init,

@@ -66,7 +66,7 @@ const char *stamp_operation_name(uint32_t operation);
 /* To be ORed into a tag. `root` is 0 and `op` NULL if the call has none. */
 static inline uint32_t stamp_of(collective_kind kind, int root, MPI_Op op)
 {
-    const uint32_t detail = ((uint32_t)root + (op == NULL ? 0 : stamp_operation(op))) % STAMP_DETAILS;
+    const uint32_t detail = ((uint32_t)root + (op == 0 ? 0 : stamp_operation(op))) % STAMP_DETAILS;
 
     return (uint32_t)kind << STAMP_KIND_SHIFT | detail * STAMP_NUMBERS;
 }

@@ -29,8 +29,8 @@ static keyval *keyvals;
 
 /* ---------------------------------------------------------------- keys */
 
-static void register_key(bool for_windows, attribute_callback copy, attribute_callback release, attribute_value extra,
-                         int key)
+void attribute_register_key(bool for_windows, attribute_callback copy, attribute_callback release,
+                            attribute_value extra, int key)
 {
     keyval *entry = memory_alloc(sizeof *entry);
 
@@ -49,30 +49,13 @@ int attribute_create_key(bool for_windows, attribute_callback copy, attribute_ca
 {
     int code;
 
-    if (copy == NULL || release == NULL || key == NULL) {
+    if (key == NULL || (!ABI_HAS_NULL_CALLBACKS && (copy == NULL || release == NULL))) {
         return MPI_ERR_ARG;
     }
     code = for_windows ? PMPI_Win_create_keyval(MPI_WIN_NULL_COPY_FN, MPI_WIN_NULL_DELETE_FN, key, NULL)
                        : PMPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, MPI_COMM_NULL_DELETE_FN, key, NULL);
     if (code == MPI_SUCCESS) {
-        register_key(for_windows, copy, release, extra, *key);
-    }
-    return code;
-}
-
-/* Open MPI exports this for its language bindings. */
-extern __typeof__(attribute_create_cxx_key) ompi_attr_create_keyval __attribute__((weak));
-
-int attribute_create_cxx_key(int kind, attribute_callback copy, attribute_callback release, int *key, void *extra,
-                             int flags, void *bindings_state)
-{
-    ENTER_AS("MPI_Comm_create_keyval");
-
-    enum { OF_COMMUNICATOR = 1, OF_DATATYPE, OF_WINDOW }; /* Open MPI's ompi_attribute_type_t */
-    const int code = ompi_attr_create_keyval(kind, copy, release, key, extra, flags, bindings_state);
-
-    if (code == MPI_SUCCESS && kind != OF_DATATYPE) {
-        register_key(kind == OF_WINDOW, copy, release, (attribute_value){.as.pointer = extra}, *key);
+        attribute_register_key(for_windows, copy, release, extra, *key);
     }
     return code;
 }
@@ -146,6 +129,9 @@ static int call_copy(MPI_Comm from, attribute *original, attribute_value *copy, 
     MPI_Fint error = MPI_SUCCESS;
 
     *copy = (attribute_value){.type = entry->extra.type};
+    if (entry->copy == NULL) {
+        return MPI_SUCCESS;
+    }
     convert(&original->value, copy->type, &given.as);
     if (copy->type == ATTRIBUTE_POINTER) {
         return ((MPI_Comm_copy_attr_function *)entry->copy)(from, key, entry->extra.as.pointer, given.as.pointer,
@@ -164,6 +150,9 @@ static int call_release(attribute_owner owner, attribute *old)
     MPI_Fint key = entry->key;
     MPI_Fint error = MPI_SUCCESS;
 
+    if (entry->release == NULL) {
+        return MPI_SUCCESS;
+    }
     convert(&old->value, entry->extra.type, &given.as);
     if (entry->extra.type != ATTRIBUTE_POINTER) {
         ((fortran_release *)entry->release)(&handle, &key, &given.as, &entry->extra.as, &error);

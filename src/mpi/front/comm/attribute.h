@@ -35,6 +35,9 @@ typedef void (*attribute_callback)(void);
 /* The type of `extra` also says in which language the callbacks are written. */
 int attribute_create_key(bool for_windows, attribute_callback copy, attribute_callback release, attribute_value extra,
                          int *key);
+/* The same for a key that MPI has allocated already. */
+void attribute_register_key(bool for_windows, attribute_callback copy, attribute_callback release,
+                            attribute_value extra, int key);
 int attribute_free_key(bool for_windows, int *key);
 
 int attribute_set(attribute_owner owner, int key, attribute_value value);
@@ -47,9 +50,5 @@ int attribute_copy_all(communicator *from, communicator *copy);
 /* Calls the delete callbacks, the newest attribute first. An attribute whose callback fails stays,
  * with all older ones, unless `force` is set. */
 int attribute_delete_all(attribute_owner owner, bool force);
-
-/* Replaces Open MPI's ompi_attr_create_keyval in the library of its C++ bindings. */
-int attribute_create_cxx_key(int kind, attribute_callback copy, attribute_callback release, int *key, void *extra,
-                             int flags, void *bindings_state);
 
 #endif

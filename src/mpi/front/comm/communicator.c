@@ -33,14 +33,14 @@ static uint32_t late_at_start;
 static bool late_alone; /* there are no others: see agree_on_number */
 
 /* The local group of an intercommunicator has no handle, and is listed by its own address. */
-static communicator **list_of(const void *key)
+static communicator **list_of(uintptr_t hash)
 {
-    return &lists[(uintptr_t)key / 16 % LISTS];
+    return &lists[hash % LISTS];
 }
 
 static communicator **list_with(const communicator *c)
 {
-    return c->own == MPI_COMM_NULL ? list_of(c) : list_of(c->own);
+    return c->own == MPI_COMM_NULL ? list_of((uintptr_t)c / 16) : list_of(HANDLE_HASH(c->own));
 }
 
 /* The communicator after `c` in no particular order, or the first one after NULL. */
@@ -121,7 +121,7 @@ void communicator_delete_last_attributes(void)
 
 static communicator *find(MPI_Comm handle)
 {
-    communicator *c = handle == MPI_COMM_NULL ? NULL : *list_of(handle);
+    communicator *c = handle == MPI_COMM_NULL ? NULL : *list_of(HANDLE_HASH(handle));
 
     while (c != NULL && (c->own != handle || c->freed)) {
         c = c->next;

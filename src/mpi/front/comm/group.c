@@ -4,19 +4,19 @@
 
 #include <stdlib.h>
 
-/* What an MPI_Group points to. */
+/* The object of an MPI_Group. */
 typedef roster group;
 
 static group empty = {.magic = ROSTER_MAGIC};
 
 static group *of(MPI_Group handle)
 {
-    return handle == MPI_GROUP_EMPTY ? &empty : (group *)(void *)handle;
+    return handle == MPI_GROUP_EMPTY ? &empty : OBJECT_OF(GROUP, handle);
 }
 
 static bool is_group(MPI_Group handle)
 {
-    return handle != NULL && handle != MPI_GROUP_NULL && of(handle)->magic == ROSTER_MAGIC;
+    return handle != MPI_GROUP_NULL && of(handle) != NULL && of(handle)->magic == ROSTER_MAGIC;
 }
 
 static MPI_Group hand_out(group *g)
@@ -25,7 +25,7 @@ static MPI_Group hand_out(group *g)
         roster_drop(g);
         return MPI_GROUP_EMPTY;
     }
-    return (MPI_Group)(void *)g;
+    return HANDLE_OF(GROUP, g);
 }
 
 static int wrong(const char *call, int code)

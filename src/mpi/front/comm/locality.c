@@ -65,24 +65,24 @@ static int numa_node_of(int cpu)
     return 0; /* a kernel without NUMA */
 }
 
-static int domain_of_cpu(int cpu, int type)
+static int domain_of_cpu(int cpu, locality type)
 {
     switch (type) {
-    case OMPI_COMM_TYPE_HWTHREAD:
+    case LOCALITY_HWTHREAD:
         return cpu;
-    case OMPI_COMM_TYPE_CORE:
+    case LOCALITY_CORE:
         return read_number(cpu, "topology/thread_siblings_list");
-    case OMPI_COMM_TYPE_SOCKET:
+    case LOCALITY_SOCKET:
         return read_number(cpu, "topology/core_siblings_list");
-    case OMPI_COMM_TYPE_NUMA:
+    case LOCALITY_NUMA:
         return numa_node_of(cpu);
     default:
-        return cache_of(cpu, 1 + type - OMPI_COMM_TYPE_L1CACHE);
+        return cache_of(cpu, 1 + (int)(type - LOCALITY_L1CACHE));
     }
 }
 
 /* The domain that has all CPUs of this rank, or NO_DOMAIN. */
-static int domain_of_rank(int type)
+static int domain_of_rank(locality type)
 {
     cpu_set_t allowed[MAX_CPUS / CPU_SETSIZE];
     int common = NO_DOMAIN;
@@ -103,13 +103,13 @@ static int domain_of_rank(int type)
     return common;
 }
 
-static void locate(int type, location *own)
+static void locate(locality type, location *own)
 {
     *own = (location){0};
-    if (type != OMPI_COMM_TYPE_CU && type != OMPI_COMM_TYPE_CLUSTER) {
+    if (type != LOCALITY_CLUSTER) {
         own->host = cairn_place_host();
     }
-    if (type >= OMPI_COMM_TYPE_HWTHREAD && type <= OMPI_COMM_TYPE_NUMA) {
+    if (type >= LOCALITY_HWTHREAD && type <= LOCALITY_NUMA) {
         const int domain = domain_of_rank(type);
 
         own->domain = domain == NO_DOMAIN ? -1 - (int)back_rank() : domain;
@@ -117,7 +117,7 @@ static void locate(int type, location *own)
 }
 
 /* The first rank of `all` that has this rank's location. Collective. */
-static int first_neighbour(communicator *all, int type)
+static int first_neighbour(communicator *all, locality type)
 {
     location *locations = memory_alloc((size_t)all->size * sizeof *locations);
     location own;
@@ -136,6 +136,7 @@ int MPI_Comm_split_type(MPI_Comm handle, int type, int key, MPI_Info info, MPI_C
 {
     ENTER;
     communicator *comm = communicator_of(handle, "MPI_Comm_split_type");
+    const locality shared = type == MPI_UNDEFINED ? LOCALITY_UNDEFINED : abi_locality(type);
     communicator *all;
     int color;
 
@@ -143,11 +144,11 @@ int MPI_Comm_split_type(MPI_Comm handle, int type, int key, MPI_Info info, MPI_C
     if (comm == NULL) {
         return MPI_ERR_COMM;
     }
-    if (type != MPI_UNDEFINED && (type < MPI_COMM_TYPE_SHARED || type > OMPI_COMM_TYPE_CLUSTER)) {
+    if (shared == LOCALITY_INVALID) {
         return communicator_error(comm, MPI_ERR_ARG, "MPI_Comm_split_type");
     }
     all = comm->local == NULL ? comm : inter_both(comm, &(int){0});
-    color = first_neighbour(all, type);
+    color = first_neighbour(all, shared);
     if (all != comm) {
         communicator_forget(all);
     }

@@ -1,8 +1,7 @@
 #include "mpi/front/comm/roster.h"
 
+#include "mpi/front/abi.h"
 #include "mpi/front/memory.h"
-
-#include <mpi.h>
 
 roster *roster_new(int capacity)
 {
@@ -36,6 +35,7 @@ roster *roster_hold(roster *r)
 void roster_drop(roster *r)
 {
     if (--r->users == 0) {
+        HANDLE_DROP(GROUP, r);
         free(r->by_process);
         free(r->placement);
         free(r);

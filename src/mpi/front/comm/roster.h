@@ -8,9 +8,10 @@
 #define ROSTER_MAGIC 0x67727570U
 
 typedef struct roster {
-    uint32_t magic; /* an MPI_Group points here */
+    uint32_t magic; /* tells an MPI_Group from garbage */
     int size;
     unsigned users;
+    int number; /* abi.h */
     /* The first roster_rank sets one of these two. */
     int64_t stride;              /* from each member to the next, if that is constant */
     int *by_process;             /* [size]: the ranks, sorted by their processes */

@@ -112,7 +112,7 @@ static extent extent_of(const bundle *requests)
 
 static bool is_whole(int code, const MPI_Status *status, size_t bytes)
 {
-    return code == MPI_SUCCESS && status->_ucount == bytes;
+    return code == MPI_SUCCESS && status_bytes(status) == bytes;
 }
 
 static void set_bits(uint64_t *bits, size_t first, size_t end)

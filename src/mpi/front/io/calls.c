@@ -82,7 +82,7 @@ static int hand_out(int code, const MPI_Status *status, MPI_Request *out)
                         MPI_PROC_NULL, 0);
         request_hand_out(r, out);
         request_start(r);
-        r->bytes = status->_ucount;
+        r->bytes = status_bytes(status);
     }
     return code;
 }

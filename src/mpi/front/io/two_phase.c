@@ -276,8 +276,7 @@ bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MP
     free(x.shares);
     *elements = x.bytes == 0 ? 0 : x.bytes / f->shape.element;
     if (is_done && status != MPI_STATUS_IGNORE) {
-        status->_ucount = (size_t)x.bytes;
-        status->_cancelled = 0;
+        status_set(status, (size_t)x.bytes, false);
     }
     return is_done;
 }

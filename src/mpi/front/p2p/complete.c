@@ -4,15 +4,11 @@
 
 #include <stdbool.h>
 
-static request *of(MPI_Request handle)
-{
-    return (request *)(void *)handle;
-}
-
 /* MPI's word for what no call waits for: no request, or a persistent one that is not under way. */
 static bool is_idle(MPI_Request handle)
 {
-    return handle == MPI_REQUEST_NULL || !of(handle)->active || (of(handle)->persistent && request_is_void(of(handle)));
+    return handle == MPI_REQUEST_NULL || !request_of(handle)->active ||
+           (request_of(handle)->persistent && request_is_void(request_of(handle)));
 }
 
 static void set_empty(MPI_Status *status)
@@ -20,8 +16,7 @@ static void set_empty(MPI_Status *status)
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = MPI_ANY_SOURCE;
         status->MPI_TAG = MPI_ANY_TAG;
-        status->_ucount = 0;
-        status->_cancelled = 0;
+        status_set(status, 0, false);
     }
 }
 
@@ -41,7 +36,7 @@ static int outcome_of(const request *r, MPI_Status *status)
  * `call` is NULL. */
 static int end(MPI_Request *handle, MPI_Status *status, const char *call)
 {
-    const request *r = of(*handle);
+    const request *r = request_of(*handle);
     int error = outcome_of(r, status);
 
     if (r->kind == REQUEST_GENERAL) {
@@ -80,7 +75,7 @@ static void release_tested(int count, const MPI_Request *handles)
 {
     for (int i = 0; finding_checks_mpi() && i < count; i++) {
         if (!is_idle(handles[i])) {
-            message_release(of(handles[i]));
+            message_release(request_of(handles[i]));
         }
     }
 }
@@ -93,7 +88,7 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
         set_empty(status);
         return MPI_SUCCESS;
     }
-    (void)request_complete(of(*handle), true);
+    (void)request_complete(request_of(*handle), true);
     return end(handle, status, "MPI_Wait");
 }
 
@@ -107,7 +102,7 @@ int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
         return MPI_SUCCESS;
     }
     release_tested(1, handle);
-    *flag = request_complete(of(*handle), false);
+    *flag = request_complete(request_of(*handle), false);
     return *flag ? end(handle, status, "MPI_Test") : MPI_SUCCESS;
 }
 
@@ -121,13 +116,13 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
         return MPI_SUCCESS;
     }
     release_tested(1, &handle);
-    *flag = request_complete(of(handle), false);
+    *flag = request_complete(request_of(handle), false);
     if (*flag) {
-        const int error = outcome_of(of(handle), status);
+        const int error = outcome_of(request_of(handle), status);
 
-        of(handle)->was_seen_complete = true;
-        if (error != MPI_SUCCESS && of(handle)->kind == REQUEST_GENERAL) {
-            return communicator_error(of(handle)->on, error, "MPI_Request_get_status");
+        request_of(handle)->was_seen_complete = true;
+        if (error != MPI_SUCCESS && request_of(handle)->kind == REQUEST_GENERAL) {
+            return communicator_error(request_of(handle)->on, error, "MPI_Request_get_status");
         }
     }
     return MPI_SUCCESS;
@@ -152,7 +147,7 @@ static void await_all(int count, const MPI_Request *handles)
 
     for (int i = 0; i < count; i++) {
         if (!is_idle(handles[i])) {
-            (void)request_complete(of(handles[i]), true);
+            (void)request_complete(request_of(handles[i]), true);
         }
     }
 }
@@ -171,7 +166,7 @@ int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses
 
     release_tested(count, handles);
     for (int i = 0; i < count; i++) {
-        if (!is_idle(handles[i]) && !request_complete(of(handles[i]), false)) {
+        if (!is_idle(handles[i]) && !request_complete(request_of(handles[i]), false)) {
             *flag = 0;
             return MPI_SUCCESS;
         }
@@ -195,7 +190,7 @@ static int find_complete(int count, const MPI_Request *handles, int at, int *ope
     for (; at < count; at++) {
         if (!is_idle(handles[at])) {
             ++*open;
-            if (!needs_message(of(handles[at])) && request_complete(of(handles[at]), false)) {
+            if (!needs_message(request_of(handles[at])) && request_complete(request_of(handles[at]), false)) {
                 return at;
             }
         }
@@ -214,8 +209,8 @@ static void take_messages(int count, const MPI_Request *handles)
     for (int i = 0; i < count; i++) {
         MPI_Request handle = handles[((seed >> 8) + (uint32_t)i) % (uint32_t)count];
 
-        if (!is_idle(handle) && needs_message(of(handle))) {
-            (void)request_complete(of(handle), false);
+        if (!is_idle(handle) && needs_message(request_of(handle))) {
+            (void)request_complete(request_of(handle), false);
             return;
         }
     }
@@ -233,11 +228,11 @@ static void await_any(int count, const MPI_Request *handles)
         if (is_idle(handles[i])) {
             continue;
         }
-        if (!needs_message(of(handles[i]))) {
+        if (!needs_message(request_of(handles[i]))) {
             request_idle();
             return;
         }
-        senders[sender_count++] = request_awaits(of(handles[i]));
+        senders[sender_count++] = request_awaits(request_of(handles[i]));
     }
     back_await_any_of(senders, sender_count);
     message_wait(sender_count > 0 ? senders[0] : BACK_ANY, 0);
@@ -358,14 +353,14 @@ int MPI_Cancel(MPI_Request *handle)
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Cancel");
     }
-    code = is_idle(*handle) ? MPI_SUCCESS : request_cancel(of(*handle));
-    return code == MPI_SUCCESS ? code : communicator_error(of(*handle)->on, code, "MPI_Cancel");
+    code = is_idle(*handle) ? MPI_SUCCESS : request_cancel(request_of(*handle));
+    return code == MPI_SUCCESS ? code : communicator_error(request_of(*handle)->on, code, "MPI_Cancel");
 }
 
 int MPI_Request_free(MPI_Request *handle)
 {
     ENTER;
-    request *r = of(*handle);
+    request *r = request_of(*handle);
 
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Request_free");

@@ -28,7 +28,7 @@ static MPI_Request start(struct general general)
     req->active = true;
     req->source = MPI_ANY_SOURCE;
     req->got_tag = MPI_ANY_TAG;
-    return (MPI_Request)(void *)req;
+    return request_handle(req);
 }
 
 int MPI_Grequest_start(MPI_Grequest_query_function *query, MPI_Grequest_free_function *release,
@@ -66,7 +66,7 @@ int MPI_Grequest_complete(MPI_Request handle)
 {
     ENTER;
     const char *call = "MPI_Grequest_complete";
-    request *req = (request *)(void *)handle;
+    request *req = request_of(handle);
 
     if (handle == MPI_REQUEST_NULL || req == NULL || req->kind != REQUEST_GENERAL) {
         return communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_REQUEST, call);

@@ -562,8 +562,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
             if (status != MPI_STATUS_IGNORE) {
                 status->MPI_SOURCE = from;
                 status->MPI_TAG = (int)(m.word & WORD_TAG);
-                status->_ucount = m.bytes;
-                status->_cancelled = 0;
+                status_set(status, m.bytes, false);
             }
             if (chooses) {
                 note_match(
@@ -651,8 +650,7 @@ void message_describe(const communicator *c, const message *m, MPI_Status *statu
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = roster_rank(c->roster, m->match.head.from);
         status->MPI_TAG = (int)m->match.head.tag;
-        status->_ucount = m->bytes;
-        status->_cancelled = 0;
+        status_set(status, m->bytes, false);
     }
 }
 

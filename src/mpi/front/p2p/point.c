@@ -285,13 +285,13 @@ int MPI_Start(MPI_Request *handle)
 {
     ENTER;
 
-    if (*handle == MPI_REQUEST_NULL || !((const request *)(void *)*handle)->persistent) {
+    if (*handle == MPI_REQUEST_NULL || !request_of(*handle)->persistent) {
         return communicator_error(communicator_of(MPI_COMM_WORLD, "MPI_Start"), MPI_ERR_REQUEST, "MPI_Start");
     }
     if (finding_checks_mpi()) {
-        audit_start((request *)(void *)*handle);
+        audit_start(request_of(*handle));
     }
-    request_start((request *)(void *)*handle);
+    request_start(request_of(*handle));
     return MPI_SUCCESS;
 }
 

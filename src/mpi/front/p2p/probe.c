@@ -1,13 +1,14 @@
-/* MPI's probes. A matched probe takes a message out of the core: MPI_Message points to it. */
+/* MPI's probes. A matched probe takes a message out of the core, for an MPI_Message. */
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/waits.h"
 
 #include <stdlib.h>
 
-/* What an MPI_Message points to. */
+/* The object of an MPI_Message. */
 typedef struct claimed {
     message *message;
     communicator *on;
+    int number; /* abi.h */
 } claimed;
 
 /* NULL: *code is what the program gets. */
@@ -37,8 +38,7 @@ static void describe_nobody(MPI_Status *status)
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = MPI_PROC_NULL;
         status->MPI_TAG = MPI_ANY_TAG;
-        status->_ucount = 0;
-        status->_cancelled = 0;
+        status_set(status, 0, false);
     }
 }
 
@@ -124,7 +124,7 @@ static int claim(const char *call, int from, int tag, MPI_Comm comm, bool wait, 
     c->users++;
     message_describe(c, m, status);
     message_claim(m);
-    *out = (MPI_Message)(void *)one;
+    *out = HANDLE_OF(MESSAGE, one);
     return MPI_SUCCESS;
 }
 
@@ -147,7 +147,7 @@ int MPI_Mprobe(int from, int tag, MPI_Comm comm, MPI_Message *out, MPI_Status *s
 static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Request *out)
 {
     const bool nobody = *from == MPI_MESSAGE_NO_PROC;
-    claimed *one = nobody ? NULL : (claimed *)(void *)*from;
+    claimed *one = nobody ? NULL : OBJECT_OF(MESSAGE, *from);
     communicator *c = nobody ? communicator_of(MPI_COMM_WORLD, "MPI_Mrecv") : one->on;
     request *r = request_new(REQUEST_RECEIVE, c, buffer, count, type, MPI_PROC_NULL, 0);
 
@@ -161,6 +161,7 @@ static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message 
         r->open = 1;
         message_give(one->message, r);
         communicator_leave(one->on);
+        HANDLE_DROP(MESSAGE, one);
         free(one);
     }
     *from = MPI_MESSAGE_NULL;

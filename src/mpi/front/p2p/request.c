@@ -22,18 +22,18 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
                      int tag)
 {
     request *r = spare;
-    MPI_Request fortran = NULL;
+    int number = 0;
 
     if (r != NULL) {
         spare = r->next_free;
-        fortran = r->fortran;
+        number = r->number;
     } else {
         r = memory_alloc(sizeof *r);
         memory_require(CAIRN_RESERVE(all, all_capacity, all_count + 1));
         all[all_count++] = r;
     }
     *r = request_blank;
-    r->fortran = fortran;
+    r->number = number;
     r->kind = kind;
     r->round = request_round;
     r->on = on;
@@ -60,7 +60,7 @@ void request_hand_out(request *r, MPI_Request *handle)
         audit_made(r);
         r->is_handed_out = true;
     }
-    *handle = (MPI_Request)(void *)r;
+    *handle = request_handle(r);
 }
 
 void request_visit_all(void (*visit)(request *r))
@@ -72,7 +72,7 @@ void request_visit_all(void (*visit)(request *r))
 
 void request_end(MPI_Request *handle)
 {
-    request *r = (request *)(void *)*handle;
+    request *r = request_of(*handle);
 
     if (request_is_void(r) && !r->persistent) {
         *handle = MPI_REQUEST_NULL; /* parts of it may be in use by MPI, or be gone */
@@ -287,7 +287,7 @@ static void look_at_left(void)
 
 void request_let_go(MPI_Request *handle)
 {
-    request *r = (request *)(void *)*handle;
+    request *r = request_of(*handle);
 
     message_known(r);
     r->nonblocking = false; /* a message for it is known when it comes */
@@ -303,7 +303,7 @@ void request_send_away(communicator *on, int to, int tag, void *data, size_t byt
 {
     static unsigned in_a_row;
     request *r = request_new(REQUEST_SEND, on, data, 0, MPI_BYTE, to, tag);
-    MPI_Request handle = (MPI_Request)(void *)r;
+    MPI_Request handle = request_handle(r);
 
     r->count = bytes;
     r->packed = data;
@@ -347,8 +347,7 @@ void request_status(const request *r, MPI_Status *status)
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = r->source;
         status->MPI_TAG = r->got_tag;
-        status->_ucount = r->bytes;
-        status->_cancelled = r->cancelled;
+        status_set(status, r->bytes, r->cancelled);
     }
 }
 

@@ -56,7 +56,7 @@ static bool is_like_target(const span *origin, const target *to)
 static size_t simple_bytes(const call *c)
 {
     const bool is_simple = c->is_copy && is_like_target(c->data, &c->to) && is_like_target(c->result, &c->to) &&
-                           c->to.count > 0 && c->to.type != NULL && c->to.type != MPI_DATATYPE_NULL;
+                           c->to.count > 0 && c->to.type != 0 && c->to.type != MPI_DATATYPE_NULL;
 
     return is_simple ? (size_t)c->to.count * types_flat(c->to.type) : 0;
 }
@@ -212,7 +212,7 @@ static void access_whole(window *w, const call *c, const layout *element, MPI_Re
     if (c->result != NULL) {
         reply = window_reply_into(w, c->to.rank, c->result->buffer, c->result->count, c->result->type);
         if (later != NULL) {
-            *later = (MPI_Request)(void *)reply;
+            *later = request_handle(reply);
         }
     }
     peer->unflushed += ORDER_BYTES + element->count * sizeof *element->runs + bytes_of(c->to.count, c->to.type);
@@ -339,7 +339,7 @@ static int perform(const call *c, MPI_Request *later)
         request *complete = window_reply_into(w, MPI_PROC_NULL, NULL, 0, MPI_BYTE);
 
         request_start(complete);
-        handle = (MPI_Request)(void *)complete;
+        handle = request_handle(complete);
     }
     if (later != NULL) {
         *later = handle;

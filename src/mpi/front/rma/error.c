@@ -8,7 +8,6 @@
 static MPI_Errhandler fatal = MPI_ERRHANDLER_NULL;
 static _Thread_local const char *failing_call;
 
-/* Open MPI passes the name of the call after the code. */
 static void end_run(MPI_Win *handle, int *code, ...)
 {
     va_list more;
@@ -16,7 +15,7 @@ static void end_run(MPI_Win *handle, int *code, ...)
 
     (void)handle;
     va_start(more, code);
-    call = va_arg(more, const char *);
+    call = abi_failing_call(more);
     va_end(more);
     call = failing_call != NULL ? failing_call : call;
     fault_end(*code, call != NULL ? call : "one-sided call");

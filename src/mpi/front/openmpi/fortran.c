@@ -138,33 +138,36 @@ static int group_range_excl(MPI_Group of, int count, int ranges[][3], MPI_Group 
 
 /* ---------------------------------------------------------------- requests */
 
-/* The memory of a request is used again and again, and keeps its stand-in. */
+/* The memory of a request is used again and again, and keeps the number of its stand-in. */
 static struct {
     request **by_number;
     size_t capacity;
 } requests;
 
-static void enter(MPI_Fint number, request *r)
+static void enter(request *r)
 {
-    memory_require(CAIRN_RESERVE_ZEROED(requests.by_number, requests.capacity, (size_t)number + 1));
-    requests.by_number[number] = r;
+    memory_require(CAIRN_RESERVE_ZEROED(requests.by_number, requests.capacity, (size_t)r->number + 1));
+    requests.by_number[r->number] = r;
 }
 
 MPI_Fint MPI_Request_c2f(MPI_Request handle)
 {
     ENTER;
-    request *r = (request *)(void *)handle;
+    request *r = request_of(handle);
 
     if (handle == MPI_REQUEST_NULL) {
         return PMPI_Request_c2f(handle);
     }
-    if (r->fortran == NULL) {
+    if (r->number == 0) { /* that of MPI_REQUEST_NULL */
+        MPI_Request stand_in;
+
         back_mpi_begin();
-        (void)PMPI_Send_init(NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0, MPI_COMM_SELF, &r->fortran);
+        (void)PMPI_Send_init(NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0, MPI_COMM_SELF, &stand_in);
         back_mpi_end();
-        enter(PMPI_Request_c2f(r->fortran), r);
+        r->number = PMPI_Request_c2f(stand_in);
+        enter(r);
     }
-    return PMPI_Request_c2f(r->fortran);
+    return r->number;
 }
 
 MPI_Request MPI_Request_f2c(MPI_Fint number)
@@ -172,7 +175,7 @@ MPI_Request MPI_Request_f2c(MPI_Fint number)
     ENTER;
     request *r = number < 0 || (size_t)number >= requests.capacity ? NULL : requests.by_number[number];
 
-    return r == NULL ? PMPI_Request_f2c(number) : (MPI_Request)(void *)r;
+    return r == NULL ? PMPI_Request_f2c(number) : request_handle(r);
 }
 
 /* Those that are not done with are shown as MPI's own. */
@@ -180,7 +183,7 @@ static int request_shown(int result, int count, MPI_Request *handles)
 {
     for (int i = 0; i < count; i++) {
         if (handles[i] != MPI_REQUEST_NULL) {
-            handles[i] = ((const request *)(void *)handles[i])->fortran;
+            handles[i] = PMPI_Request_f2c(request_of(handles[i])->number);
         }
     }
     return result;
@@ -226,6 +229,26 @@ static int test_some(int count, MPI_Request *r, int *done, int *indices, MPI_Sta
     return request_shown(MPI_Testsome(count, r, done, indices, statuses), count, r);
 }
 
+/* ---------------------------------------------------------------- C++ */
+
+/* Open MPI exports this for its language bindings. create_cxx_key replaces it in that for C++. */
+extern int ompi_attr_create_keyval(int kind, attribute_callback copy, attribute_callback release, int *key, void *extra,
+                                   int flags, void *bindings_state) __attribute__((weak));
+
+static int create_cxx_key(int kind, attribute_callback copy, attribute_callback release, int *key, void *extra,
+                          int flags, void *bindings_state)
+{
+    ENTER_AS("MPI_Comm_create_keyval");
+
+    enum { OF_COMMUNICATOR = 1, OF_DATATYPE, OF_WINDOW }; /* Open MPI's ompi_attribute_type_t */
+    const int code = ompi_attr_create_keyval(kind, copy, release, key, extra, flags, bindings_state);
+
+    if (code == MPI_SUCCESS && kind != OF_DATATYPE) {
+        attribute_register_key(kind == OF_WINDOW, copy, release, (attribute_value){.as.pointer = extra}, *key);
+    }
+    return code;
+}
+
 typedef void (*any_function)(void);
 
 const fortran_call fortran_calls[] = {
@@ -244,6 +267,6 @@ const fortran_call fortran_calls[] = {
     {"PMPI_Group_excl", (any_function)group_excl},
     {"PMPI_Group_range_incl", (any_function)group_range_incl},
     {"PMPI_Group_range_excl", (any_function)group_range_excl},
-    {"ompi_attr_create_keyval", (any_function)attribute_create_cxx_key},
+    {"ompi_attr_create_keyval", (any_function)create_cxx_key},
     {NULL, NULL},
 };

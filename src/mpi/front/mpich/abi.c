@@ -1,0 +1,48 @@
+/* The functions of abi.h for MPICH's family. */
+#include "mpi/front/abi.h"
+
+#include "mpi/front/memory.h"
+
+/* The local half has these (mpi/local/local.h). libcairnmpi has MPICH itself in its place. */
+extern void local_begin(void (*end)(int code, const char *call)) __attribute__((weak));
+extern int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call) __attribute__((weak));
+
+handle_table abi_requests, abi_groups, abi_messages;
+
+int abi_new_handle(handle_table *table, handle_kind kind, void *object)
+{
+    const int handle = handle_new(table, kind, object);
+
+    memory_require(handle != 0);
+    return handle;
+}
+
+void abi_begin(void (*end)(int code, const char *call))
+{
+    if (local_begin != NULL) {
+        local_begin(end);
+    }
+}
+
+void abi_invoke_on_comm(MPI_Errhandler handler, MPI_Comm comm, int code, const char *call)
+{
+    (void)(local_call_handler != NULL ? local_call_handler(handler, &comm, code, call)
+                                      : PMPI_Comm_call_errhandler(comm, code));
+}
+
+void abi_invoke_on_file(MPI_Errhandler handler, MPI_File file, int code, const char *call)
+{
+    (void)(local_call_handler != NULL ? local_call_handler(handler, (void *)&file, code, call)
+                                      : PMPI_File_call_errhandler(file, code));
+}
+
+/* MPICH itself passes no name. */
+const char *abi_failing_call(va_list more)
+{
+    return local_call_handler != NULL ? va_arg(more, const char *) : NULL;
+}
+
+locality abi_locality(int split_type)
+{
+    return split_type == MPI_COMM_TYPE_SHARED ? LOCALITY_HOST : LOCALITY_INVALID;
+}

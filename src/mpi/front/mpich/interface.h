@@ -1,0 +1,38 @@
+/* The part of abi.h for MPICH's family. A handle is an int, and also its number in Fortran. */
+#ifndef CAIRN_MPI_MPICH_INTERFACE_H
+#define CAIRN_MPI_MPICH_INTERFACE_H
+
+#include "mpi/handles/handles.h"
+
+#include <mpi.h>
+#include <stdbool.h>
+
+extern handle_table abi_requests, abi_groups, abi_messages;
+
+#define HANDLES_REQUEST &abi_requests, HANDLE_REQUEST
+#define HANDLES_GROUP   &abi_groups, HANDLE_GROUP
+#define HANDLES_MESSAGE &abi_messages, HANDLE_MESSAGE
+
+/* An object's number is 0 until the program gets a handle for it. */
+#define HANDLE_OF(kind, object)                                                                                        \
+    ((object)->number != 0 ? (object)->number : ((object)->number = abi_new_handle(HANDLES_##kind, object)))
+#define OBJECT_OF(kind, handle)   handle_object(HANDLES_##kind, handle)
+#define HANDLE_DROP(kind, object) ((object)->number != 0 ? handle_drop(HANDLES_##kind, (object)->number) : (void)0)
+#define HANDLE_HASH(handle)       ((uintptr_t)(uint32_t)(handle))
+
+#define ABI_HAS_NULL_CALLBACKS true /* MPI_COMM_NULL_COPY_FN and the like are NULL */
+
+int abi_new_handle(handle_table *table, handle_kind kind, void *object);
+
+static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
+{
+    status->count_lo = (int)(uint32_t)bytes;
+    status->count_hi_and_cancelled = (int)((bytes >> 32) << 1 | is_cancelled);
+}
+
+static inline size_t status_bytes(const MPI_Status *status)
+{
+    return (size_t)((uint32_t)status->count_hi_and_cancelled >> 1) << 32 | (uint32_t)status->count_lo;
+}
+
+#endif

@@ -1,0 +1,27 @@
+/* Open MPI's part of abi.h. A handle is the address of its object. */
+#ifndef CAIRN_MPI_OPENMPI_INTERFACE_H
+#define CAIRN_MPI_OPENMPI_INTERFACE_H
+
+#include <mpi.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define HANDLE_OF(kind, object)   ((void *)(object))
+#define OBJECT_OF(kind, handle)   ((void *)(handle))
+#define HANDLE_DROP(kind, object) ((void)(object))
+#define HANDLE_HASH(handle)       ((uintptr_t)(handle) / 16)
+
+#define ABI_HAS_NULL_CALLBACKS false
+
+static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
+{
+    status->_ucount = bytes;
+    status->_cancelled = is_cancelled;
+}
+
+static inline size_t status_bytes(const MPI_Status *status)
+{
+    return status->_ucount;
+}
+
+#endif
