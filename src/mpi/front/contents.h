@@ -4,16 +4,17 @@
 
 #include <mpi.h>
 #include <stdbool.h>
+#include <stdint.h>
 
-/* The arguments of a datatype's constructor, as MPI_Type_get_contents returns them. */
+/* The arguments of a datatype's constructor, which may have been a large-count one. */
 typedef struct contents {
     int combiner;
-    int integer_count, address_count, type_count;
-    int *integers;
-    MPI_Aint *addresses;
+    int64_t number_count, type_count;
+    int64_t *numbers; /* counts, displacements and other integers, in the order of the parameters */
     MPI_Datatype *types;
 } contents;
 
+int contents_combiner(MPI_Datatype type);
 bool contents_is_predefined(int combiner);
 /* A predefined type has only its combiner, and nothing to free. */
 contents contents_of(MPI_Datatype type);

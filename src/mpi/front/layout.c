@@ -101,10 +101,10 @@ static layout describe_struct(const contents *c)
 {
     layout out = {0};
 
-    for (int i = 0; i < c->type_count; i++) {
+    for (int64_t i = 0; i < c->type_count; i++) {
         layout member = describe(c->types[i]);
 
-        repeat(&out, &member, c->addresses[i], c->integers[1 + i], types_extent(c->types[i]));
+        repeat(&out, &member, c->numbers[1 + c->type_count + i], c->numbers[1 + i], types_extent(c->types[i]));
         free(member.runs);
     }
     return out;
@@ -115,9 +115,8 @@ static layout describe_vector(const contents *c, const layout *part, int64_t ext
     layout block = {0};
     layout out = {0};
 
-    repeat(&block, part, 0, c->integers[1], extent);
-    repeat(&out, &block, 0, c->integers[0],
-           c->combiner == MPI_COMBINER_VECTOR ? c->integers[2] * extent : c->addresses[0]);
+    repeat(&block, part, 0, c->numbers[1], extent);
+    repeat(&out, &block, 0, c->numbers[0], c->numbers[2] * (c->combiner == MPI_COMBINER_VECTOR ? extent : 1));
     free(block.runs);
     return out;
 }
@@ -127,13 +126,13 @@ static layout describe_indexed(const contents *c, const layout *part, int64_t ex
 {
     const bool one_length = c->combiner == MPI_COMBINER_INDEXED_BLOCK || c->combiner == MPI_COMBINER_HINDEXED_BLOCK;
     const bool in_bytes = c->combiner == MPI_COMBINER_HINDEXED || c->combiner == MPI_COMBINER_HINDEXED_BLOCK;
-    const int count = c->integers[0];
-    const int *lengths = c->integers + 1;
-    const int *offsets = lengths + (one_length ? 1 : count);
+    const int64_t count = c->numbers[0];
+    const int64_t *lengths = c->numbers + 1;
+    const int64_t *offsets = lengths + (one_length ? 1 : count);
     layout out = {0};
 
-    for (int i = 0; i < count; i++) {
-        repeat(&out, part, in_bytes ? c->addresses[i] : offsets[i] * extent, lengths[one_length ? 0 : i], extent);
+    for (int64_t i = 0; i < count; i++) {
+        repeat(&out, part, offsets[i] * (in_bytes ? 1 : extent), lengths[one_length ? 0 : i], extent);
     }
     return out;
 }
@@ -143,26 +142,26 @@ typedef struct dimension {
     int64_t size, start, block, period;
 } dimension;
 
-static dimension subarray_dimension(const int *integers, int d)
+static dimension subarray_dimension(const int64_t *numbers, int64_t d)
 {
-    const int count = integers[0];
-    const int *sizes = integers + 1;
+    const int64_t count = numbers[0];
+    const int64_t *sizes = numbers + 1;
 
     return (dimension){.size = sizes[d], .block = sizes[count + d], .start = sizes[2 * count + d], .period = sizes[d]};
 }
 
-static dimension darray_dimension(const int *integers, int d)
+static dimension darray_dimension(const int64_t *numbers, int64_t d)
 {
-    const int count = integers[2];
-    const int *sizes = integers + 3;
-    const int *distributions = sizes + count;
-    const int *blocks = distributions + count;
-    const int *grid = blocks + count;
+    const int64_t count = numbers[2];
+    const int64_t *sizes = numbers + 3;
+    const int64_t *distributions = sizes + count;
+    const int64_t *blocks = distributions + count;
+    const int64_t *grid = blocks + count;
     const int64_t size = sizes[d];
     int64_t block = blocks[d];
-    int coordinate = integers[1];
+    int64_t coordinate = numbers[1];
 
-    for (int i = count - 1; i > d; i--) { /* the grid of ranks is in C order, whatever the array's is */
+    for (int64_t i = count - 1; i > d; i--) { /* the grid of ranks is in C order, whatever the array's is */
         coordinate /= grid[i];
     }
     coordinate %= grid[d];
@@ -176,14 +175,14 @@ static dimension darray_dimension(const int *integers, int d)
 static layout describe_array(const contents *c, const layout *part, int64_t extent)
 {
     const bool is_subarray = c->combiner == MPI_COMBINER_SUBARRAY;
-    const int count = c->integers[is_subarray ? 0 : 2];
-    const bool in_c_order = c->integers[c->integer_count - 1] == MPI_ORDER_C;
+    const int64_t count = c->numbers[is_subarray ? 0 : 2];
+    const bool in_c_order = c->numbers[c->number_count - 1] == MPI_ORDER_C;
     layout out = {0};
 
     repeat(&out, part, 0, 1, 0);
-    for (int i = 0; i < count; i++) {
-        const int index = in_c_order ? count - 1 - i : i;
-        const dimension d = is_subarray ? subarray_dimension(c->integers, index) : darray_dimension(c->integers, index);
+    for (int64_t i = 0; i < count; i++) {
+        const int64_t index = in_c_order ? count - 1 - i : i;
+        const dimension d = is_subarray ? subarray_dimension(c->numbers, index) : darray_dimension(c->numbers, index);
         layout inner = out;
 
         out = (layout){0};
@@ -208,7 +207,7 @@ static layout describe_derived(const contents *c)
     case MPI_COMBINER_RESIZED:
         return part;
     case MPI_COMBINER_CONTIGUOUS:
-        repeat(&out, &part, 0, c->integers[0], extent);
+        repeat(&out, &part, 0, c->numbers[0], extent);
         break;
     case MPI_COMBINER_VECTOR:
     case MPI_COMBINER_HVECTOR:

@@ -17,12 +17,27 @@
     X(Publish_name) X(Session_c2f) X(Session_call_errhandler) X(Session_create_errhandler) \
     X(Session_f2c) X(Session_finalize) X(Session_get_errhandler) X(Session_get_info) \
     X(Session_get_nth_pset) X(Session_get_num_psets) X(Session_get_pset_info) X(Session_init) \
-    X(Session_set_errhandler) X(Session_set_info) X(Unpublish_name)
+    X(Session_set_errhandler) X(Session_set_info) X(Unpublish_name) \
+    X(Session_attach_buffer) X(Session_attach_buffer_c) X(Session_detach_buffer) X(Session_detach_buffer_c) \
+    X(Session_flush_buffer) X(Session_iflush_buffer) X(Session_fromint) X(Session_toint)
 
-/* Open MPI 5 lets a program recover by itself, without Cairn. */
+/* Open MPI 5 and MPICH let a program recover by itself, without Cairn. */
 #define MISSING_RECOVERY(X) \
     X(Comm_ack_failed) X(Comm_agree) X(Comm_failure_ack) X(Comm_failure_get_acked) X(Comm_get_failed) \
     X(Comm_iagree) X(Comm_is_revoked) X(Comm_ishrink) X(Comm_revoke) X(Comm_shrink)
+
+/* MPICH's extensions that take a communicator, a window or a request, or that make one. */
+#define MISSING_OF_MPICH(X) \
+    X(Allreduce_enqueue) X(Allreduce_enqueue_c) X(Irecv_enqueue) X(Irecv_enqueue_c) X(Isend_enqueue) \
+    X(Isend_enqueue_c) X(Recv_enqueue) X(Recv_enqueue_c) X(Send_enqueue) X(Send_enqueue_c) X(Wait_enqueue) \
+    X(Waitall_enqueue) X(Comm_get_stream) X(Stream_comm_create) X(Stream_comm_create_multiplex) X(Stream_create) \
+    X(Stream_free) X(Stream_irecv) X(Stream_irecv_c) X(Stream_isend) X(Stream_isend_c) X(Stream_progress) \
+    X(Stream_recv) X(Stream_recv_c) X(Stream_send) X(Stream_send_c) X(Start_progress_thread) \
+    X(Stop_progress_thread) X(Async_get_state) X(Async_spawn) X(Async_start) X(Comm_test_threadcomm) \
+    X(Threadcomm_finish) X(Threadcomm_free) X(Threadcomm_init) X(Threadcomm_start) X(Grequest_class_allocate) \
+    X(Grequest_class_create) X(Grequest_start) X(Request_is_complete) X(Session_create_errhandler_x) \
+    X(Get_notify) X(Get_notify_c) X(Put_notify) X(Put_notify_c) X(Win_create_notify) X(Win_free_notify) \
+    X(Win_get_notify) X(Win_get_notify_request) X(Win_set_notify)
 // clang-format on
 
 _Noreturn static void stop(const char *name)
@@ -43,3 +58,4 @@ _Noreturn static void stop(const char *name)
 
 MISSING(DEFINE_MPI)
 MISSING_RECOVERY(DEFINE_MPIX)
+MISSING_OF_MPICH(DEFINE_MPIX)

@@ -94,12 +94,12 @@ static void extend_name(run *of, const char *text)
     }
 }
 
-static run describe_sequence(int count, const int *lengths, const MPI_Datatype *types)
+static run describe_sequence(int64_t count, const int64_t *lengths, const MPI_Datatype *types)
 {
     run *parts = memory_alloc((size_t)count * sizeof *parts);
     run out = {.copies = 1, .digest = empty, .name = "{", .parts = parts};
 
-    for (int i = 0; i < count; i++) {
+    for (int64_t i = 0; i < count; i++) {
         if (lengths[i] == 0 || types_size(types[i]) == 0) {
             continue;
         }
@@ -140,7 +140,7 @@ static run describe_predefined(MPI_Datatype type, int combiner)
 
     for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
         if (type == pairs[i].pair) {
-            return describe_sequence(2, (const int[]){1, 1}, pairs[i].members);
+            return describe_sequence(2, (const int64_t[]){1, 1}, pairs[i].members);
         }
     }
     out.is_untyped = type == MPI_PACKED || combiner != MPI_COMBINER_NAMED;
@@ -160,7 +160,7 @@ static run describe(MPI_Datatype type)
         return describe_predefined(type, c.combiner);
     }
     if (c.combiner == MPI_COMBINER_STRUCT) {
-        out = describe_sequence(c.type_count, c.integers + 1, c.types);
+        out = describe_sequence(c.type_count, c.numbers + 1, c.types);
     } else {
         out = describe(c.types[0]);
         out.copies = types_size(type) / out.bytes;

@@ -1,6 +1,8 @@
 #include "mpi/front/types.h"
 
 #include "mpi/front/comm/communicator.h"
+#include "mpi/front/contents.h"
+#include "mpi/front/layout.h"
 
 #include <limits.h>
 #include <stdint.h>
@@ -27,13 +29,7 @@ static bool has_program_ops;
 
 static bool has_name(MPI_Datatype type)
 {
-    int integers;
-    int addresses;
-    int types;
-    int combiner;
-
-    (void)PMPI_Type_get_envelope(type, &integers, &addresses, &types, &combiner);
-    return combiner == MPI_COMBINER_NAMED;
+    return contents_combiner(type) == MPI_COMBINER_NAMED;
 }
 
 /* Types with names are never freed, so what is known of them stays true. */
@@ -63,15 +59,14 @@ size_t types_look_up(MPI_Datatype type)
 size_t types_size(MPI_Datatype type)
 {
     size_t flat = types_flat(type);
-    int size;
+    MPI_Count size;
 
     if (flat != 0) {
         return flat;
     }
-    (void)PMPI_Type_size(type, &size);
-    if (size < 0) { /* MPI_UNDEFINED: it is no int */
-        back_abort(CAIRN_EXIT_JOB_USAGE,
-                   "libcairnmpi does not support datatypes of 2 GiB or more: send several elements of a smaller one");
+    (void)PMPI_Type_size_x(type, &size);
+    if (size < 0) { /* MPI_UNDEFINED */
+        fault_end(MPI_ERR_TYPE, "a datatype of 2^63 bytes or more");
     }
     return (size_t)size;
 }
@@ -106,6 +101,28 @@ static size_t at_once(size_t size)
     return size == 0 || size >= INT_MAX ? 1 : INT_MAX / size;
 }
 
+/* An element that is too long for MPI_Pack is copied by its layout. */
+static void copy_long(const void *buffer, const void *packed, size_t bytes, MPI_Datatype type, bool packs)
+{
+    const layout *element = layout_of(type);
+    char *next = (char *)(uintptr_t)packed;
+
+    for (ptrdiff_t i = 0; bytes > 0; i++) {
+        char *base = types_at(buffer, i, type);
+
+        for (const layout_run *run = element->runs; run < element->runs + element->count; run++) {
+            for (int64_t k = 0; k < run->count && bytes > 0; k++) {
+                const size_t length = (size_t)run->length < bytes ? (size_t)run->length : bytes;
+                char *block = base + run->at + (k * run->stride);
+
+                memcpy(packs ? next : block, packs ? block : next, length);
+                next += length;
+                bytes -= length;
+            }
+        }
+    }
+}
+
 void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed)
 {
     const size_t size = types_size(type);
@@ -113,6 +130,10 @@ void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *
 
     if (types_flat(type) != 0 && count > 0) {
         memcpy(packed, buffer, size * count);
+        return;
+    }
+    if (size > INT_MAX) {
+        copy_long(buffer, packed, size * count, type, true);
         return;
     }
     for (size_t i = 0; i < count && size > 0; i += most) {
@@ -153,6 +174,10 @@ void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MP
     const size_t whole = size == 0 ? 0 : bytes / size;
     const char *from = data;
 
+    if (size > INT_MAX) {
+        copy_long(buffer, data, bytes, type, false);
+        return;
+    }
     for (size_t i = 0; i < whole && i < count; i += most) {
         int elements = (int)(whole - i < most ? whole - i : most);
         int length = elements * (int)size;

@@ -26,7 +26,8 @@ comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]
 families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port'
     'MPI_(Lookup|Publish|Unpublish)_name'
     'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)'
-    'MPI_Isendrecv.*' 'MPIX_Comm_.*')
+    'MPI_Isendrecv.*' 'MPIX_Comm_.*'
+    'MPIX_(Stream|Threadcomm|Async|Grequest|Request|Session)_.*' 'MPIX_.*_(enqueue|notify|progress_thread).*')
 objdump -T "$library" | awk '$4 == "cairn_missing" && $NF ~ /^MPI/ { print $NF }' >"$room/refused"
 for family in "${families[@]}"; do
     grep -Eqx "$family" "$room/refused" || fail "$family is not refused"
@@ -55,10 +56,6 @@ echo "- what is missing stops the program"
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" missing
 expect_code 3 "a missing function"
 expect_text "$err" '^cairn: rank 0: MPI_Comm_spawn: libcairnmpi does not have this function$' "a missing function"
-
-run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" long
-expect_code 3 "a datatype of 4 GiB"
-expect_text "$err" '^cairn: rank 0: libcairnmpi does not support datatypes of 2 GiB or more' "a datatype of 4 GiB"
 
 echo "- an error of MPI has the same exit status"
 for program in plain_calls layer_calls; do

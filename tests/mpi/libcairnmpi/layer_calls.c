@@ -1,7 +1,7 @@
 /* Calls of MPI whose outcome the standard fixes, on communicators of 1, 2, 3, 5 and 8 processes. A
  * line says what every process got. layer.sh runs this with Open MPI alone and with libcairnmpi:
- * the lines must be the same. With a word it asks for what libcairnmpi does not have: a function, or
- * ("long") so long a datatype; "nobody" sends to a process that is not there.
+ * the lines must be the same. With a word it asks for what libcairnmpi does not have, a function;
+ * "nobody" sends to a process that is not there.
  * CALLS_ROUNDS=N repeats all calls N times. */
 #include "calls/calls.h"
 
@@ -672,13 +672,7 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     if (argc > 1) { /* layer_calls missing */
         MPI_Comm more;
-        MPI_Datatype longest;
 
-        if (strcmp(argv[1], "long") == 0) {
-            MPI_Type_contiguous(1 << 30, MPI_INT, &longest);
-            MPI_Type_commit(&longest);
-            MPI_Send(&rank, 1, longest, 0, 1, MPI_COMM_SELF);
-        }
         if (strcmp(argv[1], "nobody") == 0) {
             MPI_Send(&rank, 1, MPI_INT, 99, 1, MPI_COMM_WORLD);
         }

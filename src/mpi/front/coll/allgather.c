@@ -116,7 +116,7 @@ static void go_through_leaders(schedule *s, const placement *p, int own, const p
     }
 }
 
-void collective_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out)
+void collective_allgather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out)
 {
     const communicator *c = schedule_on(s);
     const placement *p = placement_of(c);

@@ -6,8 +6,6 @@
 
 #include "mpi/front/coll/operands.h"
 
-#include <limits.h>
-
 #define PART_BYTES   8192
 #define HALVE_BYTES  16384 /* two places divide an operand of this size between them */
 #define DIRECT_RANKS 8     /* so many, each on its own host, exchange parts with each other */
@@ -65,7 +63,7 @@ static void receive_range(schedule *s, void *buffer, range part, MPI_Datatype ty
 static level divide(const doubling *d, int bit, range own, MPI_Datatype type)
 {
     const bool halves = own.count > 1 && (size_t)own.count * types_size(type) >= HALVE_BYTES;
-    const int cut = halves ? operands_cut(own.count / 2, type) : own.count;
+    const int64_t cut = halves ? operands_cut(own.count / 2, type) : own.count;
     const range lower = {own.first, cut};
     const range upper = {own.first + cut, own.count - cut};
     const int partner = collective_doubling_rank(d, d->place ^ bit);
@@ -76,7 +74,7 @@ static level divide(const doubling *d, int bit, range own, MPI_Datatype type)
     return (d->place & bit) == 0 ? (level){partner, false, lower, upper} : (level){partner, false, upper, lower};
 }
 
-static void double_up(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+static void double_up(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
     const doubling d = collective_doubling(c);
@@ -125,12 +123,12 @@ static void double_up(schedule *s, const void *in, void *out, int count, MPI_Dat
 /* If the ranks of a host are not consecutive, the tree's lowest edges run between hosts. So rank 0
  * gathers the operands host by host, and computes the tree alone. A subtree's result lands in the
  * operand of its last rank. */
-static void gather_and_combine(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+static void gather_and_combine(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
     const doubling d = collective_doubling(c);
     const pieces all = {
-        .buffer = c->rank == 0 ? schedule_room(s, (int64_t)c->size * count, type) : NULL, .type = type, .count = count};
+        .buffer = c->rank == 0 ? schedule_room(s, c->size * count, type) : NULL, .type = type, .count = count};
 
     collective_gather(s, in == MPI_IN_PLACE ? out : in, count, type, &all, 0);
     schedule_then(s);
@@ -151,18 +149,18 @@ static void gather_and_combine(schedule *s, const void *in, void *out, int count
 
 /* ---------------------------------------------------------------- one after the other */
 
-static range part_of(int parts, int count, MPI_Datatype type, int index)
+static range part_of(int64_t parts, int64_t count, MPI_Datatype type, int64_t index)
 {
-    const int first = operands_cut((int64_t)index * count / parts, type);
+    const int64_t first = operands_cut(index * count / parts, type);
 
-    return (range){first, (index + 1 == parts ? count : operands_cut((index + 1LL) * count / parts, type)) - first};
+    return (range){first, (index + 1 == parts ? count : operands_cut((index + 1) * count / parts, type)) - first};
 }
 
 /* Each process gets all operands of one part, sums it up, and gives it to all. Processes wait for
  * each other twice only, which counts where they share cores. The operand of the last rank comes
  * where the sum is to be, unless the process's own one is there (MPI_IN_PLACE). `others` holds the
  * own part once for each rank, and is free again for the next steps. */
-static void exchange_parts(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
+static void exchange_parts(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
                            void *others)
 {
     const communicator *c = schedule_on(s);
@@ -207,22 +205,22 @@ static void exchange_parts(schedule *s, const void *in, void *out, int count, MP
     }
 }
 
-static void exchange_slices(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+static void exchange_slices(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
     const size_t wanted = (((size_t)count * types_size(type)) + SLICE_BYTES - 1) / SLICE_BYTES;
-    const int most = count / c->size; /* no part may be empty */
-    const int slices = wanted < (size_t)most ? (int)wanted : most;
-    int longest = 0;
+    const int64_t most = count / c->size; /* no part may be empty */
+    const int64_t slices = wanted < (size_t)most ? (int64_t)wanted : most;
+    int64_t longest = 0;
 
-    for (int i = 0; i < slices; i++) {
-        const int mine = part_of(c->size, part_of(slices, count, type, i).count, type, c->rank).count;
+    for (int64_t i = 0; i < slices; i++) {
+        const int64_t mine = part_of(c->size, part_of(slices, count, type, i).count, type, c->rank).count;
 
         longest = mine > longest ? mine : longest;
     }
-    void *others = schedule_room(s, (int64_t)c->size * longest, type);
+    void *others = schedule_room(s, c->size * longest, type);
 
-    for (int i = 0; i < slices; i++) {
+    for (int64_t i = 0; i < slices; i++) {
         const range slice = part_of(slices, count, type, i);
 
         exchange_parts(s, in == MPI_IN_PLACE ? in : types_at(in, slice.first, type), types_at(out, slice.first, type),
@@ -232,15 +230,15 @@ static void exchange_slices(schedule *s, const void *in, void *out, int count, M
 
 /* Segments flow from the last rank to rank 0, which broadcasts the result. With PART_BYTES a rank
  * there are enough of them to fill so long a pipeline. */
-static void pass_along_chain(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+static void pass_along_chain(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
-    const int each = operands_in(collective_segment((size_t)count * types_size(type), c->size), type);
+    const int64_t each = operands_in(collective_segment((size_t)count * types_size(type), c->size), type);
     const bool is_last = c->rank == c->size - 1;
     const void *own = in == MPI_IN_PLACE ? out : in;
     void *aside = in == MPI_IN_PLACE && !is_last ? schedule_room(s, each, type) : NULL;
 
-    for (int i = 0; i <= (count - 1) / each; i++) {
+    for (int64_t i = 0; i <= (count - 1) / each; i++) {
         const range part = operands_segment(count, each, i);
         void *place = types_at(out, part.first, type);
         void *sum = in == MPI_IN_PLACE ? aside : place;
@@ -261,7 +259,7 @@ static void pass_along_chain(schedule *s, const void *in, void *out, int count, 
     collective_broadcast(s, out, count, type, 0);
 }
 
-void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+void collective_allreduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
     const placement *p = placement_of(c);
@@ -269,7 +267,7 @@ void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI
 
     if (c->local != NULL) {
         inter_allreduce(s, in, out, count, type, op);
-    } else if (bytes / (size_t)c->size >= PART_BYTES && c->size > 1 && count >= c->size && count <= INT_MAX - c->size) {
+    } else if (bytes / (size_t)c->size >= PART_BYTES && c->size > 1 && count >= c->size) {
         const bool is_direct = placement_is_small(p) || (p->hosts == c->size && c->size <= DIRECT_RANKS);
 
         (is_direct ? exchange_slices : pass_along_chain)(s, in, out, count, type, op);

@@ -6,7 +6,7 @@ static bool is_root(const communicator *c, int root)
     return (root >= 0 && root < c->peers) || (c->local != NULL && (root == MPI_ROOT || root == MPI_PROC_NULL));
 }
 
-schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root, int *code)
+schedule *collective_begin(const char *call, MPI_Comm comm, int64_t count, int root, int *code)
 {
     communicator *c = communicator_of(comm, call);
 
@@ -21,7 +21,7 @@ schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root,
     return NULL;
 }
 
-schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, int *code)
+schedule *collective_begin_within(const char *call, MPI_Comm comm, int64_t count, int *code)
 {
     *code = MPI_ERR_COMM;
     return communicator_within(comm, call) == NULL ? NULL : collective_begin(call, comm, count, 0, code);
@@ -41,7 +41,7 @@ schedule *collective_declare(schedule *s, const collective_call *call, int *code
 
 /* collective_begin for a call in which each process has `own` as its datatype, and the root has
  * `roots` as well. The root of an intercommunicator has `roots` alone. */
-static schedule *begin_rooted(const char *call, MPI_Comm comm, int count, MPI_Datatype own, MPI_Datatype roots,
+static schedule *begin_rooted(const char *call, MPI_Comm comm, int64_t count, MPI_Datatype own, MPI_Datatype roots,
                               int root, int *code)
 {
     const communicator *c = communicator_of(comm, call);
@@ -59,15 +59,14 @@ static schedule *begin_rooted(const char *call, MPI_Comm comm, int count, MPI_Da
 }
 
 /* The same for a call in which all send and receive. */
-static schedule *begin_mutual(const char *call, MPI_Comm comm, int count, const void *in, MPI_Datatype in_type,
-                              MPI_Datatype out_type, int *code)
+static schedule *begin_mutual(const char *call, MPI_Comm comm, const pieces *in, const pieces *out, int *code)
 {
-    const bool lacks_in_type = in != MPI_IN_PLACE && fault_is_bad_type(in_type);
+    const bool lacks_in_type = in->buffer != MPI_IN_PLACE && fault_is_bad_type(in->type);
 
-    return begin_rooted(call, comm, count, lacks_in_type ? in_type : out_type, UNUSED_TYPE, 0, code);
+    return begin_rooted(call, comm, out->count, lacks_in_type ? in->type : out->type, UNUSED_TYPE, 0, code);
 }
 
-COLLECTIVE(MPI_Barrier, MPI_Ibarrier, MPIX_Barrier_init, (MPI_Comm comm), (comm))
+static schedule *barrier(const char *call, int *code, MPI_Comm comm)
 {
     schedule *s = collective_begin(call, comm, 0, 0, code);
 
@@ -77,158 +76,83 @@ COLLECTIVE(MPI_Barrier, MPI_Ibarrier, MPIX_Barrier_init, (MPI_Comm comm), (comm)
     return collective_declare(s, &(collective_call){.kind = KIND_BARRIER, .function = call}, code);
 }
 
-COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init,
-           (void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm), (buffer, count, type, root, comm))
+COLLECTIVE_BLOCKING(MPI_Barrier, barrier, (comm), MPI_Comm comm)
+COLLECTIVE_REQUESTS(MPI_Ibarrier, MPI_Barrier_init, barrier, (comm), MPI_Comm comm)
+COLLECTIVE_ALIAS(MPIX_Barrier_init, MPI_Barrier_init);
+
+static schedule *broadcast(const char *call, int *code, const pieces *data, int root, MPI_Comm comm)
 {
-    const pieces data = {.type = type, .count = count};
-    schedule *s = begin_rooted(call, comm, count, type, type, root, code);
+    schedule *s = begin_rooted(call, comm, data->count, data->type, data->type, root, code);
 
     if (s != NULL) {
-        collective_broadcast(s, buffer, count, type, root);
+        collective_broadcast(s, data->buffer, data->count, data->type, root);
     }
-    return collective_declare(s, &(collective_call){KIND_BCAST, call, &data, &data, root, 0}, code);
+    return collective_declare(s, &(collective_call){KIND_BCAST, call, data, data, .root = root}, code);
 }
 
-COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-            int root, MPI_Comm comm),
-           (in, in_count, in_type, out, out_count, out_type, root, comm))
+#define BCAST(COUNT, PLACE) OUT_SAME(COUNT), int root, MPI_Comm comm
+COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init, BCAST, broadcast, (RECEIVED_SAME, root, comm));
+
+static schedule *gather_or_scatter(const char *call, int *code, collective_kind kind, const pieces *in,
+                                   const pieces *out, int root, MPI_Comm comm)
 {
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
-    schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
-                               in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
+    const bool gathers = kind == KIND_GATHER || kind == KIND_GATHERV;
+    const pieces *own = gathers ? in : out;
+    const bool is_in_place = own->buffer == MPI_IN_PLACE;
+    schedule *s = begin_rooted(call, comm, is_in_place ? 0 : own->count, is_in_place ? UNUSED_TYPE : own->type,
+                               gathers ? out->type : in->type, root, code);
+
+    if (s != NULL && gathers) {
+        collective_gather(s, own->buffer, own->count, own->type, out, root);
+    } else if (s != NULL) {
+        collective_scatter(s, in, own->buffer, own->count, own->type, root);
+    }
+    return collective_declare(s, &(collective_call){kind, call, in, out, .root = root}, code);
+}
+
+#define GATHER(COUNT, PLACE)   IN_SAME(COUNT), OUT_SAME(COUNT), int root, MPI_Comm comm
+#define GATHERV(COUNT, PLACE)  IN_SAME(COUNT), OUT_VARIED(COUNT, PLACE), int root, MPI_Comm comm
+#define SCATTERV(COUNT, PLACE) IN_VARIED(COUNT, PLACE), OUT_SAME(COUNT), int root, MPI_Comm comm
+COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init, GATHER, gather_or_scatter,
+           (KIND_GATHER, SENT_SAME, RECEIVED_SAME, root, comm));
+COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init, GATHERV, gather_or_scatter,
+           (KIND_GATHERV, SENT_SAME, RECEIVED_VARIED, root, comm));
+COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init, GATHER, gather_or_scatter,
+           (KIND_SCATTER, SENT_SAME, RECEIVED_SAME, root, comm));
+COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init, SCATTERV, gather_or_scatter,
+           (KIND_SCATTERV, SENT_VARIED, RECEIVED_SAME, root, comm));
+
+static schedule *allgather(const char *call, int *code, collective_kind kind, const pieces *in, const pieces *out,
+                           MPI_Comm comm)
+{
+    schedule *s = begin_mutual(call, comm, in, out, code);
 
     if (s != NULL) {
-        collective_gather(s, in, in_count, in_type, &received, root);
+        collective_allgather(s, in->buffer, in->count, in->type, out);
     }
-    return collective_declare(s, &(collective_call){KIND_GATHER, call, &sent, &received, root, 0}, code);
+    return collective_declare(s, &(collective_call){kind, call, in, out, .root = 0}, code);
 }
 
-COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-            MPI_Datatype out_type, int root, MPI_Comm comm),
-           (in, in_count, in_type, out, counts, places, out_type, root, comm))
+COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init, ALLTOALL, allgather,
+           (KIND_ALLGATHER, SENT_SAME, RECEIVED_SAME, comm));
+COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init, ALLGATHERV, allgather,
+           (KIND_ALLGATHERV, SENT_SAME, RECEIVED_VARIED, comm));
+
+static schedule *alltoall(const char *call, int *code, collective_kind kind, const pieces *in, const pieces *out,
+                          MPI_Comm comm)
 {
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places};
-    schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
-                               in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
+    schedule *s =
+        kind == KIND_ALLTOALLW ? collective_begin(call, comm, 0, 0, code) : begin_mutual(call, comm, in, out, code);
 
     if (s != NULL) {
-        collective_gather(s, in, in_count, in_type, &received, root);
+        collective_alltoall(s, in, out);
     }
-    return collective_declare(s, &(collective_call){KIND_GATHERV, call, &sent, &received, root, 0}, code);
+    return collective_declare(s, &(collective_call){kind, call, in, out, .root = 0}, code);
 }
 
-COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-            int root, MPI_Comm comm),
-           (in, in_count, in_type, out, out_count, out_type, root, comm))
-{
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
-    schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
-                               out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
-
-    if (s != NULL) {
-        collective_scatter(s, &sent, out, out_count, out_type, root);
-    }
-    return collective_declare(s, &(collective_call){KIND_SCATTER, call, &sent, &received, root, 0}, code);
-}
-
-COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
-           (const void *in, const int *counts, const int *places, MPI_Datatype in_type, void *out, int out_count,
-            MPI_Datatype out_type, int root, MPI_Comm comm),
-           (in, counts, places, in_type, out, out_count, out_type, root, comm))
-{
-    const pieces sent = {
-        .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = counts, .places = places};
-    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
-    schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
-                               out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
-
-    if (s != NULL) {
-        collective_scatter(s, &sent, out, out_count, out_type, root);
-    }
-    return collective_declare(s, &(collective_call){KIND_SCATTERV, call, &sent, &received, root, 0}, code);
-}
-
-COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-            MPI_Comm comm),
-           (in, in_count, in_type, out, out_count, out_type, comm))
-{
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
-    schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
-
-    if (s != NULL) {
-        collective_allgather(s, in, in_count, in_type, &received);
-    }
-    return collective_declare(s, &(collective_call){KIND_ALLGATHER, call, &sent, &received, 0, 0}, code);
-}
-
-COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-            MPI_Datatype out_type, MPI_Comm comm),
-           (in, in_count, in_type, out, counts, places, out_type, comm))
-{
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places};
-    schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
-
-    if (s != NULL) {
-        collective_allgather(s, in, in_count, in_type, &received);
-    }
-    return collective_declare(s, &(collective_call){KIND_ALLGATHERV, call, &sent, &received, 0, 0}, code);
-}
-
-COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
-           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-            MPI_Comm comm),
-           (in, in_count, in_type, out, out_count, out_type, comm))
-{
-    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
-    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
-    schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
-
-    if (s != NULL) {
-        collective_alltoall(s, &sent, &received);
-    }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALL, call, &sent, &received, 0, 0}, code);
-}
-
-COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
-           (const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
-            const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm),
-           (in, in_counts, in_places, in_type, out, out_counts, out_places, out_type, comm))
-{
-    const pieces sent = {
-        .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = in_counts, .places = in_places};
-    const pieces received = {
-        .buffer = out, .type = out_type, .varies = true, .counts = out_counts, .places = out_places};
-    schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
-
-    if (s != NULL) {
-        collective_alltoall(s, &sent, &received);
-    }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALLV, call, &sent, &received, 0, 0}, code);
-}
-
-COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
-           (const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types, void *out,
-            const int *out_counts, const int *out_places, const MPI_Datatype *out_types, MPI_Comm comm),
-           (in, in_counts, in_places, in_types, out, out_counts, out_places, out_types, comm))
-{
-    const pieces sent = {
-        .buffer = (void *)(uintptr_t)in, .types = in_types, .varies = true, .counts = in_counts, .places = in_places};
-    const pieces received = {
-        .buffer = out, .types = out_types, .varies = true, .counts = out_counts, .places = out_places};
-    schedule *s = collective_begin(call, comm, 0, 0, code);
-
-    if (s != NULL) {
-        collective_alltoall(s, &sent, &received);
-    }
-    return collective_declare(s, &(collective_call){KIND_ALLTOALLW, call, &sent, &received, 0, 0}, code);
-}
+COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init, ALLTOALL, alltoall,
+           (KIND_ALLTOALL, SENT_SAME, RECEIVED_SAME, comm));
+COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init, ALLTOALLV, alltoall,
+           (KIND_ALLTOALLV, SENT_VARIED, RECEIVED_VARIED, comm));
+COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init, ALLTOALLW, alltoall,
+           (KIND_ALLTOALLW, SENT_TYPED, RECEIVED_TYPED, comm));

@@ -346,9 +346,15 @@ static void judge(schedule *s, void *context, int unused)
     schedule_call(s, end_job, k, 0);
 }
 
+/* A large-count form matches the other one. */
 static void set_function(call_check *k, const char *function)
 {
-    (void)strncpy(k->own.first.function, function, sizeof k->own.first.function - 1);
+    char *name = strncpy(k->own.first.function, function, sizeof k->own.first.function - 1);
+    const size_t length = strlen(name);
+
+    if (length > 2 && strcmp(name + length - 2, "_c") == 0) {
+        memset(name + length - 2, 0, 2);
+    }
 }
 
 call_check *check_new(schedule *s)

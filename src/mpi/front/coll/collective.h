@@ -21,9 +21,9 @@ typedef struct collective_call {
 } collective_call;
 
 /* The schedule of a call. NULL: the arguments are wrong, and *code is what the program gets. */
-schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root, int *code);
+schedule *collective_begin(const char *call, MPI_Comm comm, int64_t count, int root, int *code);
 /* The same of a call that intercommunicators do not have. */
-schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, int *code);
+schedule *collective_begin_within(const char *call, MPI_Comm comm, int64_t count, int *code);
 /* Once all steps are added. Returns `s`, or NULL like collective_begin; `s` may be NULL. */
 schedule *collective_declare(schedule *s, const collective_call *call, int *code);
 
@@ -31,17 +31,17 @@ schedule *collective_declare(schedule *s, const collective_call *call, int *code
 
 void collective_barrier(schedule *s);
 void collective_broadcast(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int root);
-void collective_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root);
-void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op);
-void collective_scan(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, bool exclusive);
-void collective_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
+void collective_reduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op, int root);
+void collective_allreduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op);
+void collective_scan(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
+                     bool exclusive);
+void collective_allgather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out);
 void collective_alltoall(schedule *s, const pieces *in, const pieces *out);
 /* With pieces that vary, these three must be the last steps of their schedule. */
 void collective_gather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out, int root);
 void collective_scatter(schedule *s, const pieces *in, void *out, int64_t count, MPI_Datatype type, int root);
-/* counts NULL: `count` elements for each. */
-void collective_reduce_scatter(schedule *s, const void *in, void *out, const int *counts, int count, MPI_Datatype type,
-                               MPI_Op op);
+/* `out` has the sizes of all pieces, and the buffer for the own one. */
+void collective_reduce_scatter(schedule *s, const void *in, const pieces *out, MPI_Op op);
 
 /* Pieces are for, and of, neighbours in the order that their topology gives them. false: there is
  * none, and the schedule has no steps. */
@@ -59,11 +59,11 @@ void inter_barrier(schedule *s);
 void inter_broadcast(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int root);
 void inter_gather(schedule *s, const pieces *all, const pieces *own, int root);
 void inter_scatter(schedule *s, const pieces *all, const pieces *own, int root);
-void inter_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
-void inter_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root);
-void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op);
+void inter_allgather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out);
+void inter_reduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op, int root);
+void inter_allreduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op);
 /* `sum` describes the pieces of `total` elements, and has no buffer yet. */
-void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int total, MPI_Op op);
+void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int64_t total, MPI_Op op);
 
 /* ---------------------------------------------------------------- parts of the algorithms */
 
@@ -103,7 +103,7 @@ static inline int collective_doubling_rank(const doubling *d, int place)
 /* ---------------------------------------------------------------- whole calls */
 
 /* now.c: MPI_Allreduce, if it is a short one. false: it is not, and nothing was done. */
-bool collective_allreduce_now(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
+bool collective_allreduce_now(const char *call, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
                               communicator *c, int *code);
 
 /* internal.c, for the front itself: */

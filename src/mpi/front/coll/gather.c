@@ -215,9 +215,11 @@ static void move_sizes(schedule *s, const relay *r, bool sends, const span *of, 
              (size_t)(of->end - of->first) * sizeof *r->sizes, peer);
 }
 
-static const int *keep_integers(schedule *s, const int *integers, int count)
+static const void *keep_integers(schedule *s, const void *integers, bool are_long, int count)
 {
-    return memcpy(schedule_bytes(s, (size_t)count * sizeof *integers), integers, (size_t)count * sizeof *integers);
+    const size_t bytes = (size_t)count * (are_long ? sizeof(int64_t) : sizeof(int));
+
+    return memcpy(schedule_bytes(s, bytes), integers, bytes);
 }
 
 /* The steps for the pieces are made later, when the program may have freed its arrays and datatypes. */
@@ -234,8 +236,8 @@ static relay *keep(schedule *s, const relay *original, int count)
         return r;
     }
     schedule_hold(s, r->all.type);
-    r->all.counts = keep_integers(s, r->all.counts, count);
-    r->all.places = keep_integers(s, r->all.places, count);
+    r->all.counts = keep_integers(s, r->all.counts, r->all.has_long_counts, count);
+    r->all.places = keep_integers(s, r->all.places, r->all.has_long_places, count);
     for (int i = 0; i < count; i++) {
         r->sizes[i] = pieces_bytes(&r->all, placement_rank(r->stream.placement, i));
     }

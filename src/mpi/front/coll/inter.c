@@ -86,7 +86,7 @@ void inter_scatter(schedule *s, const pieces *all, const pieces *own, int root)
 }
 
 /* Of pieces that vary only the other group knows the sizes, so those go directly. */
-void inter_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out)
+void inter_allgather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out)
 {
     const communicator *c = schedule_on(s);
 
@@ -105,7 +105,7 @@ void inter_allgather(schedule *s, const void *in, int count, MPI_Datatype type, 
 }
 
 /* The group's sum, on its rank 0 alone. */
-static void *sum_up(schedule *s, const void *in, int count, MPI_Datatype type, MPI_Op op)
+static void *sum_up(schedule *s, const void *in, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     void *sum = schedule_on(s)->rank == 0 ? schedule_room(s, count, type) : NULL;
 
@@ -116,7 +116,7 @@ static void *sum_up(schedule *s, const void *in, int count, MPI_Datatype type, M
     return sum;
 }
 
-void inter_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root)
+void inter_reduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op, int root)
 {
     const void *sum;
 
@@ -130,7 +130,7 @@ void inter_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatyp
     }
 }
 
-void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+void inter_allreduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const void *sum = sum_up(s, in, count, type, op);
 
@@ -141,7 +141,7 @@ void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Data
     spread(s, out, count, type);
 }
 
-void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int total, MPI_Op op)
+void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int64_t total, MPI_Op op)
 {
     const int rank = schedule_on(s)->rank;
     const void *own = sum_up(s, in, total, sum->type, op);

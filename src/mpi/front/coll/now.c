@@ -88,11 +88,11 @@ static void double_up(numbers *n, void *out)
     memcpy(out, n->sum, n->bytes);
 }
 
-bool collective_allreduce_now(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
+bool collective_allreduce_now(const char *call, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
                               communicator *c, int *code)
 {
     _Alignas(16) char room[2][MOST_BYTES];
-    numbers n = {.on = c, .count = count, .type = type, .op = op, .sum = room[0], .other = room[1]};
+    numbers n = {.on = c, .count = (int)count, .type = type, .op = op, .sum = room[0], .other = room[1]};
 
     if (threads_many || finding_checks_mpi() || schedule_under_way() || c->local != NULL || count <= 0 ||
         count > MOST_BYTES || !message_is_short(c->context + 1)) {

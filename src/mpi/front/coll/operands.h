@@ -15,10 +15,10 @@ typedef struct operands {
 
 /* Elements of an operand. */
 typedef struct range {
-    int first, count;
+    int64_t first, count;
 } range;
 
-static inline operands operands_of(schedule *s, const void *in, void *sum, int count, MPI_Datatype type, MPI_Op op)
+static inline operands operands_of(schedule *s, const void *in, void *sum, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     const operands o = {.sum = sum, .other = schedule_room(s, count, type), .type = type, .op = op};
 
@@ -42,28 +42,28 @@ static inline void operands_add(schedule *s, operands *o, range part, bool other
 
 /* The index at or below `index` at which an operand may be cut. Open MPI's vector loops may treat NaN
  * and -0 differently from those for the last few elements, so every algorithm leaves these the same. */
-static inline int operands_cut(int64_t index, MPI_Datatype type)
+static inline int64_t operands_cut(int64_t index, MPI_Datatype type)
 {
-    return (int)(types_size(type) <= 32 ? index / 64 * 64 : index);
+    return types_size(type) <= 32 ? index / 64 * 64 : index;
 }
 
 /* The elements in a segment of so many bytes. */
-static inline int operands_in(size_t bytes, MPI_Datatype type)
+static inline int64_t operands_in(size_t bytes, MPI_Datatype type)
 {
-    const int count = operands_cut((int64_t)(bytes / types_size(type)), type);
+    const int64_t count = operands_cut((int64_t)(bytes / types_size(type)), type);
 
     return count > 0 ? count : 1;
 }
 
 /* Segment `index` of `count` elements; it is empty if there is none. */
-static inline range operands_segment(int count, int each, int index)
+static inline range operands_segment(int64_t count, int64_t each, int64_t index)
 {
-    const int64_t first = (int64_t)index * each;
+    const int64_t first = index * each;
 
     if (index < 0 || first >= count) {
         return (range){0, 0};
     }
-    return (range){(int)first, count - first < each ? (int)(count - first) : each};
+    return (range){first, count - first < each ? count - first : each};
 }
 
 #endif

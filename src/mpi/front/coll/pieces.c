@@ -5,13 +5,10 @@
 
 void *pieces_at(const pieces *all, int rank)
 {
-    if (all->offsets != NULL) {
-        return (char *)all->buffer + all->offsets[rank];
-    }
-    if (all->types != NULL) {
-        return (char *)all->buffer + all->places[rank];
-    }
-    return types_at(all->buffer, all->counts == NULL ? rank * all->count : all->places[rank], all->type);
+    const int64_t place =
+        all->counts == NULL ? rank * all->count : pieces_integer(all->places, all->has_long_places, rank);
+
+    return all->types != NULL ? (char *)all->buffer + place : types_at(all->buffer, place, all->type);
 }
 
 size_t pieces_bytes(const pieces *all, int rank)

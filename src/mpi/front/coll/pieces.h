@@ -8,17 +8,26 @@
 typedef struct pieces {
     void *buffer;
     MPI_Datatype type;
-    int64_t count;             /* of each, if counts is NULL */
-    bool varies;               /* a call with a "v". All ranks set it, even if only the root has the rest */
-    const int *counts;         /* [size] */
-    const int *places;         /* [size]: in elements; NULL with counts NULL */
-    const MPI_Datatype *types; /* [size]: then places are in bytes. Alltoall's */
-    const MPI_Aint *offsets;   /* [size]: instead of these places */
+    int64_t count;                         /* of each, if counts is NULL */
+    bool varies;                           /* a call with a "v". All ranks set it, even if only the root has the rest */
+    bool has_long_counts, has_long_places; /* the array's integers have 64 bits; else they are int */
+    const void *counts;                    /* [size] */
+    const void *places;                    /* [size]: in elements; NULL with counts NULL */
+    const MPI_Datatype *types;             /* [size]: then places are in bytes. Alltoall's */
 } pieces;
+
+_Static_assert(sizeof(MPI_Count) == sizeof(int64_t) && sizeof(MPI_Aint) == sizeof(int64_t), "long integers");
+
+static inline int64_t pieces_integer(const void *array, bool is_long, int index)
+{
+    typedef int64_t __attribute__((may_alias)) any_long; /* MPI_Count may be long long */
+
+    return is_long ? ((const any_long *)array)[index] : ((const int *)array)[index];
+}
 
 static inline int64_t pieces_count(const pieces *all, int rank)
 {
-    return all->counts == NULL ? all->count : all->counts[rank];
+    return all->counts == NULL ? all->count : pieces_integer(all->counts, all->has_long_counts, rank);
 }
 
 static inline MPI_Datatype pieces_type(const pieces *all, int rank)

@@ -6,15 +6,13 @@
 
 #include "mpi/front/coll/operands.h"
 
-#include <limits.h>
-
 #define PIPELINE_RANKS 8 /* with no more, the root of a binomial tree is hardly busier than in a pipeline */
 #define SLICE_BYTES    ((size_t)1 << 20)
 
 typedef struct reduction {
     const void *in;
     void *out;
-    int count;
+    int64_t count;
     MPI_Datatype type;
     MPI_Op op;
     int size, rank, root;
@@ -68,7 +66,7 @@ static void reduce_slice(schedule *s, const reduction *r, range slice, operands 
 }
 
 /* A job that fills its memory has none for two more operands. */
-static void reduce_in_slices(schedule *s, const reduction *r, int each)
+static void reduce_in_slices(schedule *s, const reduction *r, int64_t each)
 {
     /* A leaf that sends from the program's buffer need not wait, so its MPI_Ireduce returns at
      * once. */
@@ -80,7 +78,7 @@ static void reduce_in_slices(schedule *s, const reduction *r, int each)
         o.other = schedule_room(s, each, r->type);
     }
     reduce_slice(s, r, (range){0, each}, o);
-    for (int i = 1; (int64_t)i * each < r->count; i++) {
+    for (int64_t i = 1; i * each < r->count; i++) {
         if (waits) {
             schedule_then(s);
         }
@@ -126,7 +124,7 @@ static bool find_roles(const reduction *r, role *leaf, role *node)
 }
 
 /* In round t, a node at depth d receives segment t + d and passes on the one before. */
-static void reduce_in_segments(schedule *s, const reduction *r, int each)
+static void reduce_in_segments(schedule *s, const reduction *r, int64_t each)
 {
     role leaf;
     role node = {0};
@@ -136,7 +134,7 @@ static void reduce_in_segments(schedule *s, const reduction *r, int each)
     void *sum = schedule_room(s, each, r->type);
     void *next = schedule_room(s, each, r->type);
 
-    for (int round = 1 - leaf.depth; round <= (r->count - 1) / each + 1; round++) {
+    for (int64_t round = 1 - leaf.depth; round <= (r->count - 1) / each + 1; round++) {
         const range own = operands_segment(r->count, each, round + leaf.depth - 1);
         const range passed = operands_segment(r->count, each, has_node ? round + node.depth - 1 : -1);
         const range taken = operands_segment(r->count, each, has_node ? round + node.depth : -1);
@@ -171,7 +169,7 @@ static void reduce_in_segments(schedule *s, const reduction *r, int each)
     }
 }
 
-void collective_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root)
+void collective_reduce(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op, int root)
 {
     const communicator *c = schedule_on(s);
 
@@ -201,7 +199,8 @@ void collective_reduce(schedule *s, const void *in, void *out, int count, MPI_Da
 /* ---------------------------------------------------------------- other calls */
 
 /* In round k the sum is that of 2^k ranks up to this one. */
-void collective_scan(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, bool exclusive)
+void collective_scan(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
+                     bool exclusive)
 {
     const communicator *c = schedule_on(s);
     const void *mine = in == MPI_IN_PLACE ? out : in;
@@ -228,41 +227,38 @@ void collective_scan(schedule *s, const void *in, void *out, int count, MPI_Data
 }
 
 /* Lays the pieces one after the other, and returns the number of their elements. */
-static int lay_out(schedule *s, pieces *all, int size)
+static int64_t lay_out(schedule *s, pieces *all, int size)
 {
-    int *places = all->varies ? schedule_room(s, size, MPI_INT) : NULL;
+    int64_t *places = all->varies ? schedule_room(s, size, MPI_INT64_T) : NULL;
     int64_t total = places == NULL ? all->count * size : 0;
 
     for (int i = 0; places != NULL && i < size; i++) {
-        places[i] = (int)total;
-        total += all->counts[i];
-    }
-    if (total > INT_MAX) {
-        back_abort(CAIRN_EXIT_JOB_USAGE,
-                   "libcairnmpi does not support MPI_Reduce_scatter of 2^31 or more elements in total");
+        places[i] = total;
+        total += pieces_count(all, i);
     }
     all->places = places;
-    return (int)total;
+    all->has_long_places = true;
+    return total;
 }
 
 /* Rank 0 gets the whole sum, and scatters it. */
-void collective_reduce_scatter(schedule *s, const void *in, void *out, const int *counts, int count, MPI_Datatype type,
-                               MPI_Op op)
+void collective_reduce_scatter(schedule *s, const void *in, const pieces *out, MPI_Op op)
 {
     const communicator *c = schedule_on(s);
-    pieces sum = {.type = type, .count = count, .varies = counts != NULL, .counts = counts};
+    pieces sum = *out;
 
     if (!pieces_check(s, &sum, c->size)) {
         return;
     }
-    const int total = lay_out(s, &sum, c->size);
+    const int64_t total = lay_out(s, &sum, c->size);
 
+    sum.buffer = NULL;
     if (c->local != NULL) {
-        inter_reduce_scatter(s, in, out, &sum, total, op);
+        inter_reduce_scatter(s, in, out->buffer, &sum, total, op);
         return;
     }
-    sum.buffer = c->rank == 0 ? schedule_room(s, total, type) : NULL;
-    collective_reduce(s, in == MPI_IN_PLACE ? out : in, sum.buffer, total, type, op, 0);
+    sum.buffer = c->rank == 0 ? schedule_room(s, total, sum.type) : NULL;
+    collective_reduce(s, in == MPI_IN_PLACE ? out->buffer : in, sum.buffer, total, sum.type, op, 0);
     schedule_then_received(s); /* no result arrives in `out` before rank 0 has all operands */
-    collective_scatter(s, &sum, out, pieces_count(&sum, c->rank), type, 0);
+    collective_scatter(s, &sum, out->buffer, pieces_count(&sum, c->rank), sum.type, 0);
 }

@@ -43,9 +43,11 @@ static schedule *declare_scattered(schedule *s, const communicator *c, collectiv
     return declare(s, call, total, result->type, code);
 }
 
-COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init,
-           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root, MPI_Comm comm),
-           (in, out, count, type, op, root, comm))
+#define OPERANDS(COUNT)         const void *in, void *out, COUNT count, MPI_Datatype type, MPI_Op op
+#define REDUCE(COUNT, PLACE)    OPERANDS(COUNT), int root, MPI_Comm comm
+#define ALLREDUCE(COUNT, PLACE) OPERANDS(COUNT), MPI_Comm comm
+
+static schedule *reduce(const char *call, int *code, OPERANDS(int64_t), int root, MPI_Comm comm)
 {
     schedule *s = (root == MPI_PROC_NULL || is_right(call, type, op, comm, code))
                       ? collective_begin(call, comm, count, root, code)
@@ -58,9 +60,9 @@ COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init,
                    code);
 }
 
-COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init,
-                       (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
-                       (in, out, count, type, op, comm))
+COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init, REDUCE, reduce, (in, out, count, type, op, root, comm));
+
+static schedule *allreduce(const char *call, int *code, OPERANDS(int64_t), MPI_Comm comm)
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
@@ -70,73 +72,55 @@ COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init,
     return declare(s, (collective_call){.kind = KIND_ALLREDUCE, .function = call, .op = op}, count, type, code);
 }
 
-int MPI_Allreduce(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
+static inline __attribute__((always_inline)) int allreduce_blocking(const char *call, OPERANDS(int64_t), MPI_Comm comm)
 {
-    ENTER;
     int code = MPI_ERR_COMM;
-    communicator *c = communicator_of(comm, "MPI_Allreduce");
-    schedule *s;
+    communicator *c = communicator_of(comm, call);
 
-    if (c == NULL || !is_right("MPI_Allreduce", type, op, comm, &code) ||
-        collective_allreduce_now("MPI_Allreduce", in, out, count, type, op, c, &code)) {
+    if (c == NULL || !is_right(call, type, op, comm, &code) ||
+        collective_allreduce_now(call, in, out, count, type, op, c, &code)) {
         return code;
     }
-    s = schedule_of_MPI_Allreduce("MPI_Allreduce", &code, in, out, count, type, op, comm);
-    return s == NULL ? code : schedule_do(s, "MPI_Allreduce");
+    schedule *s = allreduce(call, &code, in, out, count, type, op, comm);
+
+    return s == NULL ? code : schedule_do(s, call);
 }
 
-COLLECTIVE(MPI_Scan, MPI_Iscan, MPIX_Scan_init,
-           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
-           (in, out, count, type, op, comm))
+BOTH_COUNTS(MPI_Allreduce, ALLREDUCE, allreduce_blocking(__func__, in, out, count, type, op, comm))
+COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init, ALLREDUCE, allreduce,
+                       (in, out, count, type, op, comm));
+
+static schedule *scan(const char *call, int *code, collective_kind kind, OPERANDS(int64_t), MPI_Comm comm)
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
 
     if (s != NULL) {
-        collective_scan(s, in, out, count, type, op, false);
+        collective_scan(s, in, out, count, type, op, kind == KIND_EXSCAN);
     }
-    return declare(s, (collective_call){.kind = KIND_SCAN, .function = call, .op = op}, count, type, code);
+    return declare(s, (collective_call){.kind = kind, .function = call, .op = op}, count, type, code);
 }
 
-COLLECTIVE(MPI_Exscan, MPI_Iexscan, MPIX_Exscan_init,
-           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
-           (in, out, count, type, op, comm))
-{
-    schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
+COLLECTIVE(MPI_Scan, MPI_Iscan, MPIX_Scan_init, ALLREDUCE, scan, (KIND_SCAN, in, out, count, type, op, comm));
+COLLECTIVE(MPI_Exscan, MPI_Iexscan, MPIX_Exscan_init, ALLREDUCE, scan, (KIND_EXSCAN, in, out, count, type, op, comm));
 
-    if (s != NULL) {
-        collective_scan(s, in, out, count, type, op, true);
-    }
-    return declare(s, (collective_call){.kind = KIND_EXSCAN, .function = call, .op = op}, count, type, code);
-}
-
-COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init,
-           (const void *in, void *out, const int *counts, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
-           (in, out, counts, type, op, comm))
+static schedule *reduce_scatter(const char *call, int *code, const void *in, const pieces *out, MPI_Op op,
+                                MPI_Comm comm)
 {
-    schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, 0, 0, code) : NULL;
+    const collective_kind kind = out->varies ? KIND_REDUCE_SCATTER : KIND_REDUCE_SCATTER_BLOCK;
+    schedule *s = is_right(call, out->type, op, comm, code) ? collective_begin(call, comm, out->count, 0, code) : NULL;
 
     if (s == NULL) {
         return NULL;
     }
     const communicator *c = schedule_on(s);
 
-    collective_reduce_scatter(s, in, out, counts, 0, type, op);
-    return declare_scattered(s, c, (collective_call){.kind = KIND_REDUCE_SCATTER, .function = call, .op = op},
-                             &(pieces){.type = type, .varies = true, .counts = counts}, code);
+    collective_reduce_scatter(s, in, out, op);
+    return declare_scattered(s, c, (collective_call){.kind = kind, .function = call, .op = op}, out, code);
 }
 
-COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scatter_block_init,
-           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
-           (in, out, count, type, op, comm))
-{
-    schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
-
-    if (s == NULL) {
-        return NULL;
-    }
-    const communicator *c = schedule_on(s);
-
-    collective_reduce_scatter(s, in, out, NULL, count, type, op);
-    return declare_scattered(s, c, (collective_call){.kind = KIND_REDUCE_SCATTER_BLOCK, .function = call, .op = op},
-                             &(pieces){.type = type, .count = count}, code);
-}
+#define REDUCE_SCATTER(COUNT, PLACE)                                                                                   \
+    const void *in, void *out, const COUNT *counts, MPI_Datatype type, MPI_Op op, MPI_Comm comm
+COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init, REDUCE_SCATTER, reduce_scatter,
+           (in, VARIED(out, counts, (int *)NULL, type), op, comm));
+COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scatter_block_init, ALLREDUCE,
+           reduce_scatter, (in, SAME(out, count, type), op, comm));

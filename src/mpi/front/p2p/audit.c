@@ -265,7 +265,7 @@ static void flush_channels(communicator *world)
     for (int i = 0; i < world->size; i++) {
         sends[i] = peer_of((uint32_t)i)->was_sent_to || i == world->rank;
     }
-    collective_reduce_scatter(s, sends, &expected, NULL, 1, MPI_INT, MPI_SUM);
+    collective_reduce_scatter(s, sends, &(pieces){.buffer = &expected, .type = MPI_INT, .count = 1}, MPI_SUM);
     (void)schedule_do(s, "MPI_Finalize");
     for (int i = 0; i < world->size; i++) {
         if (sends[i] != 0) {
