@@ -20,6 +20,11 @@
     result MPI_##name(__VA_ARGS__) __attribute__((weak, visibility("default"), alias("PMPI_" #name)));                 \
     result PMPI_##name(__VA_ARGS__)
 #define LOCAL(name, ...) LOCAL_AS(int, name, __VA_ARGS__)
+/* The same for PMPIX_NAME and MPIX_NAME, an extension of MPICH. */
+#define LOCAL_EXTENSION(name, ...)                                                                                     \
+    int PMPIX_##name(__VA_ARGS__);                                                                                     \
+    int MPIX_##name(__VA_ARGS__) __attribute__((weak, visibility("default"), alias("PMPIX_" #name)));                  \
+    int PMPIX_##name(__VA_ARGS__)
 
 /* The name of MPI's function, within a LOCAL one. */
 #define LOCAL_CALL (&__func__[1])
@@ -28,5 +33,18 @@
  * the code. */
 int local_error_on(MPI_Comm comm, int code, const char *call);
 int local_error(int code, const char *call);
+/* The same with a given handler. `object` is the address of the handle. A handler gets the name of
+ * the call after the code, as it does from Open MPI. */
+int local_call_handler(MPI_Errhandler handler, void *object, int code, const char *call);
+
+/* For the end of MPI_Init. MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal` from then on. An
+ * error without an object goes to MPI_COMM_SELF if the program sets a handler on it afterwards, and
+ * else to MPI_COMM_WORLD: so MPICH serves programs of both MPI 3 and MPI 4. */
+void local_begin(void (*fatal)(int code, const char *call));
+
+/* Lets a language binding call the function of a handler. `kind` is 0 for a communicator, 1 for a
+ * file and 2 for a window. */
+typedef void local_handler_proxy(int kind, int *handle, int *code, void (*function)(void));
+void local_handler_set_proxy(MPI_Errhandler handler, local_handler_proxy *proxy);
 
 #endif

@@ -1,0 +1,259 @@
+/* Error handlers. */
+#include "mpi/local/object/object.h"
+
+#include <cairn/status.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* MPI_ERRORS_ABORT of MPI 4, and the handler of MPICH's C++ bindings, which throw on the result. */
+#define ERRORS_ABORT ((MPI_Errhandler)0x54000003)
+#define ERRORS_THROW ((MPI_Errhandler)0x54000002)
+
+typedef void handler_function(void);
+typedef void state_destructor(void *state);
+/* The form of MPIX_Comm_create_errhandler_x and its kin. */
+typedef void stateful_function(int handle, int code, void *state);
+typedef void stateful_file_function(MPI_File handle, int code, void *state);
+
+typedef struct error_handler {
+    object_kind kind;
+    size_t references;
+    handler_function *function;
+    local_handler_proxy *proxy;
+    bool has_state;
+    void *state;
+    state_destructor *destructor;
+} error_handler;
+
+static handle_table handlers;
+static void (*end_run)(int code, const char *call);
+static bool self_has_handler;
+
+static error_handler *handler_of(MPI_Errhandler handle)
+{
+    return handle_object(&handlers, HANDLE_ERRHANDLER, handle);
+}
+
+static bool is_predefined(MPI_Errhandler handle)
+{
+    return handle == MPI_ERRORS_ARE_FATAL || handle == MPI_ERRORS_RETURN || handle == ERRORS_ABORT ||
+           handle == ERRORS_THROW;
+}
+
+/* The caller has the lock. */
+static MPI_Errhandler hold(MPI_Errhandler handle)
+{
+    error_handler *handler = handler_of(handle);
+
+    if (handler != NULL) {
+        handler->references++;
+    }
+    return handle;
+}
+
+static void release(MPI_Errhandler handle)
+{
+    error_handler *handler = handler_of(handle);
+
+    if (handler == NULL) {
+        return;
+    }
+    object_lock();
+    const bool was_last = --handler->references == 0;
+
+    object_unlock();
+    if (was_last) {
+        handle_drop(&handlers, HANDLE_ERRHANDLER, handle);
+        if (handler->destructor != NULL) {
+            handler->destructor(handler->state);
+        }
+        free(handler);
+    }
+}
+
+/* ---------------------------------------------------------------- calling */
+
+void local_begin(void (*fatal)(int code, const char *call))
+{
+    end_run = fatal;
+    self_has_handler = false;
+}
+
+_Noreturn static void end_fatally(int code, const char *call)
+{
+    char why[MPI_MAX_ERROR_STRING];
+
+    if (end_run != NULL) {
+        end_run(code, call);
+    }
+    codes_describe(code, why);
+    (void)fprintf(stderr, "cairn: %s: %s\n", call, why);
+    exit(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE);
+}
+
+static void call_function(const error_handler *handler, void *handle, int code, const char *call)
+{
+    if (handler->proxy != NULL) {
+        handler->proxy((int)handler->kind, handle, &code, handler->function);
+    } else if (handler->has_state && handler->kind == OBJECT_FILE) {
+        ((stateful_file_function *)handler->function)(*(MPI_File *)handle, code, handler->state);
+    } else if (handler->has_state) {
+        ((stateful_function *)handler->function)(*(int *)handle, code, handler->state);
+    } else if (handler->kind == OBJECT_FILE) {
+        ((MPI_File_errhandler_function *)handler->function)(handle, &code, call, NULL);
+    } else {
+        ((MPI_Comm_errhandler_function *)handler->function)(handle, &code, call, NULL);
+    }
+}
+
+/* The function may leave by an exception or a long jump, so no reference is held across it. */
+static int invoke(const MPI_Errhandler *slot, void *handle, int code, const char *call)
+{
+    object_lock();
+    const MPI_Errhandler chosen = *slot;
+    const error_handler *found = handler_of(chosen);
+    const error_handler copy = found != NULL ? *found : (error_handler){0};
+
+    object_unlock();
+    if (copy.function != NULL) {
+        call_function(&copy, handle, code, call);
+    } else if (chosen != MPI_ERRORS_RETURN && chosen != ERRORS_THROW) {
+        end_fatally(code, call);
+    }
+    return copy.proxy != NULL ? MPI_SUCCESS : code; /* else C++'s binding would call the handler again */
+}
+
+int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call)
+{
+    return invoke(&handler, handle, code, call);
+}
+
+int object_error(const object *owner, void *handle, int code, const char *call)
+{
+    return invoke(&owner->handler, handle, code, call);
+}
+
+int local_error(int code, const char *call)
+{
+    return local_error_on(self_has_handler ? MPI_COMM_SELF : MPI_COMM_WORLD, code, call);
+}
+
+void handler_note_self(void)
+{
+    self_has_handler = true;
+}
+
+/* ---------------------------------------------------------------- the handler of an object */
+
+int object_set_handler(object *owner, MPI_Errhandler handler)
+{
+    const error_handler *found = handler_of(handler);
+
+    if (found != NULL ? found->kind != owner->kind : !is_predefined(handler)) {
+        return MPI_ERR_ARG;
+    }
+    object_lock();
+    const MPI_Errhandler former = owner->handler;
+
+    owner->handler = hold(handler);
+    object_unlock();
+    release(former);
+    return MPI_SUCCESS;
+}
+
+int object_get_handler(const object *owner, MPI_Errhandler *out)
+{
+    if (out == NULL) {
+        return MPI_ERR_ARG;
+    }
+    object_lock();
+    *out = hold(owner->handler);
+    object_unlock();
+    return MPI_SUCCESS;
+}
+
+void object_clear(object *owner)
+{
+    release(owner->handler);
+    info_clear(&owner->hints);
+}
+
+/* ---------------------------------------------------------------- creating and freeing */
+
+static int create(error_handler model, MPI_Errhandler *out, const char *call)
+{
+    if (model.function == NULL || out == NULL) {
+        return local_error(MPI_ERR_ARG, call);
+    }
+    error_handler *handler = malloc(sizeof *handler);
+    const MPI_Errhandler handle = handler == NULL ? 0 : handle_new(&handlers, HANDLE_ERRHANDLER, handler);
+
+    if (handle == 0) {
+        free(handler);
+        return local_error(MPI_ERR_NO_MEM, call);
+    }
+    *handler = model;
+    handler->references = 1;
+    *out = handle;
+    return MPI_SUCCESS;
+}
+
+static int create_plain(object_kind kind, handler_function *function, MPI_Errhandler *out, const char *call)
+{
+    return create((error_handler){.kind = kind, .function = function}, out, call);
+}
+
+LOCAL(Comm_create_errhandler, MPI_Comm_errhandler_function *function, MPI_Errhandler *out)
+{
+    return create_plain(OBJECT_COMMUNICATOR, (handler_function *)function, out, LOCAL_CALL);
+}
+
+LOCAL(Errhandler_create, MPI_Comm_errhandler_function *function, MPI_Errhandler *out)
+{
+    return create_plain(OBJECT_COMMUNICATOR, (handler_function *)function, out, LOCAL_CALL);
+}
+
+LOCAL(Win_create_errhandler, MPI_Win_errhandler_function *function, MPI_Errhandler *out)
+{
+    return create_plain(OBJECT_WINDOW, (handler_function *)function, out, LOCAL_CALL);
+}
+
+LOCAL(File_create_errhandler, MPI_File_errhandler_function *function, MPI_Errhandler *out)
+{
+    return create_plain(OBJECT_FILE, (handler_function *)function, out, LOCAL_CALL);
+}
+
+/* The Fortran library of MPICH 4.3 and later creates its handlers with these. */
+#define CREATE_WITH_STATE(name, of_kind, type)                                                                         \
+    LOCAL_EXTENSION(name, type function, state_destructor *destructor, void *state, MPI_Errhandler *out)               \
+    {                                                                                                                  \
+        const error_handler model = {.kind = (of_kind),                                                                \
+                                     .function = (handler_function *)function,                                         \
+                                     .has_state = true,                                                                \
+                                     .state = state,                                                                   \
+                                     .destructor = destructor};                                                        \
+                                                                                                                       \
+        return create(model, out, LOCAL_CALL);                                                                         \
+    }
+CREATE_WITH_STATE(Comm_create_errhandler_x, OBJECT_COMMUNICATOR, stateful_function *)
+CREATE_WITH_STATE(Win_create_errhandler_x, OBJECT_WINDOW, stateful_function *)
+CREATE_WITH_STATE(File_create_errhandler_x, OBJECT_FILE, stateful_file_function *)
+
+void local_handler_set_proxy(MPI_Errhandler handler, local_handler_proxy *proxy)
+{
+    error_handler *found = handler_of(handler);
+
+    if (found != NULL) {
+        found->proxy = proxy;
+    }
+}
+
+LOCAL(Errhandler_free, MPI_Errhandler *handle)
+{
+    if (handle == NULL || (!is_predefined(*handle) && handler_of(*handle) == NULL)) {
+        return local_error(MPI_ERR_ARG, LOCAL_CALL);
+    }
+    release(*handle);
+    *handle = MPI_ERRHANDLER_NULL;
+    return MPI_SUCCESS;
+}
