@@ -1,5 +1,4 @@
-/* MPI's functions for the attributes of communicators, in C and Fortran. Open MPI's Fortran library
- * does not go through the C functions for these, so it is replaced here. */
+/* MPI's functions for the attributes of communicators. */
 #include "foundation/base/parse.h"
 #include "mpi/front/comm/attribute.h"
 #include "mpi/front/fortran/fortran.h"
@@ -11,8 +10,8 @@ static int raise_on(const communicator *comm, int code, const char *call)
     return code == MPI_SUCCESS ? code : communicator_error(comm, code, call);
 }
 
-static int create_key(const char *call, attribute_callback copy, attribute_callback release, attribute_value extra,
-                      int *key)
+int comm_attribute_create_key(const char *call, attribute_callback copy, attribute_callback release,
+                              attribute_value extra, int *key)
 {
     ENTER_AS(call);
     const communicator *world = communicator_of(MPI_COMM_WORLD, call);
@@ -28,7 +27,7 @@ static int free_key(const char *call, int *key)
     return raise_on(world, attribute_free_key(false, key), call);
 }
 
-static int set(const char *call, MPI_Comm handle, int key, attribute_value value)
+int comm_attribute_set(const char *call, MPI_Comm handle, int key, attribute_value value)
 {
     ENTER_AS(call);
     communicator *comm = communicator_of(handle, call);
@@ -65,7 +64,7 @@ static int get_predefined(int key, attribute_type type, void *out, int *found)
     return code;
 }
 
-static int get(const char *call, MPI_Comm handle, int key, attribute_type type, void *out, int *found)
+int comm_attribute_get(const char *call, MPI_Comm handle, int key, attribute_type type, void *out, int *found)
 {
     ENTER_AS(call);
     communicator *comm = communicator_of(handle, call);
@@ -91,19 +90,17 @@ static int erase(const char *call, MPI_Comm handle, int key)
                         : raise_on(comm, attribute_delete((attribute_owner){comm, MPI_WIN_NULL}, key), call);
 }
 
-/* ---------------------------------------------------------------- C */
-
 int MPI_Comm_create_keyval(MPI_Comm_copy_attr_function *copy, MPI_Comm_delete_attr_function *release, int *key,
                            void *extra)
 {
-    return create_key("MPI_Comm_create_keyval", (attribute_callback)copy, (attribute_callback)release,
-                      (attribute_value){.as.pointer = extra}, key);
+    return comm_attribute_create_key("MPI_Comm_create_keyval", (attribute_callback)copy, (attribute_callback)release,
+                                     (attribute_value){.as.pointer = extra}, key);
 }
 
 int MPI_Keyval_create(MPI_Comm_copy_attr_function *copy, MPI_Comm_delete_attr_function *release, int *key, void *extra)
 {
-    return create_key("MPI_Keyval_create", (attribute_callback)copy, (attribute_callback)release,
-                      (attribute_value){.as.pointer = extra}, key);
+    return comm_attribute_create_key("MPI_Keyval_create", (attribute_callback)copy, (attribute_callback)release,
+                                     (attribute_value){.as.pointer = extra}, key);
 }
 
 int MPI_Comm_free_keyval(int *key)
@@ -118,22 +115,22 @@ int MPI_Keyval_free(int *key)
 
 int MPI_Comm_set_attr(MPI_Comm handle, int key, void *value)
 {
-    return set("MPI_Comm_set_attr", handle, key, (attribute_value){.as.pointer = value});
+    return comm_attribute_set("MPI_Comm_set_attr", handle, key, (attribute_value){.as.pointer = value});
 }
 
 int MPI_Attr_put(MPI_Comm handle, int key, void *value)
 {
-    return set("MPI_Attr_put", handle, key, (attribute_value){.as.pointer = value});
+    return comm_attribute_set("MPI_Attr_put", handle, key, (attribute_value){.as.pointer = value});
 }
 
 int MPI_Comm_get_attr(MPI_Comm handle, int key, void *value, int *flag)
 {
-    return get("MPI_Comm_get_attr", handle, key, ATTRIBUTE_POINTER, value, flag);
+    return comm_attribute_get("MPI_Comm_get_attr", handle, key, ATTRIBUTE_POINTER, value, flag);
 }
 
 int MPI_Attr_get(MPI_Comm handle, int key, void *value, int *flag)
 {
-    return get("MPI_Attr_get", handle, key, ATTRIBUTE_POINTER, value, flag);
+    return comm_attribute_get("MPI_Attr_get", handle, key, ATTRIBUTE_POINTER, value, flag);
 }
 
 int MPI_Comm_delete_attr(MPI_Comm handle, int key)
@@ -145,51 +142,3 @@ int MPI_Attr_delete(MPI_Comm handle, int key)
 {
     return erase("MPI_Attr_delete", handle, key);
 }
-
-/* ---------------------------------------------------------------- Fortran */
-
-static void comm_create_keyval(attribute_callback copy, attribute_callback release, MPI_Fint *key,
-                               const MPI_Aint *extra, MPI_Fint *error)
-{
-    const attribute_value state = {.type = ATTRIBUTE_ADDRESS, .as.address = *extra};
-
-    fortran_return(create_key("MPI_Comm_create_keyval", copy, release, state, key), error);
-}
-FORTRAN_EXPORT(comm_create_keyval);
-
-static void keyval_create(attribute_callback copy, attribute_callback release, MPI_Fint *key, const MPI_Fint *extra,
-                          MPI_Fint *error)
-{
-    const attribute_value state = {.type = ATTRIBUTE_INTEGER, .as.integer = *extra};
-
-    fortran_return(create_key("MPI_Keyval_create", copy, release, state, key), error);
-}
-FORTRAN_EXPORT(keyval_create);
-
-static void comm_set_attr(const MPI_Fint *comm, const MPI_Fint *key, const MPI_Aint *value, MPI_Fint *error)
-{
-    const attribute_value given = {.type = ATTRIBUTE_ADDRESS, .as.address = *value};
-
-    fortran_return(set("MPI_Comm_set_attr", PMPI_Comm_f2c(*comm), *key, given), error);
-}
-FORTRAN_EXPORT(comm_set_attr);
-
-static void attr_put(const MPI_Fint *comm, const MPI_Fint *key, const MPI_Fint *value, MPI_Fint *error)
-{
-    const attribute_value given = {.type = ATTRIBUTE_INTEGER, .as.integer = *value};
-
-    fortran_return(set("MPI_Attr_put", PMPI_Comm_f2c(*comm), *key, given), error);
-}
-FORTRAN_EXPORT(attr_put);
-
-static void comm_get_attr(const MPI_Fint *comm, const MPI_Fint *key, MPI_Aint *value, MPI_Fint *flag, MPI_Fint *error)
-{
-    fortran_return(get("MPI_Comm_get_attr", PMPI_Comm_f2c(*comm), *key, ATTRIBUTE_ADDRESS, value, flag), error);
-}
-FORTRAN_EXPORT(comm_get_attr);
-
-static void attr_get(const MPI_Fint *comm, const MPI_Fint *key, MPI_Fint *value, MPI_Fint *flag, MPI_Fint *error)
-{
-    fortran_return(get("MPI_Attr_get", PMPI_Comm_f2c(*comm), *key, ATTRIBUTE_INTEGER, value, flag), error);
-}
-FORTRAN_EXPORT(attr_get);

@@ -1,31 +1,28 @@
 /* Fortran over the front: mpif.h, `use mpi` and `use mpi_f08`.
  *
- * Open MPI has all three in one library, libmpi_mpifh. It turns each argument of Fortran into one of
- * C (handles, LOGICAL, MPI_IN_PLACE, texts with hidden lengths), and then calls MPI as PMPI_*, past
- * any layer. redirect.c leads these calls here instead. fortran.c has what differs from C:
- * handles as numbers. */
+ * The program keeps its MPI's Fortran library. That turns each argument of Fortran into one of C
+ * (handles, LOGICAL, MPI_IN_PLACE, texts with hidden lengths), and then calls MPI, often as PMPI_*,
+ * past any layer. redirect.c leads these calls here instead. What differs from C is in openmpi/ and
+ * mpich/. */
 #ifndef CAIRN_MPI_FORTRAN_H
 #define CAIRN_MPI_FORTRAN_H
+
+#include "mpi/front/comm/attribute.h"
 
 #include <mpi.h>
 #include <stddef.h>
 
-/* Exports the static function `name` in place of Open MPI's Fortran function MPI_NAME, under the names
- * that mpif.h, `use mpi`, `use mpi_f08` and profilers call. */
-#define FORTRAN_ALIAS(name, symbol) extern __typeof__(name)(symbol) __attribute__((visibility("default"), alias(#name)))
-#define FORTRAN_EXPORT(name)                                                                                           \
-    FORTRAN_ALIAS(name, mpi_##name##_);                                                                                \
-    FORTRAN_ALIAS(name, mpi_##name##__);                                                                               \
-    FORTRAN_ALIAS(name, pmpi_##name##_);                                                                               \
-    FORTRAN_ALIAS(name, ompi_##name##_f)
+/* Neither Fortran library goes through the C functions for attributes. `call` names MPI's function. */
+int comm_attribute_create_key(const char *call, attribute_callback copy, attribute_callback release,
+                              attribute_value extra, int *key);
+int comm_attribute_set(const char *call, MPI_Comm handle, int key, attribute_value value);
+int comm_attribute_get(const char *call, MPI_Comm handle, int key, attribute_type type, void *out, int *found);
+int window_attribute_create_key(attribute_callback copy, attribute_callback release, attribute_value extra, int *key);
+int window_attribute_set(MPI_Win handle, int key, attribute_value value);
+int window_attribute_get(MPI_Win handle, int key, attribute_type type, void *out, int *found);
 
-/* IERROR is optional in `use mpi_f08`. */
-static inline void fortran_return(int code, MPI_Fint *error)
-{
-    if (error != NULL) {
-        *error = code;
-    }
-}
+/* The callbacks of a generalized request that was just started are written in Fortran. */
+void general_set_fortran(MPI_Request handle);
 
 /* What the Fortran library calls instead of PMPI_NAME, if that is not MPI_NAME. */
 typedef struct fortran_call {

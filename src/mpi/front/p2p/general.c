@@ -17,37 +17,29 @@ struct general {
 
 enum { COMPLETE = 1, FORGOTTEN = 2 }; /* bits of the state */
 
-static MPI_Request start(struct general general)
-{
-    ENTER_AS("MPI_Grequest_start");
-    request *req = request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, "MPI_Grequest_start"), NULL, 0,
-                               MPI_BYTE, MPI_PROC_NULL, 0);
-
-    req->general = memory_alloc(sizeof *req->general);
-    *req->general = general;
-    req->active = true;
-    req->source = MPI_ANY_SOURCE;
-    req->got_tag = MPI_ANY_TAG;
-    return request_handle(req);
-}
-
 int MPI_Grequest_start(MPI_Grequest_query_function *query, MPI_Grequest_free_function *release,
                        MPI_Grequest_cancel_function *cancel, void *extra, MPI_Request *out)
 {
-    *out = start((struct general){
-        .query = (callback)query, .release = (callback)release, .cancel = (callback)cancel, .extra = extra});
+    ENTER;
+    request *req =
+        request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, __func__), NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0);
+
+    req->general = memory_alloc(sizeof *req->general);
+    *req->general = (struct general){
+        .query = (callback)query, .release = (callback)release, .cancel = (callback)cancel, .extra = extra};
+    req->active = true;
+    req->source = MPI_ANY_SOURCE;
+    req->got_tag = MPI_ANY_TAG;
+    *out = request_handle(req);
     return MPI_SUCCESS;
 }
 
-/* Open MPI's own would write into the request as if it had made it. */
-static void grequest_start(callback query, callback release, callback cancel, void *extra, MPI_Fint *out,
-                           MPI_Fint *error)
+void general_set_fortran(MPI_Request handle)
 {
-    *out = MPI_Request_c2f(start(
-        (struct general){.query = query, .release = release, .cancel = cancel, .is_fortran = true, .extra = extra}));
-    fortran_return(MPI_SUCCESS, error);
+    ENTER_AS("MPI_Grequest_start");
+
+    request_of(handle)->general->is_fortran = true;
 }
-FORTRAN_EXPORT(grequest_start);
 
 /* The later of MPI_Grequest_complete and MPI_Request_free frees the request. */
 static int reach(request *req, unsigned state, const char *call)

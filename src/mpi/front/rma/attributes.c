@@ -1,4 +1,4 @@
-/* MPI's functions for the attributes of windows, in C and Fortran. */
+/* MPI's functions for the attributes of windows. */
 #include "mpi/front/comm/attribute.h"
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/rma/window.h"
@@ -15,14 +15,14 @@ static int raise_on_world(int code, const char *call)
     return code == MPI_SUCCESS ? code : communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
 }
 
-static int create_key(attribute_callback copy, attribute_callback release, attribute_value extra, int *key)
+int window_attribute_create_key(attribute_callback copy, attribute_callback release, attribute_value extra, int *key)
 {
     ENTER_AS("MPI_Win_create_keyval");
 
     return raise_on_world(attribute_create_key(true, copy, release, extra, key), "MPI_Win_create_keyval");
 }
 
-static int set(MPI_Win handle, int key, attribute_value value)
+int window_attribute_set(MPI_Win handle, int key, attribute_value value)
 {
     const char *call = "MPI_Win_set_attr";
     ENTER_AS(call);
@@ -64,7 +64,7 @@ static bool find_predefined(window *win, int key, void **pointer, MPI_Aint *numb
     return true;
 }
 
-static int get(MPI_Win handle, int key, attribute_type type, void *out, int *found)
+int window_attribute_get(MPI_Win handle, int key, attribute_type type, void *out, int *found)
 {
     const char *call = "MPI_Win_get_attr";
     ENTER_AS(call);
@@ -90,13 +90,11 @@ static int get(MPI_Win handle, int key, attribute_type type, void *out, int *fou
     return MPI_SUCCESS;
 }
 
-/* ---------------------------------------------------------------- C */
-
 int MPI_Win_create_keyval(MPI_Win_copy_attr_function *copy, MPI_Win_delete_attr_function *release, int *key,
                           void *extra)
 {
-    return create_key((attribute_callback)copy, (attribute_callback)release, (attribute_value){.as.pointer = extra},
-                      key);
+    return window_attribute_create_key((attribute_callback)copy, (attribute_callback)release,
+                                       (attribute_value){.as.pointer = extra}, key);
 }
 
 int MPI_Win_free_keyval(int *key)
@@ -108,12 +106,12 @@ int MPI_Win_free_keyval(int *key)
 
 int MPI_Win_set_attr(MPI_Win handle, int key, void *value)
 {
-    return set(handle, key, (attribute_value){.as.pointer = value});
+    return window_attribute_set(handle, key, (attribute_value){.as.pointer = value});
 }
 
 int MPI_Win_get_attr(MPI_Win handle, int key, void *value, int *flag)
 {
-    return get(handle, key, ATTRIBUTE_POINTER, value, flag);
+    return window_attribute_get(handle, key, ATTRIBUTE_POINTER, value, flag);
 }
 
 int MPI_Win_delete_attr(MPI_Win handle, int key)
@@ -124,28 +122,3 @@ int MPI_Win_delete_attr(MPI_Win handle, int key)
     return win == NULL ? MPI_ERR_WIN
                        : raise_on(win, attribute_delete((attribute_owner){win->all, handle}, key), __func__);
 }
-
-/* ---------------------------------------------------------------- Fortran */
-
-static void win_create_keyval(attribute_callback copy, attribute_callback release, MPI_Fint *key, const MPI_Aint *extra,
-                              MPI_Fint *error)
-{
-    const attribute_value state = {.type = ATTRIBUTE_ADDRESS, .as.address = *extra};
-
-    fortran_return(create_key(copy, release, state, key), error);
-}
-FORTRAN_EXPORT(win_create_keyval);
-
-static void win_set_attr(const MPI_Fint *win, const MPI_Fint *key, const MPI_Aint *value, MPI_Fint *error)
-{
-    const attribute_value given = {.type = ATTRIBUTE_ADDRESS, .as.address = *value};
-
-    fortran_return(set(PMPI_Win_f2c(*win), *key, given), error);
-}
-FORTRAN_EXPORT(win_set_attr);
-
-static void win_get_attr(const MPI_Fint *win, const MPI_Fint *key, MPI_Aint *value, MPI_Fint *flag, MPI_Fint *error)
-{
-    fortran_return(get(PMPI_Win_f2c(*win), *key, ATTRIBUTE_ADDRESS, value, flag), error);
-}
-FORTRAN_EXPORT(win_get_attr);
