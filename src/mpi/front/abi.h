@@ -37,6 +37,9 @@ const char *abi_failing_call(va_list more);
 typedef enum locality {
     LOCALITY_INVALID,
     LOCALITY_UNDEFINED, /* the rank gets no communicator */
+    LOCALITY_GUIDED,    /* the hints name it */
+    LOCALITY_UNGUIDED,  /* the largest that divides the communicator */
+    LOCALITY_PROCESS,
     LOCALITY_HWTHREAD,
     LOCALITY_CORE,
     LOCALITY_L1CACHE,
@@ -49,5 +52,8 @@ typedef enum locality {
 } locality;
 
 locality abi_locality(int split_type);
+
+/* Whether this is MPI_UNWEIGHTED. */
+bool abi_is_unweighted(const int *weights);
 
 #endif

@@ -1,7 +1,7 @@
 /* Error handlers of communicators and files.
  *
- * Open MPI's MPI_ERRORS_ARE_FATAL kills all ranks without a word to `cairn run`, which would launch
- * them again. So every object has a handler of this file in its place, also for the errors that Open
+ * MPI's own MPI_ERRORS_ARE_FATAL kills all ranks without a word to `cairn run`, which would launch
+ * them again. So every object has a handler of this file in its place, also for the errors that
  * MPI finds itself (in MPI_Type_size, MPI_File_seek, ...). The program never sees that handler. */
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/types.h"
@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+static MPI_Errhandler comm_default = MPI_ERRHANDLER_NULL; /* fatal too, but the program has not set it */
 static MPI_Errhandler comm_fatal = MPI_ERRHANDLER_NULL;
 static MPI_Errhandler file_fatal = MPI_ERRHANDLER_NULL;
 static MPI_Comm quiet = MPI_COMM_NULL;
@@ -65,12 +66,13 @@ void fault_begin(void)
     (void)PMPI_Comm_split(MPI_COMM_SELF, 0, 0, &quiet);
     back_mpi_end();
     (void)PMPI_Comm_set_errhandler(quiet, MPI_ERRORS_RETURN);
+    (void)PMPI_Comm_create_errhandler(handle_comm, &comm_default);
     (void)PMPI_Comm_create_errhandler(handle_comm, &comm_fatal);
     (void)PMPI_File_create_errhandler(handle_file, &file_fatal);
-    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, comm_fatal);
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, comm_default);
     (void)PMPI_Comm_get_errhandler(MPI_COMM_SELF, &of_self);
     if (of_self == MPI_ERRORS_ARE_FATAL) {
-        (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_fatal);
+        (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_default);
     }
     (void)PMPI_Errhandler_free(&of_self);
     abi_begin(fault_end);
@@ -102,7 +104,7 @@ static MPI_Errhandler reference_to(MPI_Errhandler handler)
 /* Exchanges a reference to a handler of this file for what the program has set. */
 static void show_to_program(MPI_Errhandler *handler)
 {
-    if (*handler == comm_fatal || *handler == file_fatal) {
+    if (*handler == comm_default || *handler == comm_fatal || *handler == file_fatal) {
         (void)PMPI_Errhandler_free(handler);
         *handler = reference_to(MPI_ERRORS_ARE_FATAL);
     }
@@ -116,7 +118,7 @@ static MPI_Errhandler handler_of(MPI_Comm comm)
     MPI_Errhandler handler;
 
     if (comm == MPI_COMM_SELF && self_has_default) {
-        return reference_to(comm_fatal);
+        return reference_to(comm_default);
     }
     (void)PMPI_Comm_get_errhandler(comm, &handler);
     return handler;
@@ -133,19 +135,36 @@ void fault_inherit(MPI_Comm parent, MPI_Comm child)
 /* The handler may not return, so the reference is freed first. The object still has one. */
 static MPI_Errhandler prepare(MPI_Errhandler handler, int code, const char *call)
 {
-    if (handler == comm_fatal || handler == file_fatal) {
+    if (handler == comm_default || handler == comm_fatal || handler == file_fatal) {
         fault_end(code, call);
     }
     (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
     return handler;
 }
 
+/* The communicator whose handler gets the errors without an object. */
+static MPI_Comm fallback(void)
+{
+    return ABI_ERRORS_FALL_BACK && !self_has_default ? MPI_COMM_SELF : MPI_COMM_WORLD;
+}
+
 int communicator_error(const communicator *comm, int code, const char *call)
 {
     MPI_Comm handle = comm->own != MPI_COMM_NULL ? comm->own : MPI_COMM_WORLD;
+    MPI_Errhandler handler = handler_of(handle);
 
-    abi_invoke_on_comm(prepare(handler_of(handle), code, call), handle, code, call);
+    if (ABI_ERRORS_FALL_BACK && handler == comm_default) {
+        (void)PMPI_Errhandler_free(&handler);
+        handle = fallback();
+        handler = handler_of(handle);
+    }
+    abi_invoke_on_comm(prepare(handler, code, call), handle, code, call);
     return code;
+}
+
+int fault_without_object(int code, const char *call)
+{
+    return communicator_error(communicator_of(fallback(), call), code, call);
 }
 
 int MPI_Comm_set_errhandler(MPI_Comm handle, MPI_Errhandler handler)
@@ -182,12 +201,11 @@ int MPI_Comm_get_errhandler(MPI_Comm handle, MPI_Errhandler *handler)
 int MPI_Comm_call_errhandler(MPI_Comm handle, int code)
 {
     ENTER;
-    const communicator *comm = communicator_of(handle, "MPI_Comm_call_errhandler");
 
-    if (comm == NULL) {
+    if (communicator_of(handle, __func__) == NULL) {
         return MPI_ERR_COMM;
     }
-    (void)communicator_error(comm, code, "MPI_Comm_call_errhandler");
+    abi_invoke_on_comm(prepare(handler_of(handle), code, __func__), handle, code, __func__);
     return MPI_SUCCESS;
 }
 

@@ -212,6 +212,8 @@ communicator *communicator_of(MPI_Comm handle, const char *call);
 communicator *communicator_within(MPI_Comm handle, const char *call);
 /* fault.c: calls the error handler of the communicator, and returns the code. */
 int communicator_error(const communicator *comm, int code, const char *call);
+/* fault.c: the same for an error that belongs to no communicator, window or file. */
+int fault_without_object(int code, const char *call);
 /* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
 bool fault_is_bad_type(MPI_Datatype type);
 /* The one that has this context, or NULL. */

@@ -1,5 +1,6 @@
 /* What a program asks of a communicator, and what Open MPI keeps of it: hints and names. */
 #include "mpi/front/comm/communicator.h"
+#include "mpi/front/large.h"
 
 #include <string.h>
 
@@ -116,8 +117,7 @@ int MPI_Comm_dup_with_info(MPI_Comm handle, MPI_Info info, MPI_Comm *out)
     return code == MPI_SUCCESS && info != MPI_INFO_NULL ? MPI_Comm_set_info(*out, info) : code;
 }
 
-int MPI_Comm_idup_with_info(MPI_Comm handle, MPI_Info info, MPI_Comm *out, MPI_Request *done);
-int MPI_Comm_idup_with_info(MPI_Comm handle, MPI_Info info, MPI_Comm *out, MPI_Request *done)
+NEWER_FUNCTION(MPI_Comm_idup_with_info, MPI_Comm handle, MPI_Info info, MPI_Comm *out, MPI_Request *done)
 {
     ENTER;
     const int code = MPI_Comm_idup(handle, out, done);

@@ -155,7 +155,7 @@ communicator *communicator_of(MPI_Comm handle, const char *call)
     if (world == NULL) {
         back_abort(CAIRN_EXIT_FAILURE, "%s: called before MPI_Init or after MPI_Finalize", call);
     }
-    (void)communicator_error(world, MPI_ERR_COMM, call);
+    (void)fault_without_object(MPI_ERR_COMM, call);
     return NULL;
 }
 

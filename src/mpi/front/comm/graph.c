@@ -292,7 +292,7 @@ int MPI_Dist_graph_create_adjacent(MPI_Comm comm, int source_count, const int *s
         return communicator_error(c, MPI_ERR_ARG, call);
     }
     g = room(true, source_count, destination_count);
-    g->weighted = source_weights != MPI_UNWEIGHTED && destination_weights != MPI_UNWEIGHTED;
+    g->weighted = !abi_is_unweighted(source_weights) && !abi_is_unweighted(destination_weights);
     copy(g->first, sources, source_count);
     copy(g->second, destinations, destination_count);
     if (g->weighted) {
@@ -370,7 +370,7 @@ int MPI_Dist_graph_create(MPI_Comm comm, int count, const int *sources, const in
     ENTER;
     const char *call = "MPI_Dist_graph_create";
     communicator *c = communicator_within(comm, call);
-    const bool weighted = weights != MPI_UNWEIGHTED;
+    const bool weighted = !abi_is_unweighted(weights);
     int total = 0;
     int at = 0;
     edge *mine;
@@ -428,10 +428,10 @@ int MPI_Dist_graph_neighbors(MPI_Comm comm, int most_sources, int *sources, int 
     }
     copy(sources, g->first, fewer(most_sources, g->first_count));
     copy(destinations, g->second, fewer(most_destinations, g->second_count));
-    if (g->weighted && source_weights != MPI_UNWEIGHTED) {
+    if (g->weighted && !abi_is_unweighted(source_weights)) {
         copy(source_weights, g->weights, fewer(most_sources, g->first_count));
     }
-    if (g->weighted && destination_weights != MPI_UNWEIGHTED) {
+    if (g->weighted && !abi_is_unweighted(destination_weights)) {
         copy(destination_weights, g->weights + g->first_count, fewer(most_destinations, g->second_count));
     }
     return MPI_SUCCESS;

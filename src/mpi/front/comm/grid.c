@@ -127,6 +127,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     }
     total = processes_of(c, count, sizes);
     if (total < 0) {
+        *out = MPI_COMM_NULL;
         return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_create");
     }
     check_arguments(c, count, sizes, periodic);

@@ -30,7 +30,7 @@ static MPI_Group hand_out(group *g)
 
 static int wrong(const char *call, int code)
 {
-    return communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
+    return fault_without_object(code, call);
 }
 
 /* Checks the groups of a call, which may be the same one, and the pointer for its result. */
@@ -156,122 +156,97 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
 
 /* ---------------------------------------------------------------- out of one */
 
-int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
+/* The group of these ranks, which must then differ, or of all others. */
+static int select_ranks(const char *call, MPI_Group from, int count, const int *ranks, bool includes, MPI_Group *out)
 {
-    ENTER;
-    group *g;
-    const int code = check(__func__, from, from, out);
+    const int code = check(call, from, from, out);
 
     if (code != MPI_SUCCESS) {
         return code;
     }
     if (count < 0 || (count > 0 && ranks == NULL)) {
-        return wrong(__func__, MPI_ERR_ARG);
+        return wrong(call, MPI_ERR_ARG);
     }
-    g = roster_new(count);
+    const group *whole = of(from);
+    bool *marked = memory_zeroed((size_t)whole->size * sizeof *marked);
+
     for (int i = 0; i < count; i++) {
-        if (ranks[i] < 0 || ranks[i] >= of(from)->size) {
-            roster_drop(g);
-            return wrong("MPI_Group_incl", MPI_ERR_RANK);
+        if (ranks[i] < 0 || ranks[i] >= whole->size || (includes && marked[ranks[i]])) {
+            free(marked);
+            return wrong(call, MPI_ERR_RANK);
         }
-        g->members[g->size++] = of(from)->members[ranks[i]];
+        marked[ranks[i]] = true;
     }
-    *out = hand_out(g);
+    group *part = roster_new(includes ? count : whole->size);
+
+    for (int i = 0; i < (includes ? count : whole->size); i++) {
+        if (includes || !marked[i]) {
+            part->members[part->size++] = whole->members[includes ? ranks[i] : i];
+        }
+    }
+    free(marked);
+    *out = hand_out(part);
     return MPI_SUCCESS;
 }
 
-/* Those of `from` whose rank is not marked. */
-static MPI_Group without(MPI_Group from, const bool *marked)
+int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 {
-    group *g = roster_new(of(from)->size);
+    ENTER;
 
-    for (int i = 0; i < of(from)->size; i++) {
-        if (!marked[i]) {
-            g->members[g->size++] = of(from)->members[i];
-        }
-    }
-    return hand_out(g);
+    return select_ranks(__func__, from, count, ranks, true, out);
 }
 
 int MPI_Group_excl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 {
     ENTER;
-    bool *marked;
-    int code = check(__func__, from, from, out);
+
+    return select_ranks(__func__, from, count, ranks, false, out);
+}
+
+/* The same for triplets of the first rank, the last one and a stride. */
+static int select_ranges(const char *call, MPI_Group from, int count, int ranges[][3], bool includes, MPI_Group *out)
+{
+    int code = check(call, from, from, out);
+    int total = 0;
 
     if (code != MPI_SUCCESS) {
         return code;
     }
-    if (count < 0 || (count > 0 && ranks == NULL)) {
-        return wrong(__func__, MPI_ERR_ARG);
+    if (count < 0 || (count > 0 && ranges == NULL)) {
+        return wrong(call, MPI_ERR_ARG);
     }
-    marked = calloc((size_t)of(from)->size + 1, sizeof *marked);
-    for (int i = 0; i < count && marked != NULL && code == MPI_SUCCESS; i++) {
-        if (ranks[i] < 0 || ranks[i] >= of(from)->size) {
-            code = MPI_ERR_RANK;
-        } else {
-            marked[ranks[i]] = true;
-        }
-    }
-    code = marked == NULL ? MPI_ERR_NO_MEM : code;
-    if (code == MPI_SUCCESS) {
-        *out = without(from, marked);
-    }
-    free(marked);
-    return code == MPI_SUCCESS ? code : wrong("MPI_Group_excl", code);
-}
+    const int size = of(from)->size;
+    int *ranks = memory_alloc((size_t)size * sizeof *ranks);
 
-/* The ranks of triplets (first, last, stride), in memory that the caller frees; NULL: they are
- * wrong. */
-static int *ranks_of(int count, int ranges[][3], int size, int *total)
-{
-    int *ranks = malloc(((size_t)size + 1) * sizeof *ranks);
-
-    *total = 0;
-    for (int i = 0; i < count && ranks != NULL; i++) {
-        const int first = ranges[i][0];
+    for (int i = 0; i < count; i++) {
         const int last = ranges[i][1];
         const int stride = ranges[i][2];
 
-        for (int rank = first; stride > 0 ? rank <= last : rank >= last; rank += stride) {
-            if (stride == 0 || rank < 0 || rank >= size || *total == size) {
+        for (int64_t rank = ranges[i][0]; stride == 0 || (stride > 0 ? rank <= last : rank >= last); rank += stride) {
+            if (stride == 0 || total == size) {
                 free(ranks);
-                return NULL;
+                return wrong(call, MPI_ERR_RANK);
             }
-            ranks[(*total)++] = rank;
+            ranks[total++] = (int)rank;
         }
     }
-    return ranks;
+    code = select_ranks(call, from, total, ranks, includes, out);
+    free(ranks);
+    return code;
 }
 
 int MPI_Group_range_incl(MPI_Group from, int count, int ranges[][3], MPI_Group *out)
 {
     ENTER;
-    int total;
-    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
-    int code;
 
-    if (ranks == NULL) {
-        return wrong("MPI_Group_range_incl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
-    }
-    code = MPI_Group_incl(from, total, ranks, out);
-    free(ranks);
-    return code;
+    return select_ranges(__func__, from, count, ranges, true, out);
 }
 
 int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *out)
 {
     ENTER;
-    int total;
-    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
-    int code;
 
-    if (ranks == NULL) {
-        return wrong("MPI_Group_range_excl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
-    }
-    code = MPI_Group_excl(from, total, ranks, out);
-    free(ranks);
-    return code;
+    return select_ranges(__func__, from, count, ranges, false, out);
 }
 
 /* ---------------------------------------------------------------- out of two */

@@ -1,17 +1,21 @@
-/* MPI_Comm_split_type, with the standard's type and Open MPI's own.
+/* MPI_Comm_split_type, with the standard's types and Open MPI's own.
  *
  * Ranks share a socket, a cache or a core if each of them may run only on CPUs of that one. A rank
- * that may run on several is alone. The kernel describes the CPUs in /sys. */
+ * that may run on several is alone with Open MPI's types, and in no communicator with those of
+ * MPI 4. The kernel describes the CPUs in /sys. */
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/comm/communicator.h"
+#include "mpi/front/large.h"
 
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define CPU_DIRECTORY  "/sys/devices/system/cpu"
@@ -20,11 +24,28 @@
 #define MAX_NUMA_NODES 1024 /* Linux has no more */
 #define NO_DOMAIN      (-1)
 
-/* Ranks with equal locations belong together. */
+#define RESOURCE_KEY "mpi_hw_resource_type"
+#define HINT_BYTES   256
+
+/* What a rank asks for, and where it runs. */
 typedef struct location {
     uint64_t host;
-    int64_t domain; /* a number for the socket, cache or core within the host */
+    int level;                  /* a locality; never LOCALITY_GUIDED */
+    int domains[LOCALITY_HOST]; /* by locality: a number within the host, or NO_DOMAIN */
 } location;
+
+/* The first name of a locality is that of hwloc. */
+static const struct {
+    const char *name;
+    locality level;
+} resources[] = {{"Machine", LOCALITY_HOST},        {"mpi_shared_memory", LOCALITY_HOST},
+                 {"host", LOCALITY_HOST},           {"NUMANode", LOCALITY_NUMA},
+                 {"numa", LOCALITY_NUMA},           {"Package", LOCALITY_SOCKET},
+                 {"socket", LOCALITY_SOCKET},       {"L3Cache", LOCALITY_L3CACHE},
+                 {"L2Cache", LOCALITY_L2CACHE},     {"L1Cache", LOCALITY_L1CACHE},
+                 {"Core", LOCALITY_CORE},           {"PU", LOCALITY_HWTHREAD},
+                 {"hwthread", LOCALITY_HWTHREAD},   {"cluster", LOCALITY_CLUSTER},
+                 {"mpi://WORLD", LOCALITY_CLUSTER}, {"mpi://SELF", LOCALITY_PROCESS}};
 
 _Static_assert(sizeof(location) % sizeof(int) == 0, "a location is sent as ints");
 
@@ -103,54 +124,135 @@ static int domain_of_rank(locality type)
     return common;
 }
 
-static void locate(locality type, location *own)
+static const char *name_of(locality level)
 {
-    *own = (location){0};
-    if (type != LOCALITY_CLUSTER) {
-        own->host = cairn_place_host();
-    }
-    if (type >= LOCALITY_HWTHREAD && type <= LOCALITY_NUMA) {
-        const int domain = domain_of_rank(type);
+    size_t i = 0;
 
-        own->domain = domain == NO_DOMAIN ? -1 - (int)back_rank() : domain;
+    while (resources[i].level != level) {
+        i++;
     }
+    return resources[i].name;
 }
 
-/* The first rank of `all` that has this rank's location. Collective. */
-static int first_neighbour(communicator *all, locality type)
+static bool get_hint(MPI_Info info, const char *key, char value[HINT_BYTES])
+{
+    int is_set = 0;
+
+    return info != MPI_INFO_NULL && PMPI_Info_get(info, key, HINT_BYTES - 1, value, &is_set) == MPI_SUCCESS && is_set;
+}
+
+static locality guided_by(MPI_Info info)
+{
+    char value[HINT_BYTES];
+
+    if (get_hint(info, RESOURCE_KEY, value) || get_hint(info, "mpi_pset_name", value)) {
+        const char *name = cairn_starts_with(value, "hwloc://") ? value + strlen("hwloc://") : value;
+
+        for (size_t i = 0; i < CAIRN_COUNT_OF(resources); i++) {
+            if (strcasecmp(name, resources[i].name) == 0) {
+                return resources[i].level;
+            }
+        }
+    }
+    /* MPICH asks so for ranks that see one directory. Those of a host do. */
+    return get_hint(info, "nbhd_common_dirname", value) && access(value, F_OK) == 0 ? LOCALITY_HOST
+                                                                                    : LOCALITY_UNDEFINED;
+}
+
+static location locate(locality level, MPI_Info info)
+{
+    location own = {.host = cairn_place_host(), .level = (int)(level == LOCALITY_GUIDED ? guided_by(info) : level)};
+
+    own.domains[LOCALITY_PROCESS] = (int)back_rank();
+    for (int each = LOCALITY_HWTHREAD; each < LOCALITY_HOST; each++) {
+        own.domains[each] =
+            each == own.level || level == LOCALITY_UNGUIDED ? domain_of_rank((locality)each) : NO_DOMAIN;
+    }
+    return own;
+}
+
+static bool share(const location *a, const location *b, locality level)
+{
+    return level == LOCALITY_CLUSTER ||
+           (a->host == b->host &&
+            (level == LOCALITY_HOST || (a->domains[level] == b->domains[level] && a->domains[level] != NO_DOMAIN)));
+}
+
+/* The largest locality that has some of the ranks but not all, or LOCALITY_UNDEFINED. */
+static locality dividing(const location *all, int count)
+{
+    for (locality level = LOCALITY_HOST; level >= LOCALITY_HWTHREAD; level--) {
+        const location *first = NULL;
+        bool is_divided = false;
+        bool has_domain = false;
+
+        for (const location *one = all; one < all + count; one++) {
+            if (one->level == LOCALITY_UNGUIDED) {
+                first = first == NULL ? one : first;
+                is_divided = is_divided || (one != first && !share(one, first, level));
+                has_domain = has_domain || share(one, one, level);
+            }
+        }
+        if (is_divided && has_domain) {
+            return level;
+        }
+    }
+    return LOCALITY_UNDEFINED;
+}
+
+/* The color of this rank of `all`. Collective. */
+static int color_of(communicator *all, locality level, MPI_Info info)
 {
     location *locations = memory_alloc((size_t)all->size * sizeof *locations);
-    location own;
-    int first = 0;
+    const location own = locate(level, info);
+    int color = level >= LOCALITY_PROCESS ? all->rank : MPI_UNDEFINED;
 
-    locate(type, &own);
     collective_tell(all, (const int *)(const void *)&own, sizeof own / sizeof(int), (int *)(void *)locations);
-    while (memcmp(&locations[first], &locations[all->rank], sizeof own) != 0) {
-        first++;
+    const locality chosen = level == LOCALITY_UNGUIDED ? dividing(locations, all->size) : (locality)own.level;
+
+    for (int i = all->rank; i >= 0 && chosen != LOCALITY_UNDEFINED; i--) {
+        color = locations[i].level == own.level && share(&locations[i], &own, chosen) ? i : color;
+    }
+    if (level == LOCALITY_UNGUIDED && color != MPI_UNDEFINED && info != MPI_INFO_NULL) {
+        (void)PMPI_Info_set(info, RESOURCE_KEY, name_of(chosen));
     }
     free(locations);
-    return first;
+    return color;
 }
 
 int MPI_Comm_split_type(MPI_Comm handle, int type, int key, MPI_Info info, MPI_Comm *out)
 {
     ENTER;
-    communicator *comm = communicator_of(handle, "MPI_Comm_split_type");
-    const locality shared = type == MPI_UNDEFINED ? LOCALITY_UNDEFINED : abi_locality(type);
-    communicator *all;
-    int color;
+    communicator *comm = communicator_of(handle, __func__);
+    const locality level = type == MPI_UNDEFINED ? LOCALITY_UNDEFINED : abi_locality(type);
 
-    (void)info;
     if (comm == NULL) {
         return MPI_ERR_COMM;
     }
-    if (shared == LOCALITY_INVALID) {
-        return communicator_error(comm, MPI_ERR_ARG, "MPI_Comm_split_type");
+    if (level == LOCALITY_INVALID || out == NULL) {
+        return communicator_error(comm, MPI_ERR_ARG, __func__);
     }
-    all = comm->local == NULL ? comm : inter_both(comm, &(int){0});
-    color = first_neighbour(all, shared);
+    communicator *all = comm->local == NULL ? comm : inter_both(comm, &(int){0});
+    const int color = color_of(all, level, info);
+
     if (all != comm) {
         communicator_forget(all);
     }
-    return MPI_Comm_split(handle, type == MPI_UNDEFINED ? MPI_UNDEFINED : color, key, out);
+    return MPI_Comm_split(handle, color, key, out);
+}
+
+/* For each resource, whether this rank is restricted to one instance of it. */
+NEWER_FUNCTION(MPI_Get_hw_resource_info, MPI_Info *out)
+{
+    ENTER;
+    const location own = locate(LOCALITY_UNGUIDED, MPI_INFO_NULL);
+    int code = PMPI_Info_create(out);
+
+    for (locality level = LOCALITY_HOST; level >= LOCALITY_HWTHREAD && code == MPI_SUCCESS; level--) {
+        char key[32];
+
+        (void)snprintf(key, sizeof key, "hwloc://%s", name_of(level));
+        code = PMPI_Info_set(*out, key, share(&own, &own, level) ? "true" : "false");
+    }
+    return code;
 }

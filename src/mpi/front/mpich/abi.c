@@ -1,6 +1,7 @@
 /* The functions of abi.h for MPICH's family. */
 #include "mpi/front/abi.h"
 
+#include "foundation/os/rank/loaded.h"
 #include "mpi/front/memory.h"
 
 /* The local half has these (mpi/local/local.h). libcairnmpi has MPICH itself in its place. */
@@ -8,6 +9,7 @@ extern void local_begin(void (*end)(int code, const char *call)) __attribute__((
 extern int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call) __attribute__((weak));
 
 handle_table abi_requests, abi_groups, abi_messages;
+static void (*end_run)(int code, const char *call);
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object)
 {
@@ -19,6 +21,7 @@ int abi_new_handle(handle_table *table, handle_kind kind, void *object)
 
 void abi_begin(void (*end)(int code, const char *call))
 {
+    end_run = end;
     if (local_begin != NULL) {
         local_begin(end);
     }
@@ -26,6 +29,9 @@ void abi_begin(void (*end)(int code, const char *call))
 
 void abi_invoke_on_comm(MPI_Errhandler handler, MPI_Comm comm, int code, const char *call)
 {
+    if (handler == MPI_ERRORS_ABORT) { /* `cairn run` would take MPICH's own for a failure */
+        end_run(code, call);
+    }
     (void)(local_call_handler != NULL ? local_call_handler(handler, &comm, code, call)
                                       : PMPI_Comm_call_errhandler(comm, code));
 }
@@ -42,7 +48,31 @@ const char *abi_failing_call(va_list more)
     return local_call_handler != NULL ? va_arg(more, const char *) : NULL;
 }
 
+/* That is a variable of the program's libmpi, which need not be in the global scope. */
+bool abi_is_unweighted(const int *weights)
+{
+    static int *const *unweighted;
+
+    if (unweighted == NULL) {
+        unweighted = cairn_loaded_symbol("MPI_UNWEIGHTED");
+    }
+    return unweighted != NULL && weights == *unweighted;
+}
+
+/* MPIX_COMM_TYPE_NEIGHBORHOOD follows the standard's types, so older releases give it one of their
+ * numbers. Its hints tell it from them. */
 locality abi_locality(int split_type)
 {
-    return split_type == MPI_COMM_TYPE_SHARED ? LOCALITY_HOST : LOCALITY_INVALID;
+    switch (split_type) {
+    case MPI_COMM_TYPE_SHARED:
+        return LOCALITY_HOST;
+    case MPI_COMM_TYPE_HW_UNGUIDED:
+        return LOCALITY_UNGUIDED;
+    case MPI_COMM_TYPE_HW_GUIDED:
+    case MPI_COMM_TYPE_RESOURCE_GUIDED:
+    case MPI_COMM_TYPE_RESOURCE_GUIDED + 1:
+        return LOCALITY_GUIDED;
+    default:
+        return LOCALITY_INVALID;
+    }
 }

@@ -3,8 +3,8 @@
 #define CAIRN_MPI_MPICH_INTERFACE_H
 
 #include "mpi/handles/handles.h"
+#include "mpi/handles/mpich.h"
 
-#include <mpi.h>
 #include <stdbool.h>
 
 extern handle_table abi_requests, abi_groups, abi_messages;
@@ -21,6 +21,9 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define HANDLE_HASH(handle)       ((uintptr_t)(uint32_t)(handle))
 
 #define ABI_HAS_NULL_CALLBACKS true /* MPI_COMM_NULL_COPY_FN and the like are NULL */
+/* An error on a communicator whose handler the program has not set, or on no object, goes to the
+ * handler that it has set on MPI_COMM_SELF, or else to that of MPI_COMM_WORLD. */
+#define ABI_ERRORS_FALL_BACK true
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

@@ -26,6 +26,11 @@ const char *abi_failing_call(va_list more)
     return va_arg(more, const char *);
 }
 
+bool abi_is_unweighted(const int *weights)
+{
+    return weights == MPI_UNWEIGHTED;
+}
+
 locality abi_locality(int split_type)
 {
     switch (split_type) {
@@ -50,6 +55,10 @@ locality abi_locality(int split_type)
     case OMPI_COMM_TYPE_CU:
     case OMPI_COMM_TYPE_CLUSTER:
         return LOCALITY_CLUSTER;
+    case OMPI_COMM_TYPE_CLUSTER + 1: /* MPI_COMM_TYPE_HW_UNGUIDED of Open MPI 5 */
+        return LOCALITY_UNGUIDED;
+    case OMPI_COMM_TYPE_CLUSTER + 2: /* MPI_COMM_TYPE_HW_GUIDED */
+        return LOCALITY_GUIDED;
     default:
         return LOCALITY_INVALID;
     }

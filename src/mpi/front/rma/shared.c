@@ -101,8 +101,16 @@ int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, vo
     if (w == NULL) {
         return MPI_ERR_WIN;
     }
-    if (w->shared == NULL || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->shared->count))) {
-        return window_error(w, w->shared == NULL ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, __func__);
+    if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size))) {
+        return window_error(w, w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, __func__);
+    }
+    if (w->shared == NULL) { /* MPI 4.1: memory that this rank cannot reach has the size 0 */
+        const bool is_own = rank == w->all->rank || rank == MPI_PROC_NULL;
+
+        *size = is_own ? w->size : 0;
+        *unit = is_own ? w->unit : (int)w->memories[rank].unit;
+        *(void **)base = is_own ? w->base : NULL;
+        return MPI_SUCCESS;
     }
     found = &w->shared->segments[rank == MPI_PROC_NULL ? 0 : rank];
     for (int i = 0; rank == MPI_PROC_NULL && i < w->shared->count; i++) { /* the first that has any */

@@ -31,7 +31,7 @@ window *window_of(MPI_Win handle, const char *call)
         communicator_refuse_void(w->all, call);
         return w;
     }
-    (void)communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_WIN, call);
+    (void)fault_without_object(MPI_ERR_WIN, call);
     return NULL;
 }
 

@@ -1,0 +1,27 @@
+/* The mpi.h of MPICH's family, with the constants that its older releases lack. Cairn serves
+ * programs of all releases, whichever it was compiled with. */
+#ifndef CAIRN_MPI_HANDLES_MPICH_H
+#define CAIRN_MPI_HANDLES_MPICH_H
+
+#include <mpi.h>
+
+#ifndef MPI_ERRORS_ABORT /* MPICH 4.0 */
+#define MPI_ERRORS_ABORT          ((MPI_Errhandler)0x54000003)
+#define MPI_COMM_TYPE_HW_GUIDED   2
+#define MPI_COMM_TYPE_HW_UNGUIDED 3
+#define MPI_ERR_SESSION           75
+#define MPI_ERR_PROC_ABORTED      76
+#define MPI_ERR_VALUE_TOO_LARGE   77
+#endif
+
+#ifndef MPI_BUFFER_AUTOMATIC /* MPICH 4.2 */
+#define MPI_BUFFER_AUTOMATIC          ((void *)-2)
+#define MPI_COMM_TYPE_RESOURCE_GUIDED 4
+#define MPI_ERR_ERRHANDLER            80
+#endif
+
+#ifndef MPI_ERR_ABI /* MPICH 5.0 */
+#define MPI_ERR_ABI 81
+#endif
+
+#endif
