@@ -54,6 +54,7 @@ cairn_module(rank LIBCAIRN MPI WITHOUT ${rank_parts})
 # mpi. The front needs only the foundation, mpi/match and some back that implements mpi/back.h.
 cairn_module(mpi/match PURE .)
 cairn_module(mpi/handles)
+cairn_module(mpi/attribute EXCEPTIONS)
 file(GLOB_RECURSE local_files CONFIGURE_DEPENDS mpi/local/*.c)
 if(cairn_mpich_include AND local_files)
   cairn_module(mpi/local MPI ABI mpich EXCEPTIONS)

@@ -9,6 +9,7 @@
 #ifndef CAIRN_MPI_LOCAL_H
 #define CAIRN_MPI_LOCAL_H
 
+#include "mpi/attribute/store.h"
 #include "mpi/handles/handles.h"
 
 #include <mpi.h>
@@ -46,5 +47,11 @@ void local_begin(void (*fatal)(int code, const char *call));
  * file and 2 for a window. */
 typedef void local_handler_proxy(int kind, int *handle, int *code, void (*function)(void));
 void local_handler_set_proxy(MPI_Errhandler handler, local_handler_proxy *proxy);
+
+/* Attributes of datatypes in any language; see mpi/attribute/store.h. The first two call the error
+ * handler. */
+int local_type_set_attr(MPI_Datatype type, int key, attribute_value value);
+int local_type_get_attr(MPI_Datatype type, int key, attribute_type as, void *out, int *found);
+bool local_type_set_proxy(int key, attribute_copy_proxy *copy, attribute_release_proxy *release);
 
 #endif

@@ -20,7 +20,8 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define HANDLE_DROP(kind, object) ((object)->number != 0 ? handle_drop(HANDLES_##kind, (object)->number) : (void)0)
 #define HANDLE_HASH(handle)       ((uintptr_t)(uint32_t)(handle))
 
-#define ABI_HAS_NULL_CALLBACKS true /* MPI_COMM_NULL_COPY_FN and the like are NULL */
+#define ABI_HAS_NULL_CALLBACKS true        /* MPI_COMM_NULL_COPY_FN and the like are NULL */
+#define ABI_ABSENT_ATTRIBUTE   MPI_SUCCESS /* the result of deleting one that is not set */
 /* An error on a communicator whose handler the program has not set, or on no object, goes to the
  * handler that it has set on MPI_COMM_SELF, or else to that of MPI_COMM_WORLD. */
 #define ABI_ERRORS_FALL_BACK true

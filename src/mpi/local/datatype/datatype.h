@@ -20,7 +20,7 @@ typedef struct datatype {
     int64_t external_size; /* of one element in external32 */
     bool is_dense;         /* the stream is one piece of memory, from true_lb on */
     _Atomic bool is_committed;
-    void *attributes; /* NULL at first; see the two functions at the end */
+    struct attribute *attributes; /* NULL at first; see the two functions at the end */
 } datatype;
 
 /* Returns NULL for MPI_DATATYPE_NULL, and for a handle that is freed or garbage. */

@@ -193,8 +193,7 @@ static int finish(int code, const char *call)
         end--;
     }
     codes_last_class = code_at(end) - 1;
-    object_unlock();
-    return code == MPI_SUCCESS ? code : local_error(code, call);
+    return object_finish(code, call);
 }
 
 LOCAL(Add_error_class, int *out)

@@ -22,6 +22,12 @@ void object_unlock(void)
     (void)pthread_mutex_unlock(&lock);
 }
 
+int object_finish(int code, const char *call)
+{
+    object_unlock();
+    return code == MPI_SUCCESS ? code : local_error(code, call);
+}
+
 void object_return_string(const char *text, char *out, int *length)
 {
     if (*length > 0) {

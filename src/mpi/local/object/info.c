@@ -116,17 +116,11 @@ int info_create(const info_list *model, MPI_Info *out)
 
 /* ---------------------------------------------------------------- MPI's functions */
 
-/* Takes the lock, which `finish` releases. */
+/* Takes the lock, which object_finish releases. */
 static info_list *begin(MPI_Info handle)
 {
     object_lock();
     return info_of(handle);
-}
-
-static int finish(int code, const char *call)
-{
-    object_unlock();
-    return code == MPI_SUCCESS ? code : local_error(code, call);
 }
 
 /* The error class for an object, a key and the other arguments, in this order. */
@@ -144,7 +138,7 @@ static int check(const info_list *list, const char *key, bool others_are_valid)
 LOCAL(Info_create, MPI_Info *out)
 {
     object_lock();
-    return finish(info_create(&(info_list){0}, out), LOCAL_CALL);
+    return object_finish(info_create(&(info_list){0}, out), LOCAL_CALL);
 }
 
 // NOLINTNEXTLINE(readability-non-const-parameter): MPI's signature
@@ -152,19 +146,19 @@ LOCAL(Info_create_env, int argc, char *argv[], MPI_Info *out)
 {
     (void)argc;
     (void)argv;
-    return finish(info_create(begin(MPI_INFO_ENV), out), LOCAL_CALL);
+    return object_finish(info_create(begin(MPI_INFO_ENV), out), LOCAL_CALL);
 }
 
 LOCAL(Info_dup, MPI_Info handle, MPI_Info *out)
 {
-    return finish(info_create(begin(handle), out), LOCAL_CALL);
+    return object_finish(info_create(begin(handle), out), LOCAL_CALL);
 }
 
 /* The local half knows nothing of the hardware that would still be true after a restore. */
 LOCAL(Get_hw_resource_info, MPI_Info *out)
 {
     object_lock();
-    return finish(info_create(&(info_list){0}, out), LOCAL_CALL);
+    return object_finish(info_create(&(info_list){0}, out), LOCAL_CALL);
 }
 
 LOCAL(Info_free, MPI_Info *handle)
@@ -175,13 +169,13 @@ LOCAL(Info_free, MPI_Info *handle)
     info_list *list = begin(*handle);
 
     if (list == NULL || *handle == MPI_INFO_ENV) {
-        return finish(MPI_ERR_INFO, LOCAL_CALL);
+        return object_finish(MPI_ERR_INFO, LOCAL_CALL);
     }
     handle_drop(&infos, HANDLE_INFO, *handle);
     info_clear(list);
     free(list);
     *handle = MPI_INFO_NULL;
-    return finish(MPI_SUCCESS, LOCAL_CALL);
+    return object_finish(MPI_SUCCESS, LOCAL_CALL);
 }
 
 LOCAL(Info_set, MPI_Info handle, const char *key, const char *value)
@@ -190,12 +184,12 @@ LOCAL(Info_set, MPI_Info handle, const char *key, const char *value)
     const int code = check(list, key, true);
 
     if (code != MPI_SUCCESS) {
-        return finish(code, LOCAL_CALL);
+        return object_finish(code, LOCAL_CALL);
     }
     if (value == NULL || strnlen(value, MPI_MAX_INFO_VAL + 1) > MPI_MAX_INFO_VAL) {
-        return finish(MPI_ERR_INFO_VALUE, LOCAL_CALL);
+        return object_finish(MPI_ERR_INFO_VALUE, LOCAL_CALL);
     }
-    return finish(info_put(list, key, value) ? MPI_SUCCESS : MPI_ERR_NO_MEM, LOCAL_CALL);
+    return object_finish(info_put(list, key, value) ? MPI_SUCCESS : MPI_ERR_NO_MEM, LOCAL_CALL);
 }
 
 LOCAL(Info_delete, MPI_Info handle, const char *key)
@@ -205,12 +199,12 @@ LOCAL(Info_delete, MPI_Info handle, const char *key)
     info_entry *entry = code == MPI_SUCCESS ? find(list, key) : NULL;
 
     if (entry == NULL) {
-        return finish(code == MPI_SUCCESS ? MPI_ERR_INFO_NOKEY : code, LOCAL_CALL);
+        return object_finish(code == MPI_SUCCESS ? MPI_ERR_INFO_NOKEY : code, LOCAL_CALL);
     }
     free(entry->key);
     list->count--;
     memmove(entry, entry + 1, (size_t)(list->entries + list->count - entry) * sizeof *entry);
-    return finish(MPI_SUCCESS, LOCAL_CALL);
+    return object_finish(MPI_SUCCESS, LOCAL_CALL);
 }
 
 /* *length is as for object_return_string, and stays if there is no such key. */
@@ -227,7 +221,7 @@ static int get(MPI_Info handle, const char *key, bool is_valid, int *length, cha
             object_return_string(value, out, length);
         }
     }
-    return finish(code, call);
+    return object_finish(code, call);
 }
 
 LOCAL(Info_get_string, MPI_Info handle, const char *key, int *length, char *out, int *found)
@@ -260,10 +254,10 @@ LOCAL(Info_get_nkeys, MPI_Info handle, int *count)
     const info_list *list = begin(handle);
 
     if (list == NULL || count == NULL) {
-        return finish(list == NULL ? MPI_ERR_INFO : MPI_ERR_ARG, LOCAL_CALL);
+        return object_finish(list == NULL ? MPI_ERR_INFO : MPI_ERR_ARG, LOCAL_CALL);
     }
     *count = (int)list->count;
-    return finish(MPI_SUCCESS, LOCAL_CALL);
+    return object_finish(MPI_SUCCESS, LOCAL_CALL);
 }
 
 LOCAL(Info_get_nthkey, MPI_Info handle, int index, char *key)
@@ -271,8 +265,8 @@ LOCAL(Info_get_nthkey, MPI_Info handle, int index, char *key)
     const info_list *list = begin(handle);
 
     if (list == NULL || key == NULL || index < 0 || (size_t)index >= list->count) {
-        return finish(list == NULL ? MPI_ERR_INFO : MPI_ERR_ARG, LOCAL_CALL);
+        return object_finish(list == NULL ? MPI_ERR_INFO : MPI_ERR_ARG, LOCAL_CALL);
     }
     memcpy(key, list->entries[index].key, strlen(list->entries[index].key) + 1);
-    return finish(MPI_SUCCESS, LOCAL_CALL);
+    return object_finish(MPI_SUCCESS, LOCAL_CALL);
 }

@@ -30,6 +30,8 @@ typedef struct object {
 /* One lock guards the objects, handlers, info objects and error codes. No callback runs under it. */
 void object_lock(void);
 void object_unlock(void);
+/* Releases the lock, and calls local_error unless the code is MPI_SUCCESS. */
+int object_finish(int code, const char *call);
 
 /* Copies a string as MPI_T and MPI_Info_get_string do: *length is the capacity of `out`, and becomes
  * the size of the whole string with its terminator. */

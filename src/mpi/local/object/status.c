@@ -1,0 +1,48 @@
+/* The fields of a status. Its count is with the datatypes. */
+#include "mpi/local/local.h"
+
+#include <stdbool.h>
+
+static bool is_valid(const MPI_Status *status)
+{
+    return status != NULL && status != MPI_STATUS_IGNORE;
+}
+
+#define ACCESSORS(name, field)                                                                                         \
+    LOCAL(Status_get_##name, const MPI_Status *status, int *out)                                                       \
+    {                                                                                                                  \
+        if (!is_valid(status) || out == NULL) {                                                                        \
+            return local_error(MPI_ERR_ARG, LOCAL_CALL);                                                               \
+        }                                                                                                              \
+        *out = status->field;                                                                                          \
+        return MPI_SUCCESS;                                                                                            \
+    }                                                                                                                  \
+    LOCAL(Status_set_##name, MPI_Status *status, int value)                                                            \
+    {                                                                                                                  \
+        if (!is_valid(status)) {                                                                                       \
+            return local_error(MPI_ERR_ARG, LOCAL_CALL);                                                               \
+        }                                                                                                              \
+        status->field = value;                                                                                         \
+        return MPI_SUCCESS;                                                                                            \
+    }
+ACCESSORS(source, MPI_SOURCE)
+ACCESSORS(tag, MPI_TAG)
+ACCESSORS(error, MPI_ERROR)
+
+LOCAL(Test_cancelled, const MPI_Status *status, int *flag)
+{
+    if (!is_valid(status) || flag == NULL) {
+        return local_error(MPI_ERR_ARG, LOCAL_CALL);
+    }
+    *flag = status->count_hi_and_cancelled & 1;
+    return MPI_SUCCESS;
+}
+
+LOCAL(Status_set_cancelled, MPI_Status *status, int flag)
+{
+    if (!is_valid(status)) {
+        return local_error(MPI_ERR_ARG, LOCAL_CALL);
+    }
+    status->count_hi_and_cancelled = (status->count_hi_and_cancelled & ~1) | (flag != 0);
+    return MPI_SUCCESS;
+}
