@@ -67,7 +67,7 @@ cairn_module(mpi/front MPI ABI ${cairn_mpi_family} EXCEPTIONS WITHOUT ${cairn_ot
 if(cairn_other_family IN_LIST cairn_fronts)
   set(cairn_front_${cairn_other_family} cairn_mpi_front_${cairn_other_family})
   cairn_module(mpi/front NAME cairn_mpi_front_${cairn_other_family} MPI ABI ${cairn_other_family} EXCEPTIONS
-               WITHOUT ${cairn_mpi_family})
+               PART_OF cairn_mpi_front WITHOUT ${cairn_mpi_family})
 endif()
 set_source_files_properties(rank/snapshot/safepoint.c rank/snapshot/stop.c PROPERTIES COMPILE_OPTIONS -fexceptions)
 
@@ -100,6 +100,7 @@ target_compile_definitions(cairn_command_supervisor PRIVATE CAIRN_LIBEXEC="${lib
 cairn_module(command/cli USES ${hdf5} ${jansson})
 set_source_files_properties(command/cli/snapshots/verify.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
+set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS CAIRN_FRONTS="${cairn_fronts_text}")
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)
@@ -128,6 +129,7 @@ get_property(modules GLOBAL PROPERTY CAIRN_MODULES)
 set(lines)
 foreach(module ${modules})
   string(REGEX REPLACE "^cairn_" "" name ${module})
-  string(APPEND lines "${name} $<JOIN:$<TARGET_OBJECTS:${module}>, >\n")
+  get_property(parts TARGET ${module} PROPERTY CAIRN_PARTS)
+  string(APPEND lines "${name} $<JOIN:$<TARGET_OBJECTS:${module}>;${parts}, >\n")
 endforeach()
 file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/modules.txt CONTENT "${lines}")

@@ -2,6 +2,7 @@
 #
 #   cairn_mpi_family     of Cairn's own MPI: openmpi or mpich; cairn_other_family is the other one
 #   cairn_fronts         those that are built: Cairn's own, and the other if its mpi.h is found
+#   cairn_fronts_text    the same in words
 #   cairn_ABI_include    the directories with the mpi.h of each
 #   cairn_openmpi_library  Open MPI's library, which its front links
 
@@ -72,12 +73,17 @@ foreach(place ${places})
   endif()
 endforeach()
 
+set(openmpi_name "Open MPI")
+set(mpich_name "the MPICH family")
+set(cairn_fronts_text "${${cairn_mpi_family}_name} only")
+set(origin "-D${option}=DIRECTORY adds ${${cairn_other_family}_name}")
 if(cairn_other_family IN_LIST cairn_fronts)
-  message(STATUS "Cairn's own MPI is ${cairn_mpi_family}. Fronts of --transparent: ${cairn_mpi_family}, and "
-                 "${cairn_other_family} from ${cairn_${cairn_other_family}_include}")
+  set(cairn_fronts_text "${${cairn_mpi_family}_name} and ${${cairn_other_family}_name}")
+  set(origin "the second by ${cairn_${cairn_other_family}_include}/mpi.h")
 elseif(places AND NOT ${option} STREQUAL AUTO)
-  message(FATAL_ERROR "${option}: ${places} has no mpi.h of ${cairn_other_family}, or its library is not beside it")
-elseif(CAIRN_TRANSPARENT)
-  message(STATUS "Cairn's own MPI is ${cairn_mpi_family}. Fronts of --transparent: ${cairn_mpi_family} only; "
-                 "-D${option}=DIRECTORY adds that for ${cairn_other_family}")
+  message(FATAL_ERROR "${option}: ${places} has no mpi.h of ${${cairn_other_family}_name}, or no library beside it")
+endif()
+message(STATUS "Cairn is built on ${${cairn_mpi_family}_name}")
+if(CAIRN_TRANSPARENT)
+  message(STATUS "Fronts for --transparent: ${cairn_fronts_text} (${origin})")
 endif()

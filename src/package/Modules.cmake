@@ -8,22 +8,26 @@ function(cairn_library_objects name)
                         EXCLUDE_FROM_ALL ON)
 endfunction()
 
-# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [NAME target] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
+# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [NAME target] [PART_OF target] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
 #   LIBCAIRN  it is a part of libcairn and libcairnmpi
 #   MPI       it includes mpi.h; the others make up cairn_serial
 #   ABI       with MPI: that mpi.h is the one of this binary interface, not of Cairn's own MPI
-#   NAME      of a further build of a module; it is not in the list of modules
+#   NAME      of its target, if the directory is compiled twice
+#   PART_OF   the module in whose place it stands in the order of modules
 #   EXCEPTIONS  C++ exceptions may pass through it
 #   PURE      its files that are protocol cores: no I/O, clock or thread (lint.core_symbols)
 #   WITHOUT   subdirectories that are modules of their own
 function(cairn_module directory)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" "PURE;ABI;NAME" "WITHOUT;USES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBCAIRN;MPI;EXCEPTIONS" "PURE;ABI;NAME;PART_OF" "WITHOUT;USES")
   if(arg_MPI AND NOT CAIRN_MPI)
     return()
   endif()
   string(REPLACE / _ name cairn_${directory})
   if(arg_NAME)
     set(name ${arg_NAME})
+  endif()
+  if(arg_PART_OF)
+    set_property(TARGET ${arg_PART_OF} APPEND PROPERTY CAIRN_PARTS "$<TARGET_OBJECTS:${name}>")
   else()
     set_property(GLOBAL APPEND PROPERTY CAIRN_MODULES ${name})
   endif()

@@ -34,7 +34,7 @@ sort -s -k1,1r "$work/names" | awk -v list="$2" -v source="${3-}" '
                 path = words[i]
                 sub(/.*\.dir\/(\.\/)?/, "", path)
                 sub(/\.c\.o$/, "", path)
-                if (path in file_module) {
+                if (path in file_module && file_module[path] != words[1]) {
                     complain(path ".c is in " file_module[path] " and in " words[1])
                 }
                 file_module[path] = highest[directory(path)] = words[1]

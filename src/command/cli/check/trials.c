@@ -68,6 +68,9 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
                         : mode == SITE_UNDO_FILES ? "state and files were"
                                                   : "processes and files were",
                         hosts, cairn_plural(hosts), cairn_monotonic() - began);
+        if (mode == SITE_TRANSPARENT) {
+            SITE_ADD_OK(c->results, "fronts", "--transparent takes programs of " CAIRN_FRONTS);
+        }
     } else if (run.exit_status < 0) {
         result.cure = "fix what is not ok above; if it is only slow, give a longer --timeout";
         cairn_probe_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),

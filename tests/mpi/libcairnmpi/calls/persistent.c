@@ -2,7 +2,7 @@
 #include "calls.h"
 
 #include <string.h>
-#if OMPI_MAJOR_VERSION < 5
+#if defined(OPEN_MPI) && OMPI_MAJOR_VERSION < 5
 #include <mpi-ext.h>
 #define MPI_Allreduce_init         MPIX_Allreduce_init
 #define MPI_Alltoall_init          MPIX_Alltoall_init

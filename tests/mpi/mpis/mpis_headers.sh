@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# timeout: 900
+# wide
+# The front of MPICH's family compiles with the mpi.h of each release, and then has the same
+# functions. So each build serves the programs of all releases.
+# shellcheck source-path=SCRIPTDIR source=../common.sh
+. "$(dirname "$0")/../common.sh"
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+
+front=$build/libexec/cairn/libcairn-front-mpich.so
+[ -e "$front" ] || skip "this build has no front for MPICH"
+mapfile -t sources < <(find "$top"/src/mpi/{front,local} "$top/src/transparent/remote/mpich" -name '*.c' ! -path '*/openmpi/*')
+
+exported() {
+    nm -D --defined-only "$1" | awk '$3 ~ /^MPI/ { print $3 }' | sort
+}
+
+exported "$front" >"$room/expected"
+for mpi in mpich3 mpich5; do
+    echo "- $mpi"
+    conda_mpi "$mpi"
+    run gcc -std=c11 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
+        -fvisibility=hidden -fPIC -shared -isystem "$mpi_prefix/include" -I "$top/include" -I "$top/src" \
+        "${sources[@]}" -o "$room/$mpi.so"
+    expect_code 0 "compiling with $mpi"
+    exported "$room/$mpi.so" | diff "$room/expected" - >"$room/difference" ||
+        show=$room/difference fail "with $mpi the front has other functions"
+done
+report
