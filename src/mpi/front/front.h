@@ -21,6 +21,12 @@
 
 typedef struct schedule schedule;
 
+/* A buffer for MPI_Bsend (buffer.c). */
+typedef struct attached_buffer {
+    void *address; /* NULL: there is none */
+    int64_t size;
+} attached_buffer;
+
 typedef struct communicator {
     struct communicator *next; /* in its list */
     MPI_Comm own;              /* the program's handle, where MPI keeps the name and the error handler */
@@ -41,6 +47,7 @@ typedef struct communicator {
     struct attribute *attributes; /* attribute.c: the newest first */
     struct grid *grid;            /* grid.c: if it is one */
     struct graph *graph;          /* graph.c: the same */
+    attached_buffer buffer;
 } communicator;
 
 typedef enum request_kind { REQUEST_RECEIVE, REQUEST_SEND, REQUEST_SCHEDULE, REQUEST_GENERAL } request_kind;
@@ -100,8 +107,8 @@ static inline MPI_Request request_handle(request *r)
 /* ---------------------------------------------------------------- request.c */
 
 /* A request that is not begun yet. */
-request *request_new(request_kind kind, communicator *on, const void *buffer, int count, MPI_Datatype type, int peer,
-                     int tag);
+request *request_new(request_kind kind, communicator *on, const void *buffer, int64_t count, MPI_Datatype type,
+                     int peer, int tag);
 /* The program gets its handle, and may free the type before it is complete. */
 void request_hand_out(request *r, MPI_Request *handle);
 /* The program knows that it is complete. It is freed, unless it is persistent. */
@@ -116,6 +123,8 @@ void request_finish_left(void); /* in MPI_Finalize: what such sends borrow */
 void request_visit_all(void (*visit)(request *r));
 /* Begin what it says. Persistent ones may begin again when they are complete. */
 void request_start(request *r);
+/* For MPI_Isendrecv. Both have begun; the send is freed, and the receive is complete when both are. */
+void request_join(request *receive, request *send);
 /* Is it complete? wait: it is when this returns. */
 bool request_complete(request *r, bool wait);
 /* Does it wait for bytes that a send borrows, and not for a message? */
@@ -167,13 +176,13 @@ bool message_look(uint32_t from);
 void message_wait(uint32_t from, unsigned own);
 
 /* A short message of this context, without a request. false: it needs one. */
-bool message_send_short(const communicator *c, uint32_t context, const void *data, int count, MPI_Datatype type, int to,
-                        int tag);
+bool message_send_short(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
+                        int to, int tag);
 /* The same for a blocking send of the program, which may be a long one. */
-bool message_send_now(const communicator *c, const void *data, int count, MPI_Datatype type, int to, int tag);
+bool message_send_now(const communicator *c, const void *data, int64_t count, MPI_Datatype type, int to, int tag);
 bool message_is_short(uint32_t context); /* one with a few bytes and 20 bits of tag is */
 /* A blocking receive of this context. The error of it. */
-int message_receive_now(communicator *c, uint32_t context, void *buffer, int count, MPI_Datatype type, int from,
+int message_receive_now(communicator *c, uint32_t context, void *buffer, int64_t count, MPI_Datatype type, int from,
                         int tag, MPI_Status *status);
 
 /* Bytes for a receive of another process, or a question to its window. They are the caller's again. */

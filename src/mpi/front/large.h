@@ -10,7 +10,10 @@
 
 #include "mpi/front/threads.h"
 
+#include <limits.h>
 #include <mpi.h>
+#include <stdint.h>
+#include <string.h>
 
 /* The head of the definition of a function that an older mpi.h lacks. */
 #define NEWER_FUNCTION(name, ...)                                                                                      \
@@ -28,5 +31,13 @@
 #define BOTH_COUNTS(name, PARAMETERS, result)                                                                          \
     ONE_FORM(name, result, PARAMETERS(int, int))                                                                       \
     ONE_FORM(name##_c, result, PARAMETERS(MPI_Count, MPI_Aint))
+
+/* Sets an output of either form, which has so many bytes. An int that is too small gets MPI_UNDEFINED. */
+static inline void large_store(void *output, size_t bytes, int64_t value)
+{
+    const int narrow = value > INT_MAX ? MPI_UNDEFINED : (int)value;
+
+    memcpy(output, bytes == sizeof narrow ? (const void *)&narrow : (const void *)&value, bytes);
+}
 
 #endif

@@ -14,7 +14,7 @@ names "$(ldd "$library" | awk '/libmpi\.so/ { print $3 }')" >"$room/all"
 names "$library" >"$room/here"
 [ "$(comm -12 "$room/all" "$room/here" | wc -l)" -gt 250 ] || fail "the functions of MPI were not found"
 left=('T_.*' 'Type_.*' '.*_FN' '.*_F90' CONVERSION_FN_NULL Address Get_address Alloc_mem Free_mem Wtime Wtick Pcontrol Is_thread_main
-    'Info_.*' 'Pack.*' 'Unpack.*' 'Op_(create|commutative|c2f|f2c)' Reduce_local Dims_create 'Buffer_(at|de)tach'
+    'Info_.*' 'Pack.*' 'Unpack.*' 'Op_(create|commutative|c2f|f2c)' Reduce_local Dims_create
     'Errhandler_(create|free|c2f|f2c)' 'Error_.*' 'Add_error_.*' 'Remove_error_.*' Comm_create_errhandler 'Comm_(c2f|f2c)'
     'File_(c2f|f2c|(create|call)_errhandler|delete|seek|get_(byte_offset|info|position|size|type_extent|view)|set_info)' Register_datarep
     'Win_(c2f|f2c|.*errhandler|.*keyval|(set|delete)_attr|[gs]et_(info|name))'
@@ -26,7 +26,7 @@ comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]
 families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port'
     'MPI_(Lookup|Publish|Unpublish)_name'
     'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)'
-    'MPI_Isendrecv.*' 'MPIX_Comm_.*'
+    'MPIX_Comm_.*'
     'MPIX_(Stream|Threadcomm|Async|Grequest|Request|Session)_.*' 'MPIX_.*_(enqueue|notify|progress_thread).*')
 objdump -T "$library" | awk '$4 == "cairn_missing" && $NF ~ /^MPI/ { print $NF }' >"$room/refused"
 for family in "${families[@]}"; do

@@ -5,7 +5,6 @@
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -258,12 +257,11 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     const uint32_t context = one->on->context + 1; /* apart from the program's messages */
     request *r;
 
-    if (kind == REQUEST_SEND && one->count <= INT_MAX &&
-        message_send_short(one->on, context, buffer, (int)one->count, one->type, one->peer, (int)s->tag)) {
+    if (kind == REQUEST_SEND &&
+        message_send_short(one->on, context, buffer, one->count, one->type, one->peer, (int)s->tag)) {
         return;
     }
-    r = request_new(kind, one->on, buffer, 0, one->type, one->peer, (int)s->tag);
-    r->count = (size_t)one->count;
+    r = request_new(kind, one->on, buffer, one->count, one->type, one->peer, (int)s->tag);
     r->context = context;
     r->of = s;
     /* A strict send would need its receiver in finish_begun. */

@@ -93,7 +93,7 @@ static void add_label(request *r, signature elements)
     memcpy(r->label->function, r->made_by, strnlen(r->made_by, sizeof r->label->function - 1));
 }
 
-void audit_made_send(request *r, int count, MPI_Datatype type)
+void audit_made_send(request *r, int64_t count, MPI_Datatype type)
 {
     if (r->peer == MPI_PROC_NULL) {
         return;
@@ -104,7 +104,7 @@ void audit_made_send(request *r, int count, MPI_Datatype type)
     r->strict = !r->synchronous && !r->buffered && r->label->signature.bytes > 0;
 }
 
-bool audit_examines(int count, MPI_Datatype type)
+bool audit_examines(int64_t count, MPI_Datatype type)
 {
     return finding_checks_mpi() || (size_t)count * types_size(type) > EAGER_BYTES_MAX;
 }
@@ -114,9 +114,9 @@ bool audit_examines(int count, MPI_Datatype type)
 void audit_made_blocking_send(request *r)
 {
     if (finding_checks_mpi()) {
-        audit_made_send(r, (int)r->count, r->type);
+        audit_made_send(r, (int64_t)r->count, r->type);
     } else if (r->peer != MPI_PROC_NULL && !r->synchronous && !r->buffered && !threads_many &&
-               match_posted(message_core) == 0 && audit_examines((int)r->count, r->type)) {
+               match_posted(message_core) == 0 && audit_examines((int64_t)r->count, r->type)) {
         peer *to = peer_of(r->on->members[r->peer]);
 
         add_label(r, signature_of(r->type, r->count));

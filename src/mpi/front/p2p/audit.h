@@ -29,9 +29,9 @@ static inline bool audit_is_on(void)
 /* The program's current call makes this request. */
 void audit_made(request *r);
 /* The same, with --watch mpi, for a send of these elements, whose mode is set. It gets a label. */
-void audit_made_send(request *r, int count, MPI_Datatype type);
+void audit_made_send(request *r, int64_t count, MPI_Datatype type);
 /* Whether a blocking send of these elements needs a request, for the next function. */
-bool audit_examines(int count, MPI_Datatype type);
+bool audit_examines(int64_t count, MPI_Datatype type);
 /* audit_made_send for a blocking call that receives nothing. */
 void audit_made_blocking_send(request *r);
 /* MPI_Start is about to start it. */

@@ -4,6 +4,12 @@
 
 #include <stdbool.h>
 
+/* The head of a function whose array of requests is const in some mpi.h, and not in others. It has
+ * another name in C, so that it conflicts with neither. */
+#define GET_STATUS(name, ...)                                                                                          \
+    __attribute__((visibility("default"))) int name##_of_front(__VA_ARGS__) __asm__(#name);                            \
+    int name##_of_front(__VA_ARGS__)
+
 /* MPI's word for what no call waits for: no request, or a persistent one that is not under way. */
 static bool is_idle(MPI_Request handle)
 {
@@ -51,16 +57,33 @@ static int end(MPI_Request *handle, MPI_Status *status, const char *call)
     return error;
 }
 
+/* The same for MPI_Request_get_status and its kin. The request remains, and so does its error until a
+ * wait or a test ends it. Only that of a generalized request's callback is reported here. */
+static int inspect(MPI_Request *handle, MPI_Status *status, const char *call)
+{
+    request *r = request_of(*handle);
+    const int error = outcome_of(r, status);
+
+    r->was_seen_complete = true;
+    if (error == MPI_SUCCESS || r->kind != REQUEST_GENERAL) {
+        return MPI_SUCCESS;
+    }
+    return call != NULL ? communicator_error(r->on, error, call) : error;
+}
+
+typedef int ending(MPI_Request *handle, MPI_Status *status, const char *call); /* one of these two */
+
 /* The same for a call with an array of statuses. The handler is called for its first error only, after
  * which *result is MPI_ERR_IN_STATUS. */
-static void end_one_of_several(MPI_Request *handle, MPI_Status *status, const char *call, int *result)
+static inline void end_one_of_several(ending *finish, MPI_Request *handle, MPI_Status *status, const char *call,
+                                      int *result)
 {
     int error = MPI_SUCCESS;
 
     if (is_idle(*handle)) {
         set_empty(status);
     } else {
-        error = end(handle, status, *result == MPI_SUCCESS ? call : NULL);
+        error = finish(handle, status, *result == MPI_SUCCESS ? call : NULL);
     }
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_ERROR = error;
@@ -92,10 +115,8 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
     return end(handle, status, "MPI_Wait");
 }
 
-int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
+static inline int test_one(ending *finish, const char *call, MPI_Request *handle, int *flag, MPI_Status *status)
 {
-    ENTER;
-
     *flag = 1;
     if (is_idle(*handle)) {
         set_empty(status);
@@ -103,40 +124,32 @@ int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
     }
     release_tested(1, handle);
     *flag = request_complete(request_of(*handle), false);
-    return *flag ? end(handle, status, "MPI_Test") : MPI_SUCCESS;
+    return *flag ? finish(handle, status, call) : MPI_SUCCESS;
+}
+
+int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
+{
+    ENTER;
+
+    return test_one(end, __func__, handle, flag, status);
 }
 
 int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
 {
     ENTER;
 
-    *flag = 1;
-    if (is_idle(handle)) {
-        set_empty(status);
-        return MPI_SUCCESS;
-    }
-    release_tested(1, &handle);
-    *flag = request_complete(request_of(handle), false);
-    if (*flag) {
-        const int error = outcome_of(request_of(handle), status);
-
-        request_of(handle)->was_seen_complete = true;
-        if (error != MPI_SUCCESS && request_of(handle)->kind == REQUEST_GENERAL) {
-            return communicator_error(request_of(handle)->on, error, "MPI_Request_get_status");
-        }
-    }
-    return MPI_SUCCESS;
+    return test_one(inspect, __func__, &handle, flag, status);
 }
 
 /* ---------------------------------------------------------------- all of them */
 
 /* All are complete. */
-static int end_all(int count, MPI_Request *handles, MPI_Status *statuses, const char *call)
+static inline int end_all(ending *finish, int count, MPI_Request *handles, MPI_Status *statuses, const char *call)
 {
     int result = MPI_SUCCESS;
 
     for (int i = 0; i < count; i++) {
-        end_one_of_several(&handles[i], status_at(statuses, i), call, &result);
+        end_one_of_several(finish, &handles[i], status_at(statuses, i), call, &result);
     }
     return result;
 }
@@ -157,13 +170,11 @@ int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
     ENTER;
 
     await_all(count, handles);
-    return end_all(count, handles, statuses, "MPI_Waitall");
+    return end_all(end, count, handles, statuses, "MPI_Waitall");
 }
 
-int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
+static int test_all(ending *finish, const char *call, int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
 {
-    ENTER;
-
     release_tested(count, handles);
     for (int i = 0; i < count; i++) {
         if (!is_idle(handles[i]) && !request_complete(request_of(handles[i]), false)) {
@@ -172,7 +183,21 @@ int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses
         }
     }
     *flag = 1;
-    return end_all(count, handles, statuses, "MPI_Testall");
+    return end_all(finish, count, handles, statuses, call);
+}
+
+int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
+{
+    ENTER;
+
+    return test_all(end, __func__, count, handles, flag, statuses);
+}
+
+GET_STATUS(MPI_Request_get_status_all, int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
+{
+    ENTER_AS("MPI_Request_get_status_all");
+
+    return test_all(inspect, "MPI_Request_get_status_all", count, handles, flag, statuses);
 }
 
 /* ---------------------------------------------------------------- one or some of them */
@@ -256,7 +281,8 @@ static void await_one(int count, const MPI_Request *handles)
     }
 }
 
-static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+static int test_any(ending *finish, const char *call, int count, MPI_Request *handles, int *index, int *flag,
+                    MPI_Status *status)
 {
     int open = 0;
     int at = find_complete(count, handles, 0, &open);
@@ -268,7 +294,7 @@ static int test_any(const char *call, int count, MPI_Request *handles, int *inde
     *flag = at < count || open == 0;
     *index = at < count ? at : MPI_UNDEFINED;
     if (at < count) {
-        return end(&handles[at], status, call);
+        return finish(&handles[at], status, call);
     }
     if (open == 0) {
         set_empty(status);
@@ -281,7 +307,15 @@ int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Stat
     ENTER;
 
     release_tested(count, handles);
-    return test_any("MPI_Testany", count, handles, index, flag, status);
+    return test_any(end, "MPI_Testany", count, handles, index, flag, status);
+}
+
+GET_STATUS(MPI_Request_get_status_any, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+{
+    ENTER_AS("MPI_Request_get_status_any");
+
+    release_tested(count, handles);
+    return test_any(inspect, "MPI_Request_get_status_any", count, handles, index, flag, status);
 }
 
 int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
@@ -290,7 +324,7 @@ int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
     int flag = 0;
 
     for (;;) {
-        const int code = test_any("MPI_Waitany", count, handles, index, &flag, status);
+        const int code = test_any(end, "MPI_Waitany", count, handles, index, &flag, status);
 
         if (flag) {
             return code;
@@ -299,7 +333,8 @@ int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
     }
 }
 
-static int test_some(const char *call, int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+static int test_some(ending *finish, const char *call, int count, MPI_Request *handles, int *done, int *indices,
+                     MPI_Status *statuses)
 {
     int result = MPI_SUCCESS;
     int open = 0;
@@ -307,7 +342,7 @@ static int test_some(const char *call, int count, MPI_Request *handles, int *don
     *done = 0;
     take_messages(count, handles);
     for (int at = 0; (at = find_complete(count, handles, at, &open)) < count; at++) {
-        end_one_of_several(&handles[at], status_at(statuses, *done), call, &result);
+        end_one_of_several(finish, &handles[at], status_at(statuses, *done), call, &result);
         indices[(*done)++] = at;
     }
     if (open == 0) {
@@ -321,7 +356,15 @@ int MPI_Testsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
     ENTER;
 
     release_tested(count, handles);
-    return test_some("MPI_Testsome", count, handles, done, indices, statuses);
+    return test_some(end, "MPI_Testsome", count, handles, done, indices, statuses);
+}
+
+GET_STATUS(MPI_Request_get_status_some, int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+{
+    ENTER_AS("MPI_Request_get_status_some");
+
+    release_tested(count, handles);
+    return test_some(inspect, "MPI_Request_get_status_some", count, handles, done, indices, statuses);
 }
 
 int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
@@ -329,7 +372,7 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
     ENTER;
 
     for (;;) {
-        const int code = test_some("MPI_Waitsome", count, handles, done, indices, statuses);
+        const int code = test_some(end, "MPI_Waitsome", count, handles, done, indices, statuses);
 
         if (*done != 0) {
             return code;
@@ -342,7 +385,7 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
 
 static int no_request(const char *call)
 {
-    return communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_REQUEST, call);
+    return fault_without_object(MPI_ERR_REQUEST, call);
 }
 
 int MPI_Cancel(MPI_Request *handle)

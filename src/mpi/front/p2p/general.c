@@ -51,7 +51,7 @@ static int reach(request *req, unsigned state, const char *call)
     }
     code = general_release(req->general);
     request_free(req);
-    return code == MPI_SUCCESS ? code : communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
+    return code == MPI_SUCCESS ? code : fault_without_object(code, call);
 }
 
 int MPI_Grequest_complete(MPI_Request handle)
@@ -61,7 +61,7 @@ int MPI_Grequest_complete(MPI_Request handle)
     request *req = request_of(handle);
 
     if (handle == MPI_REQUEST_NULL || req == NULL || req->kind != REQUEST_GENERAL) {
-        return communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_REQUEST, call);
+        return fault_without_object(MPI_ERR_REQUEST, call);
     }
     return reach(req, COMPLETE, call);
 }

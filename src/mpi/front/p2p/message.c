@@ -149,8 +149,8 @@ bool message_is_short(uint32_t context)
     return context >> CONTEXT_BITS == 0;
 }
 
-bool message_send_short(const communicator *c, uint32_t context, const void *data, int count, MPI_Datatype type, int to,
-                        int tag)
+bool message_send_short(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
+                        int to, int tag)
 {
     const size_t flat = types_flat(type);
     const size_t bytes = flat * (size_t)count;
@@ -171,7 +171,7 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
     return true;
 }
 
-bool message_send_now(const communicator *c, const void *data, int count, MPI_Datatype type, int to, int tag)
+bool message_send_now(const communicator *c, const void *data, int64_t count, MPI_Datatype type, int to, int tag)
 {
     const size_t flat = types_flat(type);
     const size_t bytes = flat * (size_t)count;
@@ -527,7 +527,7 @@ static bool fits(const back_message *m, uint32_t from, const back_target *target
     return m->from == from && ((m->word ^ target->word) & target->mask) == 0 && m->bytes <= target->capacity;
 }
 
-int message_receive_now(communicator *c, uint32_t context, void *buffer, int count, MPI_Datatype type, int from,
+int message_receive_now(communicator *c, uint32_t context, void *buffer, int64_t count, MPI_Datatype type, int from,
                         int tag, MPI_Status *status)
 {
     const match_envelope envelope = {.from = from < 0 ? MATCH_ANY : c->members[from],

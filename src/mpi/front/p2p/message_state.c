@@ -197,6 +197,7 @@ static void receive_again(void)
     qsort((void *)open, count, sizeof(request *), by_order);
     for (size_t i = 0; i < count; i++) {
         request_start(open[i]);
+        open[i]->open += open[i]->sending != NULL; /* request_join */
     }
     free((void *)open);
 }

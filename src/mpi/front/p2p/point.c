@@ -1,5 +1,6 @@
 /* MPI's point-to-point calls. A ready send is a standard one. So is a buffered send, except that
  * flow control never makes it wait for its receiver. */
+#include "mpi/front/large.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/types.h"
 
@@ -7,7 +8,7 @@ enum mode { PLAIN, SYNCHRONOUS, BUFFERED };
 
 /* NULL: *code is what the program gets. */
 static inline __attribute__((always_inline)) communicator *check(const char *call, MPI_Comm comm, const void *buffer,
-                                                                 int count, MPI_Datatype type, int peer, int tag,
+                                                                 int64_t count, MPI_Datatype type, int peer, int tag,
                                                                  bool receives, int *code)
 {
     communicator *c = communicator_of(comm, call);
@@ -37,8 +38,8 @@ static inline __attribute__((always_inline)) communicator *check(const char *cal
 
 /* ---------------------------------------------------------------- blocking */
 
-static int send_now(const char *call, enum mode mode, const void *buffer, int count, MPI_Datatype type, int to, int tag,
-                    MPI_Comm comm)
+static int send_now(const char *call, enum mode mode, const void *buffer, int64_t count, MPI_Datatype type, int to,
+                    int tag, MPI_Comm comm)
 {
     int code;
     communicator *c = check(call, comm, buffer, count, type, to, tag, false, &code);
@@ -61,11 +62,15 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int co
     return request_do(r, MPI_STATUS_IGNORE);
 }
 
-static request *receive_begin(communicator *c, void *buffer, int count, MPI_Datatype type, int from, int tag)
+/* `handle`: NULL, or where the program gets the request. */
+static inline request *receive_begin(communicator *c, void *buffer, int64_t count, MPI_Datatype type, int from, int tag,
+                                     MPI_Request *handle)
 {
     request *r = request_new(REQUEST_RECEIVE, c, buffer, count, type, from, tag);
 
-    if (finding_checks_mpi()) {
+    if (handle != NULL) {
+        request_hand_out(r, handle);
+    } else if (finding_checks_mpi()) {
         audit_made(r);
     }
     request_start(r);
@@ -83,108 +88,92 @@ static int receive_rest(const char *call, request *receive, MPI_Status *status)
     return code;
 }
 
-int MPI_Recv(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_Comm comm, MPI_Status *status)
+static inline __attribute__((always_inline)) int receive_now(const char *call, void *buffer, int64_t count,
+                                                             MPI_Datatype type, int from, int tag, MPI_Comm comm,
+                                                             MPI_Status *status)
 {
-    ENTER;
     int code;
-    communicator *c = check("MPI_Recv", comm, buffer, count, type, from, tag, true, &code);
+    communicator *c = check(call, comm, buffer, count, type, from, tag, true, &code);
 
     if (c == NULL) {
         return code;
     }
     if (finding_checks_mpi()) {
-        return receive_rest("MPI_Recv", receive_begin(c, buffer, count, type, from, tag), status);
+        return receive_rest(call, receive_begin(c, buffer, count, type, from, tag, NULL), status);
     }
     code = message_receive_now(c, c->context, buffer, count, type, from, tag, status);
-    return code == MPI_SUCCESS ? code : communicator_error(c, code, "MPI_Recv");
+    return code == MPI_SUCCESS ? code : communicator_error(c, code, call);
 }
 
-int MPI_Send(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
+#define MESSAGE(COUNT)     void *buffer, COUNT count, MPI_Datatype type, int peer, int tag, MPI_Comm comm
+#define SEND(COUNT, PLACE) const MESSAGE(COUNT)
+#define RECV(COUNT, PLACE) MESSAGE(COUNT), MPI_Status *status
+#define ARGUMENTS          buffer, count, type, peer, tag, comm
+BOTH_COUNTS(MPI_Recv, RECV, receive_now(__func__, ARGUMENTS, status))
+BOTH_COUNTS(MPI_Send, SEND, send_now(__func__, PLAIN, ARGUMENTS))
+BOTH_COUNTS(MPI_Ssend, SEND, send_now(__func__, SYNCHRONOUS, ARGUMENTS))
+BOTH_COUNTS(MPI_Bsend, SEND, send_now(__func__, BUFFERED, ARGUMENTS))
+BOTH_COUNTS(MPI_Rsend, SEND, send_now(__func__, PLAIN, ARGUMENTS))
+
+/* ---------------------------------------------------------------- a send and a receive at once */
+
+#define SENDRECV(COUNT)                                                                                                \
+    const void *out, COUNT out_count, MPI_Datatype out_type, int to, int out_tag, void *in, COUNT in_count,            \
+        MPI_Datatype in_type, int from, int in_tag, MPI_Comm comm
+
+/* `replaces`: the receive overwrites what is sent. `handle` is NULL in the blocking forms. */
+static inline __attribute__((always_inline)) int exchange(const char *call, bool replaces, SENDRECV(int64_t),
+                                                          MPI_Status *status, MPI_Request *handle)
 {
-    ENTER;
-
-    return send_now("MPI_Send", PLAIN, buffer, count, type, to, tag, comm);
-}
-
-int MPI_Ssend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
-{
-    ENTER;
-
-    return send_now("MPI_Ssend", SYNCHRONOUS, buffer, count, type, to, tag, comm);
-}
-
-int MPI_Bsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
-{
-    ENTER;
-
-    return send_now("MPI_Bsend", BUFFERED, buffer, count, type, to, tag, comm);
-}
-
-int MPI_Rsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
-{
-    ENTER;
-
-    return send_now("MPI_Rsend", PLAIN, buffer, count, type, to, tag, comm);
-}
-
-int MPI_Sendrecv(const void *out, int out_count, MPI_Datatype out_type, int to, int out_tag, void *in, int in_count,
-                 MPI_Datatype in_type, int from, int in_tag, MPI_Comm comm, MPI_Status *status)
-{
-    ENTER;
     int code;
-    communicator *c = check("MPI_Sendrecv", comm, out, out_count, out_type, to, out_tag, false, &code);
-    request *receive;
+    communicator *c = check(call, comm, out, out_count, out_type, to, out_tag, false, &code);
+    size_t bytes = 0;
 
-    if (c == NULL || check("MPI_Sendrecv", comm, in, in_count, in_type, from, in_tag, true, &code) == NULL) {
+    if (c == NULL || check(call, comm, in, in_count, in_type, from, in_tag, true, &code) == NULL) {
         return code;
     }
-    receive = receive_begin(c, in, in_count, in_type, from, in_tag);
-    if (finding_checks_mpi() || !message_send_short(c, c->context, out, out_count, out_type, to, out_tag)) {
-        request *send = request_new(REQUEST_SEND, c, out, out_count, out_type, to, out_tag);
+    /* Packed, since an element may reach from static memory to the stack. */
+    void *copy = replaces && to != MPI_PROC_NULL ? types_pack(out, (size_t)out_count, out_type, &bytes) : NULL;
+    request *receive = receive_begin(c, in, in_count, in_type, from, in_tag, handle);
 
+    if (copy != NULL || finding_checks_mpi() || handle != NULL ||
+        !message_send_short(c, c->context, out, out_count, out_type, to, out_tag)) {
+        request *send = copy != NULL ? request_new(REQUEST_SEND, c, copy, (int64_t)bytes, MPI_BYTE, to, out_tag)
+                                     : request_new(REQUEST_SEND, c, out, out_count, out_type, to, out_tag);
+
+        send->packed = copy; /* freed with it */
         if (finding_checks_mpi()) {
             audit_made_send(send, out_count, out_type);
         }
-        (void)request_do(send, MPI_STATUS_IGNORE);
-    }
-    return receive_rest("MPI_Sendrecv", receive, status);
-}
-
-int MPI_Sendrecv_replace(void *buffer, int count, MPI_Datatype type, int to, int out_tag, int from, int in_tag,
-                         MPI_Comm comm, MPI_Status *status)
-{
-    ENTER;
-    int code;
-    communicator *c = check("MPI_Sendrecv_replace", comm, buffer, count, type, to, out_tag, false, &code);
-    request *receive;
-    size_t bytes;
-    void *out;
-
-    if (c == NULL || check("MPI_Sendrecv_replace", comm, buffer, count, type, from, in_tag, true, &code) == NULL) {
-        return code;
-    }
-    if (to == MPI_PROC_NULL) {
-        receive = receive_begin(c, buffer, count, type, from, in_tag);
-    } else { /* packed, since an element may reach from static memory to the stack */
-        out = types_pack(buffer, (size_t)count, type, &bytes);
-        request *send = request_new(REQUEST_SEND, c, out, 0, MPI_BYTE, to, out_tag);
-
-        send->count = bytes;
-        send->packed = out; /* freed with it */
-        if (finding_checks_mpi()) {
-            audit_made_send(send, count, type);
+        if (handle != NULL) {
+            send->strict = false; /* only a request of its own can wait for an answer */
+            request_start(send);
+            request_join(receive, send);
+            return MPI_SUCCESS;
         }
-        receive = receive_begin(c, buffer, count, type, from, in_tag);
         (void)request_do(send, MPI_STATUS_IGNORE);
     }
-    return receive_rest("MPI_Sendrecv_replace", receive, status);
+    return receive_rest(call, receive, status);
 }
+
+#define REPLACE(COUNT)                                                                                                 \
+    void *buffer, COUNT count, MPI_Datatype type, int to, int out_tag, int from, int in_tag, MPI_Comm comm
+#define SENDRECV_NOW(COUNT, PLACE)   SENDRECV(COUNT), MPI_Status *status
+#define SENDRECV_LATER(COUNT, PLACE) SENDRECV(COUNT), MPI_Request *handle
+#define REPLACE_NOW(COUNT, PLACE)    REPLACE(COUNT), MPI_Status *status
+#define REPLACE_LATER(COUNT, PLACE)  REPLACE(COUNT), MPI_Request *handle
+#define TWO_BUFFERS                  false, out, out_count, out_type, to, out_tag, in, in_count, in_type, from, in_tag, comm
+#define ONE_BUFFER                   true, buffer, count, type, to, out_tag, buffer, count, type, from, in_tag, comm
+BOTH_COUNTS(MPI_Sendrecv, SENDRECV_NOW, exchange(__func__, TWO_BUFFERS, status, NULL))
+BOTH_COUNTS(MPI_Sendrecv_replace, REPLACE_NOW, exchange(__func__, ONE_BUFFER, status, NULL))
+BOTH_COUNTS(MPI_Isendrecv, SENDRECV_LATER, exchange(__func__, TWO_BUFFERS, MPI_STATUS_IGNORE, handle))
+BOTH_COUNTS(MPI_Isendrecv_replace, REPLACE_LATER, exchange(__func__, ONE_BUFFER, MPI_STATUS_IGNORE, handle))
 
 /* ---------------------------------------------------------------- nonblocking and persistent */
 
 typedef enum begin { AT_ONCE, LATER } begin;
 
-static int hand_out(const char *call, request_kind kind, enum mode mode, begin when, const void *buffer, int count,
+static int hand_out(const char *call, request_kind kind, enum mode mode, begin when, const void *buffer, int64_t count,
                     MPI_Datatype type, int peer, int tag, MPI_Comm comm, MPI_Request *out)
 {
     int code;
@@ -208,85 +197,25 @@ static int hand_out(const char *call, request_kind kind, enum mode mode, begin w
     return MPI_SUCCESS;
 }
 
-int MPI_Isend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Isend", REQUEST_SEND, PLAIN, AT_ONCE, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Issend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Issend", REQUEST_SEND, SYNCHRONOUS, AT_ONCE, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Ibsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Ibsend", REQUEST_SEND, BUFFERED, AT_ONCE, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Irsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Irsend", REQUEST_SEND, PLAIN, AT_ONCE, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Irecv(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Irecv", REQUEST_RECEIVE, PLAIN, AT_ONCE, buffer, count, type, from, tag, comm, handle);
-}
-
-int MPI_Send_init(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Send_init", REQUEST_SEND, PLAIN, LATER, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Ssend_init(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Ssend_init", REQUEST_SEND, SYNCHRONOUS, LATER, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Bsend_init(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Bsend_init", REQUEST_SEND, BUFFERED, LATER, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Rsend_init(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Rsend_init", REQUEST_SEND, PLAIN, LATER, buffer, count, type, to, tag, comm, handle);
-}
-
-int MPI_Recv_init(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-
-    return hand_out("MPI_Recv_init", REQUEST_RECEIVE, PLAIN, LATER, buffer, count, type, from, tag, comm, handle);
-}
+#define ISEND(COUNT, PLACE) const MESSAGE(COUNT), MPI_Request *handle
+#define IRECV(COUNT, PLACE) MESSAGE(COUNT), MPI_Request *handle
+BOTH_COUNTS(MPI_Isend, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Issend, ISEND, hand_out(__func__, REQUEST_SEND, SYNCHRONOUS, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Ibsend, ISEND, hand_out(__func__, REQUEST_SEND, BUFFERED, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Irsend, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Irecv, IRECV, hand_out(__func__, REQUEST_RECEIVE, PLAIN, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Send_init, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, LATER, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Ssend_init, ISEND, hand_out(__func__, REQUEST_SEND, SYNCHRONOUS, LATER, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Bsend_init, ISEND, hand_out(__func__, REQUEST_SEND, BUFFERED, LATER, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Rsend_init, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, LATER, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Recv_init, IRECV, hand_out(__func__, REQUEST_RECEIVE, PLAIN, LATER, ARGUMENTS, handle))
 
 int MPI_Start(MPI_Request *handle)
 {
     ENTER;
 
     if (*handle == MPI_REQUEST_NULL || !request_of(*handle)->persistent) {
-        return communicator_error(communicator_of(MPI_COMM_WORLD, "MPI_Start"), MPI_ERR_REQUEST, "MPI_Start");
+        return fault_without_object(MPI_ERR_REQUEST, "MPI_Start");
     }
     if (finding_checks_mpi()) {
         audit_start(request_of(*handle));

@@ -1,4 +1,5 @@
 /* MPI's probes. A matched probe takes a message out of the core, for an MPI_Message. */
+#include "mpi/front/large.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/waits.h"
 
@@ -143,12 +144,21 @@ int MPI_Mprobe(int from, int tag, MPI_Comm comm, MPI_Message *out, MPI_Status *s
     return claim("MPI_Mprobe", from, tag, comm, true, &flag, out, status);
 }
 
-/* A receive that has its message. out: NULL, or where the program gets it. */
-static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Request *out)
+/* A receive that has its message. `out` is NULL in the blocking form. */
+static int receive(const char *call, void *buffer, int64_t count, MPI_Datatype type, MPI_Message *from,
+                   MPI_Status *status, MPI_Request *out)
 {
     const bool nobody = *from == MPI_MESSAGE_NO_PROC;
-    claimed *one = nobody ? NULL : OBJECT_OF(MESSAGE, *from);
-    communicator *c = nobody ? communicator_of(MPI_COMM_WORLD, "MPI_Mrecv") : one->on;
+    claimed *one = nobody || *from == MPI_MESSAGE_NULL ? NULL : OBJECT_OF(MESSAGE, *from);
+    communicator *c = one == NULL ? communicator_of(MPI_COMM_WORLD, call) : one->on;
+    int code = one == NULL && !nobody    ? MPI_ERR_REQUEST
+               : count < 0               ? MPI_ERR_COUNT
+               : fault_is_bad_type(type) ? MPI_ERR_TYPE
+                                         : MPI_SUCCESS;
+
+    if (code != MPI_SUCCESS) {
+        return one == NULL ? fault_without_object(code, call) : communicator_error(c, code, call);
+    }
     request *r = request_new(REQUEST_RECEIVE, c, buffer, count, type, MPI_PROC_NULL, 0);
 
     if (out != NULL) {
@@ -165,25 +175,15 @@ static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message 
         free(one);
     }
     *from = MPI_MESSAGE_NULL;
-    return r;
+    if (out == NULL) {
+        code = r->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(c, r->error, call);
+        request_status(r, status);
+        request_free(r);
+    }
+    return code;
 }
 
-int MPI_Mrecv(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Status *status)
-{
-    ENTER;
-    request *r = receive(buffer, count, type, from, NULL);
-    const int code = r->error;
-    const int result = code == MPI_SUCCESS ? code : communicator_error(r->on, code, "MPI_Mrecv");
-
-    request_status(r, status);
-    request_free(r);
-    return result;
-}
-
-int MPI_Imrecv(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Request *out)
-{
-    ENTER;
-
-    (void)receive(buffer, count, type, from, out);
-    return MPI_SUCCESS;
-}
+#define MRECV(COUNT, PLACE)  void *buffer, COUNT count, MPI_Datatype type, MPI_Message *from, MPI_Status *status
+#define IMRECV(COUNT, PLACE) void *buffer, COUNT count, MPI_Datatype type, MPI_Message *from, MPI_Request *out
+BOTH_COUNTS(MPI_Mrecv, MRECV, receive(__func__, buffer, count, type, from, status, NULL))
+BOTH_COUNTS(MPI_Imrecv, IMRECV, receive(__func__, buffer, count, type, from, MPI_STATUS_IGNORE, out))

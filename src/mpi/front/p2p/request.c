@@ -18,8 +18,8 @@ static request *left;  /* the program has let them go before they were complete 
 static request **all;  /* that were ever allocated */
 static size_t all_count, all_capacity;
 
-request *request_new(request_kind kind, communicator *on, const void *buffer, int count, MPI_Datatype type, int peer,
-                     int tag)
+request *request_new(request_kind kind, communicator *on, const void *buffer, int64_t count, MPI_Datatype type,
+                     int peer, int tag)
 {
     request *r = spare;
     int number = 0;
@@ -151,6 +151,17 @@ void request_start(request *r)
     }
 }
 
+/* All that is left of a standard send is to get its bytes back, which `complete` awaits for any request. */
+void request_join(request *receive, request *send)
+{
+    receive->sending = send->sending;
+    receive->packed = send->packed;
+    receive->deferred = send->deferred;
+    receive->open += send->open;
+    send->open = 0;
+    request_free(send);
+}
+
 bool request_borrows(const request *r)
 {
     return r->kind == REQUEST_GENERAL || (r->kind == REQUEST_SCHEDULE ? schedule_borrows(r->of) : r->sending != NULL);
@@ -226,7 +237,7 @@ static inline bool complete(request *r, bool wait)
     }
     while (r->open > 0) {
         if (r->sending != NULL) {
-            if (!complete_send(r, wait)) {
+            if (!complete_send(r, wait) && !(r->kind == REQUEST_RECEIVE && message_look(request_awaits(r)))) {
                 return false;
             }
             continue;
@@ -302,10 +313,9 @@ void request_let_go(MPI_Request *handle)
 void request_send_away(communicator *on, int to, int tag, void *data, size_t bytes)
 {
     static unsigned in_a_row;
-    request *r = request_new(REQUEST_SEND, on, data, 0, MPI_BYTE, to, tag);
+    request *r = request_new(REQUEST_SEND, on, data, (int64_t)bytes, MPI_BYTE, to, tag);
     MPI_Request handle = request_handle(r);
 
-    r->count = bytes;
     r->packed = data;
     r->buffered = true;
     request_start(r);
@@ -326,6 +336,8 @@ void request_finish_left(void)
     for (request *r = left; r != NULL; r = r->next_free) {
         if (r->kind == REQUEST_SEND && !request_is_void(r)) {
             (void)request_complete(r, true);
+        } else if (r->sending != NULL && !request_is_void(r)) { /* request_join */
+            (void)complete_send(r, true);
         }
     }
 }
@@ -361,7 +373,7 @@ int request_cancel(request *r)
     }
     if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
         r->cancelled = true;
-        r->open = 0;
+        r->open--;
     }
     message_release(r); /* a wait for a cancelled request must not block */
     return MPI_SUCCESS;

@@ -1,4 +1,5 @@
 /* Reading and changing the memory of another rank: the origin's side. */
+#include "mpi/front/large.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 
@@ -15,7 +16,7 @@
 
 typedef struct span {
     const void *buffer;
-    int count;
+    int64_t count;
     MPI_Datatype type;
 } span;
 
@@ -24,7 +25,7 @@ typedef struct target {
     MPI_Win handle;
     int rank;
     MPI_Aint displacement;
-    int count;
+    int64_t count;
     MPI_Datatype type;
 } target;
 
@@ -39,7 +40,7 @@ typedef struct call {
     int64_t shift;        /* of a piece: bytes from the displacement to its first element */
 } call;
 
-static size_t bytes_of(int count, MPI_Datatype type)
+static size_t bytes_of(int64_t count, MPI_Datatype type)
 {
     return (size_t)count * types_size(type);
 }
@@ -61,6 +62,12 @@ static size_t simple_bytes(const call *c)
     return is_simple ? (size_t)c->to.count * types_flat(c->to.type) : 0;
 }
 
+/* A count that is as valid as this one. */
+static int narrow(int64_t count)
+{
+    return count < 0 ? -1 : count > INT_MAX ? INT_MAX : (int)count;
+}
+
 /* MPI checks counts, datatypes and the operation, in a call that has no target and moves nothing.
  * It calls the window's error handler itself. */
 static int check_arguments(const window *w, const call *c)
@@ -71,16 +78,17 @@ static int check_arguments(const window *w, const call *c)
 
     window_errors_of(c->name);
     if (data != NULL) {
-        code = PMPI_Put(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, w->handle);
+        code = PMPI_Put(data->buffer, narrow(data->count), data->type, MPI_PROC_NULL, 0, narrow(c->to.count),
+                        c->to.type, w->handle);
     }
     /* Open MPI would refuse to accumulate an empty datatype, which the standard allows. */
     if (data != NULL && code == MPI_SUCCESS && c->op != MPI_REPLACE && bytes_of(data->count, data->type) > 0) {
-        code = PMPI_Accumulate(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, c->op,
-                               w->handle);
+        code = PMPI_Accumulate(data->buffer, narrow(data->count), data->type, MPI_PROC_NULL, 0, narrow(c->to.count),
+                               c->to.type, c->op, w->handle);
     }
     if (result != NULL && code == MPI_SUCCESS) {
-        code = PMPI_Get((void *)(uintptr_t)result->buffer, result->count, result->type, MPI_PROC_NULL, 0, c->to.count,
-                        c->to.type, w->handle);
+        code = PMPI_Get((void *)(uintptr_t)result->buffer, narrow(result->count), result->type, MPI_PROC_NULL, 0,
+                        narrow(c->to.count), c->to.type, w->handle);
     }
     window_errors_of(NULL);
     return code;
@@ -147,8 +155,13 @@ static order *make_order(const window *w, const call *c, const layout *element)
                  .bytes = bytes};
     memcpy(runs, element->runs, element->count * sizeof *runs);
     if (o->runs == 1 && runs->count == 1 && runs->length == o->extent) { /* the elements adjoin */
-        runs->length *= o->elements;
+        runs->length *= c->to.count;
         o->elements = 1;
+    } else if (c->to.count > UINT32_MAX) {
+        back_abort(
+            CAIRN_EXIT_JOB_USAGE,
+            "%s: one element of the origin covers 2^32 or more of the target's with gaps: use a shorter datatype",
+            c->name);
     }
     if (c->expected != NULL) {
         memcpy(data, c->expected, data_bytes);
@@ -248,7 +261,7 @@ static size_t piece_bytes(const call *c)
 /* Removes the first `bytes` from a span, and returns them. */
 static span take_first(span *rest, size_t bytes)
 {
-    const span first = {rest->buffer, (int)(bytes / types_size(rest->type)), rest->type};
+    const span first = {rest->buffer, (int64_t)(bytes / types_size(rest->type)), rest->type};
 
     rest->buffer = types_at(rest->buffer, first.count, rest->type);
     rest->count -= first.count;
@@ -274,7 +287,7 @@ static void access_in_pieces(window *w, const call *c, const layout *element, MP
 
         piece.data = c->data != NULL ? &first_data : NULL;
         piece.result = c->result != NULL ? &first_result : NULL;
-        piece.to.count = (int)(each / types_size(c->to.type));
+        piece.to.count = (int64_t)(each / types_size(c->to.type));
         access_whole(w, &piece, element, NULL);
         rest.to.count -= piece.to.count;
         rest.shift += piece.to.count * (int64_t)types_extent(c->to.type);
@@ -367,86 +380,49 @@ static int perform_and_wait(const call *c, bool is_atomic)
 
 /* ---------------------------------------------------------------- calls */
 
-#define TARGET_PARAMETERS int rank, MPI_Aint displacement, int target_count, MPI_Datatype target_type
-#define TARGET            ((target){handle, rank, displacement, target_count, target_type})
-
-int MPI_Put(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
-{
-    ENTER;
-    const span data = {buffer, count, type};
-
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE, .is_copy = true}, NULL);
-}
-
-int MPI_Rput(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type};
-
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE, .is_copy = true}, later);
-}
-
-int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
-{
-    ENTER;
-    const span result = {buffer, count, type};
-
-    return perform_and_wait(
-        &(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP, .is_copy = true}, false);
-}
-
-int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span result = {buffer, count, type};
-
-    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP, .is_copy = true}, later);
-}
-
-int MPI_Accumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
-{
-    ENTER;
-    const span data = {buffer, count, type};
-
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, NULL);
-}
-
-int MPI_Raccumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle,
-                    MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type};
-
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, later);
-}
-
 /* With MPI_NO_OP the arguments of the origin's data are ignored, and may be invalid. */
 static call fetching(const char *name, const span *data, const span *result, target to, MPI_Op op)
 {
     return (call){.name = name, .data = op == MPI_NO_OP ? NULL : data, .result = result, .to = to, .op = op};
 }
 
-int MPI_Get_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
-                       MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
+static int get_accumulate(const char *name, const span *data, const span *result, target to, MPI_Op op,
+                          MPI_Request *later)
 {
-    ENTER;
-    const span data = {buffer, count, type};
-    const span result = {result_buffer, result_count, result_type};
-    const call c = fetching(__func__, &data, &result, TARGET, op);
-
-    return perform(&c, NULL);
-}
-
-int MPI_Rget_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
-                        MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type};
-    const span result = {result_buffer, result_count, result_type};
-    const call c = fetching(__func__, &data, &result, TARGET, op);
+    const call c = fetching(name, data, result, to, op);
 
     return perform(&c, later);
 }
+
+#define OF_DATA(COUNT)   const void *buffer, COUNT count, MPI_Datatype type
+#define OF_RESULT(COUNT) void *result_buffer, COUNT result_count, MPI_Datatype result_type
+#define OF_TARGET(COUNT) int rank, MPI_Aint displacement, COUNT target_count, MPI_Datatype target_type
+#define DATA             (&(span){buffer, count, type})
+#define RESULT           (&(span){result_buffer, result_count, result_type})
+#define TARGET           ((target){handle, rank, displacement, target_count, target_type})
+
+#define PUT(COUNT, PLACE)  OF_DATA(COUNT), OF_TARGET(COUNT), MPI_Win handle
+#define RPUT(COUNT, PLACE) PUT(COUNT, PLACE), MPI_Request *later
+#define PUT_CALL           (&(call){.name = __func__, .data = DATA, .to = TARGET, .op = MPI_REPLACE, .is_copy = true})
+BOTH_COUNTS(MPI_Put, PUT, perform(PUT_CALL, NULL))
+BOTH_COUNTS(MPI_Rput, RPUT, perform(PUT_CALL, later))
+
+#define GET(COUNT, PLACE)  OF_RESULT(COUNT), OF_TARGET(COUNT), MPI_Win handle
+#define RGET(COUNT, PLACE) GET(COUNT, PLACE), MPI_Request *later
+#define GET_CALL           (&(call){.name = __func__, .result = RESULT, .to = TARGET, .op = MPI_NO_OP, .is_copy = true})
+BOTH_COUNTS(MPI_Get, GET, perform_and_wait(GET_CALL, false))
+BOTH_COUNTS(MPI_Rget, RGET, perform(GET_CALL, later))
+
+#define ACCUMULATE(COUNT, PLACE)  OF_DATA(COUNT), OF_TARGET(COUNT), MPI_Op op, MPI_Win handle
+#define RACCUMULATE(COUNT, PLACE) ACCUMULATE(COUNT, PLACE), MPI_Request *later
+#define ACCUMULATE_CALL           (&(call){.name = __func__, .data = DATA, .to = TARGET, .op = op})
+BOTH_COUNTS(MPI_Accumulate, ACCUMULATE, perform(ACCUMULATE_CALL, NULL))
+BOTH_COUNTS(MPI_Raccumulate, RACCUMULATE, perform(ACCUMULATE_CALL, later))
+
+#define GET_ACCUMULATE(COUNT, PLACE)  OF_DATA(COUNT), OF_RESULT(COUNT), OF_TARGET(COUNT), MPI_Op op, MPI_Win handle
+#define RGET_ACCUMULATE(COUNT, PLACE) GET_ACCUMULATE(COUNT, PLACE), MPI_Request *later
+BOTH_COUNTS(MPI_Get_accumulate, GET_ACCUMULATE, get_accumulate(__func__, DATA, RESULT, TARGET, op, NULL))
+BOTH_COUNTS(MPI_Rget_accumulate, RGET_ACCUMULATE, get_accumulate(__func__, DATA, RESULT, TARGET, op, later))
 
 int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type, int rank, MPI_Aint displacement,
                      MPI_Op op, MPI_Win handle)

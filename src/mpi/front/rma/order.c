@@ -10,7 +10,7 @@
 
 #define REPLY_TAGS 0x80000U /* a tag that is used again matches in the order of the receives */
 
-request *window_reply_into(window *w, int rank, const void *buffer, int count, MPI_Datatype type)
+request *window_reply_into(window *w, int rank, const void *buffer, int64_t count, MPI_Datatype type)
 {
     static uint32_t replies;
     request *r = request_new(REQUEST_RECEIVE, w->all, buffer, count, type, rank, (int)(1 + replies++ % REPLY_TAGS));

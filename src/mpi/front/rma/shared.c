@@ -1,4 +1,5 @@
 /* Windows in memory that all their ranks map. The back provides it, and this file divides it. */
+#include "mpi/front/large.h"
 #include "mpi/front/rma/window.h"
 
 #include "mpi/front/coll/collective.h"
@@ -49,7 +50,7 @@ struct shared_memory *shared_make(const window *w, bool apart, char **own)
 {
     communicator *all = w->all;
     struct shared_memory *s = memory_alloc(sizeof *s + (size_t)all->size * sizeof *s->segments);
-    const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->unit};
+    const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->whole_unit};
     const back_sharers sharers = sharers_of(all);
 
     if (back_is_replaying()) {
@@ -91,10 +92,9 @@ char *shared_base(const window *w, int rank)
     return address_of(w->shared, &w->shared->segments[rank]);
 }
 
-int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, void *base)
+static int query(const char *call, MPI_Win handle, int rank, MPI_Aint *size, void *unit, size_t unit_bytes, void *base)
 {
-    ENTER;
-    const window *w = window_of(handle, __func__);
+    const window *w = window_of(handle, call);
     const segment *found;
     char *at;
 
@@ -102,13 +102,13 @@ int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, vo
         return MPI_ERR_WIN;
     }
     if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size))) {
-        return window_error(w, w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, __func__);
+        return window_error(w, w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, call);
     }
     if (w->shared == NULL) { /* MPI 4.1: memory that this rank cannot reach has the size 0 */
         const bool is_own = rank == w->all->rank || rank == MPI_PROC_NULL;
 
         *size = is_own ? w->size : 0;
-        *unit = is_own ? w->unit : (int)w->memories[rank].unit;
+        large_store(unit, unit_bytes, is_own ? w->whole_unit : w->memories[rank].unit);
         *(void **)base = is_own ? w->base : NULL;
         return MPI_SUCCESS;
     }
@@ -121,7 +121,10 @@ int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, vo
     }
     at = address_of(w->shared, found);
     *size = (MPI_Aint)found->size;
-    *unit = (int)found->unit;
+    large_store(unit, unit_bytes, (int64_t)found->unit);
     memcpy(base, &at, sizeof at);
     return MPI_SUCCESS;
 }
+
+#define SHARED_QUERY(COUNT, PLACE) MPI_Win handle, int rank, MPI_Aint *size, PLACE *unit, void *base
+BOTH_COUNTS(MPI_Win_shared_query, SHARED_QUERY, query(__func__, handle, rank, size, unit, sizeof *unit, base))

@@ -1,5 +1,6 @@
 /* Creating and freeing windows, and their properties. */
 #include "mpi/front/rma/window.h"
+#include "mpi/front/large.h"
 
 #include "foundation/os/host.h"
 #include "mpi/front/coll/collective.h"
@@ -143,7 +144,8 @@ void windows_finalize(void)
 
 /* What all flavors have in common. MPI allocates the handle's window, since it cannot create one
  * over given memory for a single rank. NULL: *code is what the program gets. */
-static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size, int unit, MPI_Info info, int *code)
+static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size, MPI_Aint unit, MPI_Info info,
+                     int *code)
 {
     communicator *c = communicator_within(comm, call);
     MPI_Comm all;
@@ -163,7 +165,8 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
         return NULL;
     }
     w = memory_alloc(sizeof *w);
-    *w = (window){.all = communicator_of(all, call), .size = size, .unit = unit, .flavor = flavor};
+    *w = (window){.all = communicator_of(all, call), .size = size, .whole_unit = unit, .flavor = flavor};
+    large_store(&w->unit, sizeof w->unit, unit);
     w->memories = memory_alloc((size_t)c->size * sizeof *w->memories);
     w->peers = memory_zeroed((size_t)c->size * sizeof *w->peers);
     back_mpi_begin();
@@ -207,7 +210,7 @@ static uint64_t hash_of_host(void)
 static int hand_out(window *w, MPI_Win *out)
 {
     const window_memory own = {.size = w->size,
-                               .unit = w->unit,
+                               .unit = w->whole_unit,
                                .host = hash_of_host(),
                                .place = w->head != NULL ? cairn_place() : 0,
                                .segment = w->segment};
@@ -220,11 +223,11 @@ static int hand_out(window *w, MPI_Win *out)
     return MPI_SUCCESS;
 }
 
-int MPI_Win_create(void *base, MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, MPI_Win *out)
+static int create(const char *call, void *base, MPI_Aint size, MPI_Aint unit, MPI_Info info, MPI_Comm comm,
+                  MPI_Win *out)
 {
-    ENTER;
     int code;
-    window *w = begin("MPI_Win_create", comm, MPI_WIN_FLAVOR_CREATE, size, unit, info, &code);
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_CREATE, size, unit, info, &code);
 
     if (w == NULL) {
         return code;
@@ -233,11 +236,11 @@ int MPI_Win_create(void *base, MPI_Aint size, int unit, MPI_Info info, MPI_Comm 
     return hand_out(w, out);
 }
 
-int MPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void *base, MPI_Win *out)
+static int allocate(const char *call, MPI_Aint size, MPI_Aint unit, MPI_Info info, MPI_Comm comm, void *base,
+                    MPI_Win *out)
 {
-    ENTER;
     int code;
-    window *w = begin("MPI_Win_allocate", comm, MPI_WIN_FLAVOR_ALLOCATE, size, unit, info, &code);
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_ALLOCATE, size, unit, info, &code);
 
     if (w == NULL) {
         return code;
@@ -245,7 +248,7 @@ int MPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void
     w->base = direct_create(w);
     if (w->base == NULL && posix_memalign(&w->allocated, ALIGNMENT, (size_t)size + 1) != 0) {
         destroy(w);
-        return communicator_error(communicator_of(comm, __func__), MPI_ERR_NO_MEM, __func__);
+        return communicator_error(communicator_of(comm, call), MPI_ERR_NO_MEM, call);
     }
     w->base = w->base != NULL ? w->base : w->allocated;
     memcpy(base, &w->base, sizeof w->base);
@@ -261,10 +264,9 @@ int MPI_Win_create_dynamic(MPI_Info info, MPI_Comm comm, MPI_Win *out)
     return w == NULL ? code : hand_out(w, out);
 }
 
-int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void *base, MPI_Win *out)
+static int allocate_shared(const char *call, MPI_Aint size, MPI_Aint unit, MPI_Info info, MPI_Comm comm, void *base,
+                           MPI_Win *out)
 {
-    ENTER;
-    const char *call = "MPI_Win_allocate_shared";
     char apart[8] = "false";
     int has = 0;
     int code;
@@ -285,6 +287,12 @@ int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm com
     memcpy(base, &w->base, sizeof w->base);
     return hand_out(w, out);
 }
+
+#define CREATE(COUNT, PLACE)   void *base, MPI_Aint size, PLACE unit, MPI_Info info, MPI_Comm comm, MPI_Win *out
+#define ALLOCATE(COUNT, PLACE) MPI_Aint size, PLACE unit, MPI_Info info, MPI_Comm comm, void *base, MPI_Win *out
+BOTH_COUNTS(MPI_Win_create, CREATE, create(__func__, base, size, unit, info, comm, out))
+BOTH_COUNTS(MPI_Win_allocate, ALLOCATE, allocate(__func__, size, unit, info, comm, base, out))
+BOTH_COUNTS(MPI_Win_allocate_shared, ALLOCATE, allocate_shared(__func__, size, unit, info, comm, base, out))
 
 int MPI_Win_free(MPI_Win *handle)
 {

@@ -78,6 +78,7 @@ struct window {
     char *base;    /* NULL in a dynamic window, whose displacements are addresses */
     MPI_Aint size; /* these three are attributes */
     int unit, flavor;
+    MPI_Aint whole_unit; /* `unit` is MPI_UNDEFINED if this is no int */
     void *allocated;
     struct shared_memory *shared;
     segment_head *head; /* of this rank's segment; NULL: it neither makes nor gets direct accesses */
@@ -141,7 +142,7 @@ void window_errors_of(const char *call);
 /* ---------------------------------------------------------------- order.c */
 
 /* A receive for the reply to an order. It holds the datatype. */
-request *window_reply_into(window *w, int rank, const void *buffer, int count, MPI_Datatype type);
+request *window_reply_into(window *w, int rank, const void *buffer, int64_t count, MPI_Datatype type);
 /* Sends an order and frees it. `reply` is NULL, or from window_reply_into. `is_listed`: the reply
  * is awaited by window_await, which frees it, and not by the program. */
 void window_send(window *w, int rank, order *o, request *reply, bool is_listed);
