@@ -24,4 +24,9 @@
 #define MPI_ERR_ABI 81
 #endif
 
+/* The head of the definition of a private function of libmpi. No mpi.h declares them. */
+#define BINDING(result, name, ...)                                                                                     \
+    __attribute__((visibility("default"))) result name(__VA_ARGS__);                                                   \
+    result name(__VA_ARGS__)
+
 #endif

@@ -3,6 +3,7 @@
  *
  *     datatype/   constructors, packing, external32      operation/  reductions
  *     object/     handlers, hints, names, error codes    file/       MPI-IO of one process
+ *     language/   what Fortran and C++ need
  *
  * The front calls these functions as PMPI_*, as it calls those of Open MPI. The program gets those
  * that the front does not define. Any thread may call them, without the front's lock. */
@@ -11,8 +12,9 @@
 
 #include "mpi/attribute/store.h"
 #include "mpi/handles/handles.h"
+#include "mpi/handles/mpich.h"
 
-#include <mpi.h>
+#include <stdbool.h>
 
 /* The head of the definition of PMPI_NAME, which is also MPI_NAME unless the front defines that. An
  * older mpi.h need not declare them. */
@@ -53,5 +55,10 @@ void local_handler_set_proxy(MPI_Errhandler handler, local_handler_proxy *proxy)
 int local_type_set_attr(MPI_Datatype type, int key, attribute_value value);
 int local_type_get_attr(MPI_Datatype type, int key, attribute_type as, void *out, int *found);
 bool local_type_set_proxy(int key, attribute_copy_proxy *copy, attribute_release_proxy *release);
+
+/* Does for the program's Fortran library what the MPI_Init of its libmpi would do. */
+void local_begin_bindings(void);
+/* Whether it is MPI_STATUS_IGNORE or MPI_STATUSES_IGNORE of any language. */
+bool local_is_ignored_status(const void *status);
 
 #endif

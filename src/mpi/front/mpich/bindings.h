@@ -3,14 +3,9 @@
 #define CAIRN_MPI_BINDINGS_H
 
 #include "mpi/front/comm/attribute.h"
+#include "mpi/handles/mpich.h"
 
-#include <mpi.h>
 #include <stdint.h>
-
-/* The head of the definition of a private function of libmpi. No mpi.h declares them. */
-#define BINDING(result, name, ...)                                                                                     \
-    __attribute__((visibility("default"))) result name(__VA_ARGS__);                                                   \
-    result name(__VA_ARGS__)
 
 /* A value is always passed as a pointer, which holds the integer itself if it is one. */
 typedef enum binding_type { BINDING_POINTER = 0, BINDING_ADDRESS = 1, BINDING_INTEGER = 3 } binding_type;
