@@ -54,7 +54,17 @@ void local_begin_bindings(void)
     }
 }
 
-/* ---------------------------------------------------------------- callbacks */
+/* ---------------------------------------------------------------- attributes and callbacks */
+
+BINDING(int, MPII_Type_set_attr, MPI_Datatype type, int key, void *value, attribute_type as)
+{
+    return local_type_set_attr(type, key, attribute_from_proxy(as, value));
+}
+
+BINDING(int, MPII_Type_get_attr, MPI_Datatype type, int key, void *value, int *found, attribute_type as)
+{
+    return local_type_get_attr(type, key, as, value, found);
+}
 
 BINDING(void, MPII_Errhandler_set_cxx, MPI_Errhandler handler, local_handler_proxy *proxy)
 {
