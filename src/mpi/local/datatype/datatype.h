@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Constant after its construction, but for the last two fields. */
+/* The public head of a datatype. It is constant after construction, but for the last two fields. */
 typedef struct datatype {
     MPI_Datatype handle;
     int64_t size;
