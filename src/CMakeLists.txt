@@ -24,6 +24,8 @@ set(left_out)
 # foundation
 cairn_module(foundation/base LIBCAIRN USES ${xxhash} ${jansson})
 cairn_module(foundation/os LIBCAIRN WITHOUT cpu USES ${xxhash})
+set_source_files_properties(foundation/os/rank/mpi_family.c PROPERTIES COMPILE_DEFINITIONS
+  CAIRN_OWN_MPI=CAIRN_MPI_$<IF:$<STREQUAL:${cairn_mpi_family},mpich>,MPICH,OPEN_MPI>)
 cairn_module(foundation/os/cpu USES PkgConfig::CAIRN_HWLOC)
 cairn_module(foundation/rundir LIBCAIRN USES ${jansson})
 cairn_module(foundation/usage)

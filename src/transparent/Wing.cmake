@@ -50,6 +50,8 @@ target_link_options(cairn_loader PRIVATE -static -nostdlib
   "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
 cairn_tool(cairn_loader cairn-loader)
 
+set(recognising_mpi foundation/os/rank/mpi_family.c foundation/os/rank/symbols.c)
+
 # It is preloaded into scripts and interpreters, which were built without sanitizers.
 add_library(cairn_guard MODULE transparent/guard/guard.c)
 cairn_without_sanitizers(cairn_guard)
@@ -84,19 +86,28 @@ target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_tracer cairn-tracer)
 
 if(CAIRN_MPI)
-  # The same front over the back of a transparent run. Of cairn_serial it takes only base, os and the port.
-  add_library(cairn_remote MODULE $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_transparent_remote>
-              $<TARGET_OBJECTS:cairn_transparent_remote_${cairn_mpi_family}>)
-  target_link_libraries(cairn_remote PRIVATE cairn_serial cairn_agent MPI::MPI_C rt)
-  target_link_options(cairn_remote PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL LINKER:-z,defs)
+  # The chooser is preloaded into every process of a tree, and loads the front for its MPI.
+  file(GLOB chooser_files CONFIGURE_DEPENDS transparent/chooser/*.c)
+  add_library(cairn_remote MODULE ${chooser_files} ${recognising_mpi} foundation/os/rank/relocations.c)
+  cairn_without_sanitizers(cairn_remote)
+  target_link_libraries(cairn_remote PRIVATE cairn_agent ${CMAKE_DL_LIBS})
+  target_link_options(cairn_remote PRIVATE LINKER:-z,now LINKER:-z,defs)
   cairn_tool(cairn_remote cairn-remote)
-  if("mpich" IN_LIST cairn_fronts)
-    add_library(cairn_front_mpich MODULE $<TARGET_OBJECTS:${cairn_front_mpich}> $<TARGET_OBJECTS:cairn_transparent_remote>
-                $<TARGET_OBJECTS:cairn_transparent_remote_mpich> $<$<TARGET_EXISTS:cairn_mpi_local>:$<TARGET_OBJECTS:cairn_mpi_local>>)
-    target_link_libraries(cairn_front_mpich PRIVATE cairn_serial cairn_agent rt)
-    target_link_options(cairn_front_mpich PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL
+  # The same front over the back of a transparent run. Of cairn_serial it takes only base, os and the port.
+  foreach(abi ${cairn_fronts})
+    add_library(cairn_front_${abi} MODULE $<TARGET_OBJECTS:${cairn_front_${abi}}>
+                $<TARGET_OBJECTS:cairn_transparent_remote> $<TARGET_OBJECTS:cairn_transparent_remote_${abi}>)
+    target_link_libraries(cairn_front_${abi} PRIVATE cairn_serial cairn_agent rt)
+    target_link_options(cairn_front_${abi} PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL
                         LINKER:-Bsymbolic-functions)
-    cairn_tool(cairn_front_mpich cairn-front-mpich)
+    cairn_tool(cairn_front_${abi} cairn-front-${abi})
+  endforeach()
+  if(TARGET cairn_front_openmpi)
+    target_link_libraries(cairn_front_openmpi PRIVATE ${cairn_openmpi_library})
+    target_link_options(cairn_front_openmpi PRIVATE LINKER:-z,defs LINKER:-z,lazy) # an older release lacks some
+  endif()
+  if(TARGET cairn_front_mpich)
+    target_sources(cairn_front_mpich PRIVATE $<TARGET_OBJECTS:cairn_mpi_local>)
   endif()
   add_executable(cairn_companion_tool $<TARGET_OBJECTS:cairn_transparent_companion>
                  $<TARGET_OBJECTS:cairn_transparent_companion_relay>)

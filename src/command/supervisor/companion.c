@@ -5,8 +5,7 @@
 
 #include <unistd.h>
 
-#define COMPANION   "cairn-companion"
-#define MPI_LIBRARY "libcairn-remote.so"
+#define COMPANION "cairn-companion"
 
 cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error)
 {
@@ -59,14 +58,33 @@ const char *cairn_companion_hint(void)
     return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
 }
 
-static cairn_inspection inspect(const char *executable, const char *library_path)
+/* Refuses what the chooser would refuse (src/transparent/chooser), and else inspects the program
+ * again, for what its front lacks. */
+static cairn_status check_front(const cairn_program *program, const char *executable, cairn_inspection *found,
+                                cairn_error *error)
 {
-    cairn_elf library = {0};
+    const char *const name = cairn_path_base(executable);
+    const char *const file = cairn_mpi_family_front(found->family);
+    const char *const family = cairn_mpi_family_name(found->family);
+    char tools[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_elf front;
 
-    (void)cairn_elf_open(&library, library_path);
-    const cairn_inspection found = cairn_inspect(executable, &library);
-    cairn_elf_close(&library);
-    return found;
+    if (found->second_mpi[0] != '\0') {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, and also %s: " CAIRN_TWO_MPIS_CURE, name,
+                          found->second_mpi, found->mpi_name);
+    }
+    if (file == NULL) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, which is %s: " CAIRN_MPI_FAMILIES_CURE, name,
+                          found->mpi_name, family);
+    }
+    if (!cairn_elf_open(&front, cairn_path_join(path, cairn_path_parent(tools, program->companion), file))) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, which is %s: " CAIRN_MPI_NO_FRONT_CURE, name,
+                          found->mpi_name, family, file);
+    }
+    *found = cairn_inspect(executable, &front);
+    cairn_elf_close(&front);
+    return CAIRN_OK;
 }
 
 bool cairn_is_container_runtime(const char *name)
@@ -86,8 +104,6 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
 {
     const char *const executable = cairn_program_behind_env(program, options->job);
     const char *const name = executable[0] != '\0' ? cairn_path_base(executable) : program->name;
-    char tools[CAIRN_PATH_BYTES];
-    char library[CAIRN_PATH_BYTES];
     char gap[300];
 
     if (cairn_is_container_runtime(name)) { /* the companion must be in the program's namespaces */
@@ -96,8 +112,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                           "option: --container '%s ...' -- PROGRAM",
                           name, name);
     }
-    (void)cairn_path_join(library, cairn_path_parent(tools, program->companion), MPI_LIBRARY);
-    const cairn_inspection found = inspect(executable, library);
+    cairn_inspection found = cairn_inspect(executable, &(cairn_elf){0});
     program->may_be_serial = !found.uses_mpi;
     if (options->script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
@@ -112,7 +127,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                           "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
                           name);
     }
-    if (cairn_inspection_check_mpi(&found, executable, library, error) != CAIRN_OK) {
+    if (found.uses_mpi && check_front(program, executable, &found, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
     const char *const cure =

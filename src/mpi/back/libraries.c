@@ -68,10 +68,11 @@ typedef struct binding {
 } binding;
 
 /* For a private library: its own symbols, and the C library as the program sees it. */
-static void *choose_for_library(const char *name, const ElfW(Sym) * symbol, void *context)
+static void *choose_for_library(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry, void *context)
 {
     const binding *with = context;
 
+    (void)entry;
     if (symbol->st_shndx == SHN_UNDEF) {
         return dlsym(with->libc, name) != NULL ? dlsym(RTLD_DEFAULT, name) : NULL;
     }
@@ -86,8 +87,9 @@ static void *shared_address(const char *name, void *in_library)
     return global != NULL && library_at(global).dlpi_name[0] == '\0' ? global : in_library;
 }
 
-static void *choose_for_cairn(const char *name, const ElfW(Sym) * symbol, void *context)
+static void *choose_for_cairn(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry, void *context)
 {
+    (void)entry;
     (void)symbol;
     (void)context;
     if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {

@@ -35,9 +35,10 @@ static ucx_status handle_error(void *interface, void *endpoint, ucx_status statu
     return UCX_OK;
 }
 
-static void *choose_handler(const char *name, const ElfW(Sym) * symbol, void *context)
+static void *choose_handler(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry, void *context)
 {
     (void)symbol;
+    (void)entry;
     (void)context;
     return strcmp(name, HANDLER_NAME) == 0 ? (void *)(uintptr_t)handle_error : NULL;
 }

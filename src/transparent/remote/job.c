@@ -2,9 +2,6 @@
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
 #include "transparent/remote/remote.h"
 
-#include "foundation/os/rank/other_mpi.h"
-#include "transparent/image/agent/agent.h"
-
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
 
 static const back_events *front;
@@ -14,7 +11,6 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
 {
     (void)caller;
     front = events;
-    cairn_other_mpi_refuse(cairn_agent_note_refusal);
     remote_attach();
     run = remote_port.header->run;
     routes_open();
@@ -23,11 +19,6 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     inbox_open();
     stacks_open(events, threads);
     lone_begin(argc, argv, threads);
-}
-
-__attribute__((destructor)) static void review_libraries(void)
-{
-    cairn_other_mpi_review(cairn_agent_note_refusal);
 }
 
 /* A dissemination barrier. A rank serves the others until all have entered it, and by then they

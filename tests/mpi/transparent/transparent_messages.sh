@@ -79,9 +79,8 @@ expect_code 0 "lookups in libmpi"
 
 fresh
 run_transparent -n 2 --interval off -- "$lookup" PMPI_Init /
-[ "$code" -ne 0 ] || fail "Open MPI's own MPI_Init has succeeded"
-expect_text "$err" "has bypassed Cairn's MPI library" "Open MPI's own MPI_Init"
-expect_no_text "$out" ranks "Open MPI's own MPI_Init"
+expect_code 0 "a lookup of PMPI_Init"
+expect_text "$out" '^after: 2 ranks$' "a lookup of PMPI_Init"
 
 fresh
 run_transparent -n 2 --interval off --trace -- "$messages" litter

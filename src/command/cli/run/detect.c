@@ -336,7 +336,7 @@ static void follow(const char *name, language kind, signs *found)
     (*found->looks)--;
     const cairn_inspection program = cairn_inspect(path, &(cairn_elf){0});
 
-    found->links_mpi = found->links_mpi || program.uses_mpi || program.other_mpi[0] != '\0';
+    found->links_mpi = found->links_mpi || program.uses_mpi;
     if (found->named != NULL) {
         read_file(path, kind, found->named);
     }

@@ -3,7 +3,6 @@
 #include "command/supervisor/launcher/program.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
-#include "foundation/os/rank/other_mpi.h"
 #include "foundation/rundir/config.h"
 
 #include <strings.h>
@@ -21,7 +20,7 @@ const char *cairn_needed_mpi(const cairn_elf *file)
     const char *library;
 
     for (size_t at = 0; (library = cairn_elf_needed(file, &at)) != NULL;) {
-        if (cairn_starts_with(library, "libmpi.")) {
+        if (cairn_starts_with(library, "libmpi")) {
             break;
         }
     }
@@ -94,21 +93,27 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
     found->uses_gpu = found->uses_gpu || (calls_mpi && cairn_elf_holds(file, "libcuda.so.1"));
 }
 
-static void inspect_mpi(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
+static bool defines(const void *library, const char *name)
 {
-    const char *const name = cairn_path_base(path);
-    const char *const own = cairn_needed_mpi(cairnmpi);
-    cairn_elf library;
+    cairn_elf_symbol symbol;
 
-    if (!cairn_is_mpi_name(name) || !cairn_elf_open(&library, path)) {
-        return;
+    for (size_t at = 0; cairn_elf_next(library, &at, &symbol);) {
+        if (symbol.section != NULL && strcmp(symbol.name, name) == 0) {
+            return true;
+        }
     }
-    if (cairn_elf_holds(&library, CAIRN_OPEN_MPI_SYMBOL) && (own == NULL || cairn_starts_with(name, own))) {
-        found->uses_mpi = realpath(path, found->mpi_path) != NULL;
-    } else {
-        (void)snprintf(found->other_mpi, sizeof found->other_mpi, "%s", name);
+    return false;
+}
+
+static void note_mpi(const char *path, cairn_mpi_family family, cairn_inspection *found)
+{
+    if (found->uses_mpi) {
+        (void)snprintf(found->second_mpi, sizeof found->second_mpi, "%s", cairn_path_base(path));
+    } else if (realpath(path, found->mpi_path) != NULL) {
+        found->uses_mpi = true;
+        found->family = family;
+        (void)snprintf(found->mpi_name, sizeof found->mpi_name, "%s", cairn_path_base(path));
     }
-    cairn_elf_close(&library);
 }
 
 static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
@@ -116,16 +121,21 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
     const char *const name = cairn_path_base(path);
     cairn_elf library;
 
-    inspect_mpi(path, cairnmpi, found);
     found->uses_cairn = found->uses_cairn || cairn_starts_with(name, "libcairn");
     found->uses_cairnmpi = found->uses_cairnmpi || cairn_starts_with(name, "libcairnmpi.");
     found->uses_gpu =
         found->uses_gpu || starts_with_any(name, CAIRN_ARGV("libcudart.", "libcuda.", "libamdhip64.", "libze_loader."));
-    /* Open MPI's own libraries refer to all of MPI. */
-    if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_")) && cairn_elf_open(&library, path)) {
-        inspect_symbols(&library, cairnmpi, found);
-        cairn_elf_close(&library);
+    if (!cairn_elf_open(&library, path)) {
+        return;
     }
+    const cairn_mpi_family family = cairn_mpi_family_by(defines, &library, cairn_elf_soname(&library));
+
+    if (family != CAIRN_MPI_NONE) {
+        note_mpi(path, family, found);
+    } else if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_"))) { /* they refer to all of MPI */
+        inspect_symbols(&library, cairnmpi, found);
+    }
+    cairn_elf_close(&library);
 }
 
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
@@ -188,9 +198,9 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
 {
     char variable[CAIRN_PATH_BYTES + 16];
 
-    if (found->other_mpi[0] != '\0' && !found->uses_mpi) {
+    if (found->uses_mpi && found->family != cairn_own_mpi_family()) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE, cairn_path_base(name),
-                          found->other_mpi);
+                          found->mpi_name, cairn_other_mpi_advice(found->family));
     }
     if (preloaded == NULL || !found->uses_mpi) {
         return CAIRN_OK;
@@ -199,10 +209,10 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
      * library. */
     (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
     const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), &(cairn_elf){0});
-    return !with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path)
+    return with.second_mpi[0] == '\0' && (!with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path))
                ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE " (%s)",
-                            cairn_path_base(name), found->mpi_path, with.mpi_path);
+               : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE,
+                            cairn_path_base(name), found->mpi_path, cairn_other_mpi_advice(found->family));
 }
 
 void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)

@@ -5,33 +5,37 @@
 
 #include "foundation/os/elf.h"
 #include "foundation/os/path.h"
+#include "foundation/os/rank/mpi_family.h"
 
 #define CAIRN_MISSING_NAMED 3
 
 typedef struct cairn_inspection {
     bool is_static;
     bool is_go;
-    bool uses_mpi;   /* the same MPI library as libcairnmpi */
+    bool uses_mpi;   /* of any family */
     bool uses_cairn; /* either of the two libraries */
     bool uses_cairnmpi;
     bool uses_gpu;                   /* so it may pass device memory to MPI */
     bool may_spawn;                  /* only through Open MPI's C++ bindings, which it may never call */
     unsigned missing;                /* MPI functions that it refers to and that libcairnmpi lacks */
     char missing_names[200];         /* the first CAIRN_MISSING_NAMED of them */
-    char other_mpi[64];              /* the name of another MPI library that it needs, or "" */
+    cairn_mpi_family family;         /* of its MPI library */
+    char mpi_name[64];               /* by which it needs that library */
+    char second_mpi[64];             /* the name of a further MPI library that it needs, or "" */
     char mpi_path[CAIRN_PATH_BYTES]; /* the real path of its MPI library, if it `uses_mpi` */
 } cairn_inspection;
 
-/* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library, or all
- * zeros if it is not going to be preloaded. Nothing is known about a script. */
+/* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library with the
+ * front, or all zeros if there is none. Nothing is known about a script. */
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi);
-/* CAIRN_E_INVALID: the program `name` has another MPI. `preloaded` is the path of the library of
- * Cairn that it is going to get, or NULL: that must not replace its Open MPI by another release. */
+/* For a run without --transparent. CAIRN_E_INVALID: the program `name` has another MPI than Cairn.
+ * `preloaded` is the path of libcairnmpi if it is going to get that, or NULL: that must not replace
+ * its MPI by another release. */
 cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
                                         cairn_error *error);
 /* Writes what libcairnmpi lacks for a program that misses functions or uses a GPU. */
 void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity);
-/* The soname of the MPI library that `file` needs, such as "libmpi.so.40", or NULL. */
+/* The soname of the MPI library that Cairn's own `file` needs, such as "libmpi.so.40", or NULL. */
 const char *cairn_needed_mpi(const cairn_elf *file);
 
 #endif

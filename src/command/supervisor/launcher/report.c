@@ -3,7 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
-#include "foundation/os/rank/other_mpi.h"
+#include "foundation/os/rank/mpi_family.h"
 
 #include <ctype.h>
 #include <signal.h>
@@ -389,7 +389,8 @@ static void parse_other_mpi(cairn_report *report, const char *line)
 
     if (report->replaces_libmpi && name != NULL && name < library + length) {
         (void)snprintf(report->other_mpi, sizeof report->other_mpi,
-                       "the program has loaded %.*s, " CAIRN_OTHER_MPI_CURE, length, library);
+                       "the program has loaded %.*s, " CAIRN_OTHER_MPI_CURE, length, library,
+                       cairn_other_mpi_advice(CAIRN_MPI_OPEN_MPI));
     }
 }
 

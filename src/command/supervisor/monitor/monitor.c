@@ -87,7 +87,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
         cairn_monitor_free(m);
         return NULL;
     }
-    m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
+    m->evidence.report.replaces_libmpi = plan->program->is_preloaded;
     beat_file_prepare(options->dir);
     cairn_memory_kill_ignore(options->dir);
     m->memory_kills = cairn_memory_kills_read("").count;

@@ -102,11 +102,12 @@ static void rebind_table(const struct dl_phdr_info *library, const tables *all, 
         if (symbol->st_name == 0 || ELF64_ST_TYPE(symbol->st_info) == STT_TLS) {
             continue;
         }
-        const uintptr_t address = (uintptr_t)choose(all->names + symbol->st_name, symbol, context);
+        const uintptr_t entry = library->dlpi_addr + one->r_offset;
+        const uintptr_t address = (uintptr_t)choose(all->names + symbol->st_name, symbol, (const void *)entry, context);
         const uintptr_t addend = relocations->entry == sizeof *one ? (uintptr_t)one->r_addend : 0;
 
         if (address != 0) {
-            set_entry(library, library->dlpi_addr + one->r_offset, address + addend);
+            set_entry(library, entry, address + addend);
         }
     }
 }

@@ -6,9 +6,12 @@
 #define CAIRN_OS_RELOCATIONS_H
 
 #include <link.h>
+#include <stdint.h>
 
-/* The new address of a symbol, or NULL to keep the present one. */
-typedef void *cairn_relocations_choice(const char *name, const ElfW(Sym) * symbol, void *context);
+/* The new address of a symbol, or NULL to keep the present one. That is in `entry`, unless the
+ * symbol is a variable that was copied there. */
+typedef void *cairn_relocations_choice(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry,
+                                       void *context);
 
 /* Calls `choose` for each reference of the library to a symbol, except for thread-local ones. */
 void cairn_relocations_rebind(const struct dl_phdr_info *library, cairn_relocations_choice *choose, void *context);

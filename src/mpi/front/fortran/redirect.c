@@ -3,9 +3,12 @@
  *
  * Each reference to PMPI_* gets the address of the function of this layer, or of MPI where that is
  * left to it. */
-#include "mpi/front/fortran/fortran.h"
+#include "mpi/front/fortran/redirect.h"
 
+#include "foundation/base/text.h"
+#include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/relocations.h"
+#include "mpi/front/fortran/fortran.h"
 
 #include <dlfcn.h>
 #include <stdbool.h>
@@ -17,68 +20,67 @@ typedef struct redirection {
     bool is_binding; /* the calling library is one of Open MPI's for Fortran or C++ */
 } redirection;
 
-static bool begins(const char *text, const char *with)
-{
-    return strncmp(text, with, strlen(with)) == 0;
-}
-
-static void *instead_of(const char *name, const ElfW(Sym) * symbol, void *context)
+static void *instead_of(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry, void *context)
 {
     const redirection *in = context;
 
     (void)symbol;
+    (void)entry;
     for (const fortran_call *call = fortran_calls; in->is_binding && call->name != NULL; call++) {
         if (strcmp(call->name, name) == 0) {
             return (void *)(uintptr_t)call->function;
         }
     }
     /* MPI_Send for PMPI_Send */
-    return begins(name, "PMPI_") || begins(name, "PMPIX_") ? dlsym(in->layer, name + 1) : NULL;
+    return cairn_starts_with(name, "PMPI_") || cairn_starts_with(name, "PMPIX_") ? dlsym(in->layer, name + 1) : NULL;
 }
 
-/* This layer and MPI itself mean MPI's own functions. */
-static bool is_below(const struct dl_phdr_info *info, const char *name)
+/* This layer and MPI itself mean MPI's own functions. So does the front of a transparent run, if
+ * this is a libcairnmpi that it has replaced. */
+static bool is_below(const cairn_symbols *object)
 {
-    static const char *const of_mpi[] = {"libmpi.", "libompi", "libopen-", "libmca_", "mca_"};
-
-    for (size_t i = 0; i < sizeof of_mpi / sizeof of_mpi[0]; i++) {
-        if (begins(name, of_mpi[i])) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < info->dlpi_phnum; i++) {
-        const ElfW(Phdr) *one = &info->dlpi_phdr[i];
-
-        if (one->p_type == PT_LOAD && (uintptr_t)is_below - info->dlpi_addr - one->p_vaddr < one->p_memsz) {
-            return true;
-        }
-    }
-    return false;
+    return cairn_is_inside_mpi(object) || cairn_symbols_segment(object, (uintptr_t)is_below) != NULL ||
+           cairn_symbols_find(object, "cairn_front_rebind") != NULL;
 }
 
 static int look_at(struct dl_phdr_info *info, size_t size, void *layer)
 {
-    const char *slash = strrchr(info->dlpi_name, '/');
-    const char *name = slash == NULL ? info->dlpi_name : slash + 1;
+    const cairn_symbols object = cairn_symbols_of(info);
 
     (void)size;
-    if (!is_below(info, name)) {
-        cairn_relocations_rebind(info, instead_of,
-                                 &(redirection){.layer = layer, .is_binding = begins(name, "libmpi_")});
+    if (!is_below(&object)) {
+        cairn_relocations_rebind(
+            info, instead_of,
+            &(redirection){.layer = layer, .is_binding = cairn_starts_with(object.soname, "libmpi_")});
     }
     return 0;
 }
 
+/* The handle is never closed: this library stays as long as the references to it. */
+static void *own_handle(void)
+{
+    static void *layer;
+    Dl_info here;
+
+    if (layer == NULL && dladdr((void *)(uintptr_t)own_handle, &here) != 0) {
+        layer = dlopen(here.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
+    }
+    return layer;
+}
+
+void redirect_object(const struct dl_phdr_info *object)
+{
+    struct dl_phdr_info copy = *object;
+
+    if (own_handle() != NULL) {
+        (void)look_at(&copy, sizeof copy, own_handle());
+    }
+}
+
 void fortran_redirect(void)
 {
-    Dl_info here;
-    void *layer = dladdr((void *)(uintptr_t)fortran_redirect, &here) == 0
-                      ? NULL
-                      : dlopen(here.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
-
-    if (layer != NULL) {
-        (void)dl_iterate_phdr(look_at, layer);
-        (void)dlclose(layer);
+    if (own_handle() != NULL) {
+        (void)dl_iterate_phdr(look_at, own_handle());
     }
 }
 

@@ -33,6 +33,8 @@ void cairn_agent_note_failure(void);
 void cairn_agent_note_refusal(const char *text);
 /* The same with an exit status. It then waits to be killed: a script may ignore a failure. */
 _Noreturn void cairn_agent_end_run(int exit_status, const char *text);
+/* The directory of Cairn's libraries, or NULL outside a tree. A restore may change the text. */
+const char *cairn_agent_tools(void);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */
 const char *cairn_agent_script_dir(void);
 /* A process calls MPI_Init without a launcher. Ends the run if the script is one on a guess. */

@@ -244,6 +244,13 @@ void cairn_agent_end_run(int exit_status, const char *text)
     }
 }
 
+const char *cairn_agent_tools(void)
+{
+    const cairn_tree_control *control = cairn_agent_attach();
+
+    return control != NULL ? control->tools : NULL;
+}
+
 const char *cairn_agent_script_dir(void)
 {
     const cairn_tree_control *control = cairn_agent_attach();

@@ -1,0 +1,101 @@
+#include "foundation/os/rank/mpi_family.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+
+#include <fnmatch.h>
+
+#define OPEN_MPI_SONAME "libmpi.so.40" /* of releases 3 to 5; the front is linked with it */
+
+/* Profilers and serial stubs define MPI_Init, and some of them PMPI_Init too. MPIR_Dup_fn is a part
+ * of MPICH's binary interface: it is MPI_COMM_DUP_FN. That interface is as old as MPI 3. */
+cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library, const char *soname)
+{
+    if (!defines(library, "PMPI_Type_commit") || !defines(library, "PMPI_Init")) {
+        return CAIRN_MPI_NONE;
+    }
+    if (defines(library, "ompi_mpi_comm_world")) {
+        return strcmp(soname, OPEN_MPI_SONAME) == 0 ? CAIRN_MPI_OPEN_MPI : CAIRN_MPI_UNKNOWN;
+    }
+    if (defines(library, "MPIR_Dup_fn") && defines(library, "PMPI_Aint_add")) {
+        return CAIRN_MPI_MPICH;
+    }
+    return defines(library, "PMPI_Abi_get_version") ? CAIRN_MPI_STANDARD_ABI : CAIRN_MPI_UNKNOWN;
+}
+
+static bool is_defined(const void *loaded, const char *name)
+{
+    return cairn_symbols_find(loaded, name) != NULL;
+}
+
+cairn_mpi_family cairn_mpi_family_of(const cairn_symbols *loaded)
+{
+    return cairn_mpi_family_by(is_defined, loaded, loaded->soname);
+}
+
+cairn_mpi_family cairn_own_mpi_family(void)
+{
+    return CAIRN_OWN_MPI;
+}
+
+const char *cairn_mpi_family_name(cairn_mpi_family family)
+{
+    static const char *const names[] = {[CAIRN_MPI_NONE] = "no MPI",
+                                        [CAIRN_MPI_OPEN_MPI] = "Open MPI",
+                                        [CAIRN_MPI_MPICH] = "an MPI of MPICH's family",
+                                        [CAIRN_MPI_STANDARD_ABI] = "an MPI with the standard ABI",
+                                        [CAIRN_MPI_UNKNOWN] = "an MPI that Cairn does not know"};
+
+    return names[family];
+}
+
+const char *cairn_other_mpi_advice(cairn_mpi_family family)
+{
+    return cairn_mpi_family_front(family) != NULL ? "add --transparent, or build the program with Cairn's MPI"
+                                                  : "build the program with that one";
+}
+
+const char *cairn_mpi_family_front(cairn_mpi_family family)
+{
+    if (family == CAIRN_MPI_OPEN_MPI) {
+        return "libcairn-front-openmpi.so";
+    }
+    return family == CAIRN_MPI_MPICH ? "libcairn-front-mpich.so" : NULL;
+}
+
+/* MPII_ names are those by which MPICH's bindings for Fortran and C++ call its C library. Names in
+ * capitals are Fortran's own, and the predefined callbacks. MPICH's library is never initialised,
+ * while Open MPI's serves as a lone rank. */
+bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function)
+{
+    static const char left_to_any[] = "@(Get_version|Get_library_version|Abi_get_version)";
+    static const char left_to_open_mpi[] =
+        "@(T_*|Type_*|Info_*|Pack*|Unpack*|Status_*|Errhandler_*|Error_*|Add_error_*|*_errhandler|*_c2f|*_f2c|Address|"
+        "Get_@(address|count|elements|elements_x|processor_name)|Alloc_mem|Free_mem|Wtime|Wtick|Pcontrol|Dims_create|"
+        "Is_thread_main|Op_create|Op_commutative|Reduce_local|Buffer_@(attach|detach)|Test_cancelled|Query_*_support|"
+        "File_@(delete|seek|set_info|get_@(byte_offset|info|position|size|type_extent|view))|Register_datarep|"
+        "Win_[gs]et_@(info|name)|Aint_*)";
+    const char *const plain = function + (function[0] == 'P');
+
+    if (!cairn_starts_with(plain, "MPI_") && !cairn_starts_with(plain, "MPIX_") && !cairn_starts_with(plain, "MPII_")) {
+        return false;
+    }
+    const char *const rest = strchr(plain, '_') + 1;
+
+    return strpbrk(rest, "abcdefghijklmnopqrstuvwxyz") != NULL && fnmatch(left_to_any, rest, FNM_EXTMATCH) != 0 &&
+           (family != CAIRN_MPI_OPEN_MPI || fnmatch(left_to_open_mpi, rest, FNM_EXTMATCH) != 0);
+}
+
+bool cairn_is_inside_mpi(const cairn_symbols *loaded)
+{
+    static const char *const of_open_mpi[] = {"libompi", "libopen-", "libmca_", "mca_"};
+    const char *const slash = strrchr(loaded->object.dlpi_name, '/');
+    const char *const name = slash != NULL ? slash + 1 : loaded->object.dlpi_name;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(of_open_mpi); i++) {
+        if (cairn_starts_with(name, of_open_mpi[i])) {
+            return true;
+        }
+    }
+    return cairn_mpi_family_of(loaded) != CAIRN_MPI_NONE;
+}

@@ -1,0 +1,41 @@
+/* Recognises the library of an MPI by its symbols. Sonames say little: MPICH is libmpi.so.12,
+ * libmpich.so.12, libmpi.so.0 or libmpi_gnu_123.so.12, and libmpiP.so is a profiler. */
+#ifndef CAIRN_OS_RANK_MPI_FAMILY_H
+#define CAIRN_OS_RANK_MPI_FAMILY_H
+
+#include "foundation/os/rank/symbols.h"
+
+typedef enum cairn_mpi_family {
+    CAIRN_MPI_NONE, /* not the library of an MPI */
+    CAIRN_MPI_OPEN_MPI,
+    CAIRN_MPI_MPICH, /* also MVAPICH, Intel MPI and Cray MPICH */
+    CAIRN_MPI_STANDARD_ABI,
+    CAIRN_MPI_UNKNOWN
+} cairn_mpi_family;
+
+/* The ends of messages: about an MPI without a front, an absent front `%s`, and two MPIs. */
+#define CAIRN_MPI_FAMILIES_CURE "build the program with Open MPI 4.1 or 5.0, MPICH, MVAPICH or Intel MPI"
+#define CAIRN_MPI_NO_FRONT_CURE "this Cairn has no %s, because its build did not find that MPI's mpi.h"
+#define CAIRN_TWO_MPIS_CURE     "a process can use only one MPI"
+/* That of one about another MPI without --transparent; `%s` is cairn_other_mpi_advice. */
+#define CAIRN_OTHER_MPI_CURE "which is not the MPI that Cairn was built with: %s"
+
+typedef bool cairn_symbol_test(const void *library, const char *name);
+
+/* The family of a library, loaded or in a file. `defines` tells whether it defines a symbol. */
+cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library, const char *soname);
+cairn_mpi_family cairn_mpi_family_of(const cairn_symbols *loaded);
+/* That of the MPI which Cairn was built with, and which carries the messages. */
+cairn_mpi_family cairn_own_mpi_family(void);
+/* For messages: "Open MPI", "an MPI of MPICH's family". */
+const char *cairn_mpi_family_name(cairn_mpi_family family);
+const char *cairn_other_mpi_advice(cairn_mpi_family family);
+/* The file of the family's front for --transparent, or NULL if Cairn has none in any build. */
+const char *cairn_mpi_family_front(cairn_mpi_family family);
+/* Whether a function of the family's library works only if the front has it. The others are no
+ * functions of MPI, or are left to that library. */
+bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function);
+/* Whether the object is MPI's C library or a part of it, whose PMPI calls mean MPI's own code. */
+bool cairn_is_inside_mpi(const cairn_symbols *loaded);
+
+#endif
