@@ -2,7 +2,8 @@
  * line says what every process got. layer.sh runs this with Open MPI alone and with libcairnmpi:
  * the lines must be the same. With a word it asks for what libcairnmpi does not have, a function;
  * "nobody" sends to a process that is not there.
- * CALLS_ROUNDS=N repeats all calls N times. */
+ * CALLS_ROUNDS=N repeats all calls N times. CALLS_NOT_ALONE leaves out the communicator of one
+ * process, since MPICH does not buffer a message to its sender. */
 #include "calls/calls.h"
 
 #include <mpi.h>
@@ -683,7 +684,7 @@ int main(int argc, char **argv)
     for (long step = 0; step < rounds * SIZES; step++) {
         const long i = step % SIZES;
 
-        if (sizes[i] > everybody) {
+        if (sizes[i] > everybody || (sizes[i] == 1 && getenv("CALLS_NOT_ALONE") != NULL)) {
             continue;
         }
         MPI_Comm_rank(MPI_COMM_WORLD, &rank);

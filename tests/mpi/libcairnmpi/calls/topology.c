@@ -119,7 +119,7 @@ static void graphs(void)
     MPI_Graph_neighbors(graph, next, 3, found);
     add_int(counts[0]);
     add(found, sizeof found);
-    MPI_Graph_get(twin, size, 3, index, edges);
+    MPI_Graph_get(twin, size, 3 * size, index, edges);
     add(index, (size_t)size * sizeof *index);
     exchange(size > 2 ? twin : graph, 3, 3);
     exchange_later(twin);
