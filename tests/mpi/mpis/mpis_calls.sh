@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# timeout: 300
+# The program of all calls, built with MPICH, prints under --transparent what it prints on MPICH
+# alone, also if it is killed.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
+. "$(dirname "$0")/../transparent/common.sh"
+# shellcheck source-path=SCRIPTDIR source=../transparent/kills.bash
+. "$(dirname "$0")/../transparent/kills.bash"
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+
+[ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
+mpi_compile mpich "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c}
+mpi_launcher mpich
+cp "$tools/preload_yielding.so" "$room/"
+
+program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=3 "$room/calls"
+fresh_directories
+start "${mpiexec[@]}" -genv LD_PRELOAD "$room/preload_yielding.so" -n "$ranks" "${command[@]}"
+collect mpiexec
+expect_text "$out" '^3 the profiling interface' "on MPICH alone"
+undisturbed
+same_results mpiexec undisturbed
+without_undo
+survives "${KILLS:-1}"
+report_kills
