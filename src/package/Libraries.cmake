@@ -41,7 +41,8 @@ target_link_libraries(cairn_inside PUBLIC cairn_serial)
 
 # Before glibc 2.34 shm_open is in librt.
 cairn_library(cairnmpi SHARED USES rt
-  OBJECTS $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi_match> $<TARGET_OBJECTS:cairn_mpi_handles>)
+  OBJECTS $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi_match> $<TARGET_OBJECTS:cairn_mpi_handles>
+          $<TARGET_OBJECTS:cairn_mpi_attribute>)
 add_library(Cairn::cairnmpi ALIAS cairnmpi)
 if(NOT CAIRN_INSTALL AND NOT PROJECT_IS_TOP_LEVEL) # built if the parent links it
   set_target_properties(cairnmpi PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -60,7 +60,7 @@ endforeach()
 add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_foundation_base> $<TARGET_OBJECTS:cairn_foundation_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)
 add_library(loopback_mpi MODULE libcairnmpi/loopback.c $<TARGET_OBJECTS:cairn_mpi_front>
-            $<TARGET_OBJECTS:cairn_mpi_match>)
+            $<TARGET_OBJECTS:cairn_mpi_match> $<TARGET_OBJECTS:cairn_mpi_handles> $<TARGET_OBJECTS:cairn_mpi_attribute>)
 target_link_libraries(loopback_mpi PRIVATE ground_floor cairn_flags MPI::MPI_C Threads::Threads m rt ${CMAKE_DL_LIBS})
 if(NOT CAIRN_SANITIZE) # clang leaves the sanitizers' functions to the program
   target_link_options(loopback_mpi PRIVATE LINKER:--no-undefined)
