@@ -1,7 +1,7 @@
 /* The private functions and variables of libmpi that the Fortran and C++ libraries of MPICH's family
  * use for local objects. front/mpich/fortran.c has those for the front's objects. */
 #include "foundation/os/rank/loaded.h"
-#include "mpi/local/local.h"
+#include "mpi/local/operation/operation.h"
 
 /* Fortran's MPI_STATUS_IGNORE and MPI_STATUSES_IGNORE: libmpi's variables that hold their addresses. */
 static const char *const ignored_names[] = {"MPI_F_STATUS_IGNORE", "MPI_F_STATUSES_IGNORE", "MPI_F08_STATUS_IGNORE",
@@ -69,6 +69,22 @@ BINDING(int, MPII_Type_get_attr, MPI_Datatype type, int key, void *value, int *f
 BINDING(void, MPII_Errhandler_set_cxx, MPI_Errhandler handler, local_handler_proxy *proxy)
 {
     local_handler_set_proxy(handler, proxy);
+}
+
+BINDING(void, MPII_Op_set_cxx, MPI_Op op, operation_proxy *proxy)
+{
+    local_op_set_proxy(op, proxy);
+}
+
+/* Intel's compiler passes the two arguments of TYPE(C_PTR), VALUE by reference. */
+static void call_intel_f08(void *in, void *inout, int count, MPI_Datatype type, MPI_User_function *function)
+{
+    function((void *)&in, (void *)&inout, &count, &type);
+}
+
+BINDING(void, MPII_Op_set_f08, MPI_Op op)
+{
+    local_op_set_proxy(op, call_intel_f08);
 }
 
 /* ---------------------------------------------------------------- errors */
