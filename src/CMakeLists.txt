@@ -101,6 +101,8 @@ file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_L
 target_compile_definitions(cairn_command_supervisor PRIVATE CAIRN_LIBEXEC="${libexec}" CAIRN_LIBRARIES="${libraries}"
                            CAIRN_LIBRARY_VERSION="${PROJECT_VERSION_MAJOR}"
                            CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
+set_source_files_properties(command/supervisor/translation/carrier.c PROPERTIES COMPILE_DEFINITIONS
+                            CAIRN_OPEN_MPI_MAJOR=${cairn_openmpi_major})
 cairn_module(command/cli USES ${hdf5} ${jansson})
 set_source_files_properties(command/cli/snapshots/verify.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)

@@ -5,6 +5,7 @@
 #   cairn_fronts_text    the same in words
 #   cairn_ABI_include    the directories with the mpi.h of each
 #   cairn_openmpi_library  Open MPI's library, which its front links
+#   cairn_openmpi_major  the major version of Cairn's own MPI if that is Open MPI; otherwise 0
 
 # The family of the mpi.h in these directories, or nothing.
 function(cairn_family_of result)
@@ -48,6 +49,10 @@ else()
 endif()
 set(cairn_${cairn_mpi_family}_include ${MPI_C_INCLUDE_DIRS})
 set(cairn_fronts ${cairn_mpi_family})
+find_file(cairn_mpi_header mpi.h PATHS ${MPI_C_INCLUDE_DIRS} ${MPI_C_HEADER_DIR} ${CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES}
+          NO_DEFAULT_PATH NO_CACHE)
+file(STRINGS ${cairn_mpi_header} cairn_openmpi_major REGEX "^#define OMPI_MAJOR_VERSION ")
+string(REGEX MATCH "[0-9]+$" cairn_openmpi_major "0${cairn_openmpi_major}")
 
 string(TOUPPER CAIRN_${cairn_other_family}_INCLUDE option)
 set(${option} AUTO CACHE STRING "for --transparent: the directory with the mpi.h of ${cairn_other_family}, AUTO or OFF")

@@ -144,6 +144,7 @@ static void options_reach_the_survey(void)
         {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=1 -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
         {"srun --mpi=pmix -t 5 -o out -I3 p", "^srun --mpi=none --kill-on-bad-exit=1 -I3 TOOL "},
         {"srun -n1 : -n2 p", " 0 p / : -n2 TOOL "},
+        {"mpiexec.hydra -genv A 1 -env B=2 -l -NP=2 p", "^mpiexec.hydra -genv A 1 -env B=2 -NP 2 TOOL report"},
     };
 
     begin();
@@ -174,6 +175,9 @@ static void refusals_name_the_option(void)
         {"", "srun --label=1 p", "--label takes no value"},
         {"", "srun --pty p", "--pty is not supported"},
         {"", "srun -W 5 p", "-W is not supported"},
+        {"", "mpiexec.hydra -genv A", "-genv: a value is missing"},
+        {"", "mpiexec.hydra -perhost 1 p", "-perhost is no option"},
+        {"HYDRA_MEMBIND=numa", "mpiexec.hydra p", "HYDRA_MEMBIND is not supported"},
         {"SLURM_BCAST=/tmp/p", "srun p", "SLURM_BCAST is not supported"},
     };
 
@@ -273,6 +277,10 @@ static void lost_hosts_keep_the_count(void)
         {FIRST, "mpirun --map-by ppr:1:socket p", 0},
         {FIRST, "mpirun --host n1:2,n2 p", 3},
         {FIRST, "mpirun --rankfile ranks p", 2},
+        {FIRST, "mpiexec.hydra p", 6},
+        {FIRST, "mpiexec.hydra -ppn 3 -hosts n1,n2 p", 6},
+        {FIRST " HYDRA_HOST_FILE=machines", "mpiexec.hydra p", 4},
+        {FIRST " HYDRA_HOST_FILE=missing", "mpiexec.hydra p : -hosts n1:2 q", 2},
         {FIRST, "srun p", 3},
         {FIRST " SLURM_NTASKS=6", "srun -N1 p", 6},
         {FIRST " SLURM_NTASKS=6", "srun -N2 --ntasks-per-node=1 p", 2},
@@ -281,6 +289,7 @@ static void lost_hosts_keep_the_count(void)
     begin();
     allocate("1", "n[1-3]");
     write_file("steps/lost-hosts", "n2\n");
+    write_file("machines", "n1:3 binding=core\n# n3\nn2\n");
     write_file("ranks", "rank 0=n1 slot=0\nrank 1=n2 slot=0\n");
     for (size_t i = 0; i < CAIRN_COUNT_OF(cases); i++) {
         CU_ASSERT_EQUAL(parse(cases[i].environment, cases[i].line), CAIRN_OK);
@@ -291,6 +300,19 @@ static void lost_hosts_keep_the_count(void)
     t.counts = (uint32_t[]){3};
     expect_survey(" --overcommit -c2 --ntasks=3 --nodes=2 --exclude=n2 TOOL ",
                   " SLURM_JOB_NODELIST=n1,n3 SLURM_TASKS_PER_NODE=2,2$");
+    end();
+}
+
+static void hydra_reads_a_file_of_programs(void)
+{
+    begin();
+    write_file("programs", "-n 2 \\\n a \"b  c\" :\n# d\n-n 3 e\n");
+    CU_ASSERT_EQUAL(parse("HYDRA_CONFIG_FILE=programs", "mpiexec.hydra -wdir /w"), CAIRN_OK);
+    expect_survey("-wdir /w -n 2 TOOL report  PMI_RANK PMI_SIZE 0 0 a / : -n 3 TOOL ", "^*$");
+    expect_words(&t.call.programs[0], "^a \"b c\"$");
+    write_file("hydra_bstrap_proxy", "");
+    CU_ASSERT_EQUAL(parse("", "./mpiexec.hydra -perhost 1 -configfile programs"), CAIRN_OK);
+    expect_words(&t.call.programs[0], "^a b  c$");
     end();
 }
 
@@ -350,6 +372,11 @@ static void tasks_are_completed(void)
     expect_fields("srun -i in%t -o none -e %N p", " 0/w%/in0 O/dev/null 2/w%/a$");
     expect_fields("srun -o 1 -e all p", " 1/dev/null$");
     expect_fields("srun -l -o o%t p", "-o o%t is not supported");
+    expect_fields("srun --mpi=pmi2 p", " ePMI_RANK=0 ePMI_SIZE=2 ");
+    expect_fields("mpiexec.hydra -outfile /o.%h.%p%% -errfile /e%g%%.%r p", " 1/o.a.0% E/e0%%.%t$");
+    expect_fields("mpiexec.hydra -output-from 1 p", " 1/dev/null 2/dev/null$");
+    expect_fields("mpiexec.hydra -prepend-pattern %h p", "%h is not supported in a checkpointed script on several");
+    expect_fields("mpiexec.hydra -l -outfile o.%r p", "together with -prepend-rank");
     expect_fields("mpirun --stdin 2 p", "--stdin 2: must be a rank");
     expect_fields("mpirun --output timestamp p", "--output timestamp");
     end();
@@ -372,6 +399,7 @@ UNIT_MAIN("translation", {"options reach the survey", options_reach_the_survey},
           {"the tables have all options of the installed launchers", tables_have_all_options},
           {"steps use the present allocation", steps_use_the_present_allocation},
           {"lost hosts do not change the number of ranks", lost_hosts_keep_the_count},
+          {"Hydra reads a file of programs", hydra_reads_a_file_of_programs},
           {"ranks leave a lost host together", ranks_leave_a_lost_host_together},
           {"the programs of --multi-prog", programs_of_a_configuration}, {"tasks are completed", tasks_are_completed},
           {"the released table is read", released_table_is_read})

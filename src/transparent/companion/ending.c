@@ -5,6 +5,7 @@
 #include "foundation/os/host.h"
 #include "foundation/rundir/paths.h"
 #include "rank/membership/membership.h"
+#include "transparent/companion/task.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -12,7 +13,6 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define SIGNAL_STATUS  128
 #define ENDING_SECONDS 60.0 /* for all ranks to store their last output */
 
 void ending_join(companion *c, int status)
@@ -136,7 +136,7 @@ __attribute__((noreturn)) static void die_of(int signal)
 void ending_die(companion *c)
 {
     const int signal = c->program.signal;
-    cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
+    cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
     obstacles_flush_warning(c);

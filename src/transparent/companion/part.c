@@ -6,6 +6,7 @@
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/signals.h"
 #include "rank/membership/membership.h"
+#include "transparent/companion/task.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -13,7 +14,6 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#define SIGNAL_STATUS 128
 #define NUMBER_MASK   0xff
 #define ENDS_STEP     0x100
 #define IS_EARLY      0x200 /* it was sent before this start or rollback */
@@ -72,7 +72,7 @@ static void send_signal(const companion *c, int signal)
 
 static void end_step(companion *c, int signal)
 {
-    cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
+    cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 
     (void)snprintf(ending.text, sizeof ending.text, "rank %u was ended by signal %d (%s)", c->rank, signal,
                    strsignal(signal));

@@ -12,8 +12,9 @@
 
 #include <unistd.h>
 
-#define CPUS_MAX  8192
-#define SANITIZER "ASAN_OPTIONS"
+#define SIGNAL_STATUS 128
+#define CPUS_MAX      8192
+#define SANITIZER     "ASAN_OPTIONS"
 
 /* A companion serves one rank, and these last as long as it does. */
 static cairn_step_task task;
@@ -94,6 +95,13 @@ bool task_is_overdue(const companion *c, cairn_ending *ending)
     *ending = (cairn_ending){.status = (int)status, .is_own = true};
     (void)snprintf(ending->text, sizeof ending->text, "the step has reached its time limit of %u s", seconds);
     return true;
+}
+
+int task_status_on_signal(int signal)
+{
+    const char *const status = cairn_task_get(&task, TASK_SIGNAL_STATUS);
+
+    return status != NULL ? (int)cairn_leading_u64(status, (uint64_t)signal) : SIGNAL_STATUS + signal;
 }
 
 /* A task that failed before a rollback may succeed now. */

@@ -135,7 +135,7 @@ static int report(char *const *words)
 
     if (!cairn_parse_u32(getenv(words[WORD_RANK]), 0, UINT32_MAX, &rank) ||
         !cairn_parse_u32(getenv(words[WORD_SIZE]), 1, UINT32_MAX, &size)) {
-        fprintf(stderr, "cairn: the launcher has not set %s: a job script needs Open MPI's mpirun, or Slurm's srun\n",
+        fprintf(stderr, "cairn: the launcher has not set %s: a job script needs Open MPI's mpirun, Hydra or srun\n",
                 words[WORD_RANK]);
         return CAIRN_EXIT_USAGE;
     }

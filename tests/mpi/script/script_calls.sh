@@ -69,8 +69,11 @@ refused() {
     [ ! -e "$work/continued" ] || fail "$1: the script has continued"
 }
 refused "a launcher in a step" 'mpirun was called by a rank of a step' "mpirun -n 1 sh -c 'mpirun -n 1 true; true'"
-cp /bin/true "$site/mpiexec.hydra"
-refused "another MPI" 'mpiexec.hydra is the launcher of another MPI' "$site/mpiexec.hydra -n 1 true"
+mkdir "$site/pals"
+for launcher in mpirun_rsh pals/mpiexec; do
+    cp /bin/true "$site/$launcher"
+    refused "$launcher" "$launcher cannot start the steps of a job script" "$site/$launcher -n 1 true"
+done
 
 what="a script that cannot be saved"
 fresh

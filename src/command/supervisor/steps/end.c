@@ -26,6 +26,17 @@ static const char *launcher_name(char name[NAME_BYTES], const char *step)
     return name;
 }
 
+static cairn_launcher_family family_of(const char *step)
+{
+    cairn_step_request request;
+    const cairn_launcher_family family = cairn_step_request_read(step, &request, NULL) == CAIRN_OK
+                                             ? cairn_step_request_family(&request)
+                                             : LAUNCHER_OPEN_MPI;
+
+    cairn_step_request_free(&request);
+    return family;
+}
+
 cairn_status cairn_step_refuse_alone(const cairn_run_options *options, cairn_error *error)
 {
     char dir[CAIRN_PATH_BYTES];
@@ -49,13 +60,24 @@ bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verd
            (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
 }
 
+/* A launcher dies of the signals that it does not catch. */
+static int status_on_signal(cairn_launcher_family family, int signal)
+{
+    if (signal != SIGTERM && signal != SIGINT && (signal != SIGHUP || family != LAUNCHER_OPEN_MPI)) {
+        return SIGNAL_STATUS + signal;
+    }
+    const int statuses[] = {[LAUNCHER_OPEN_MPI] = CAIRN_EXIT_FAILURE,
+                            [LAUNCHER_SLURM] = SIGNAL_STATUS + signal,
+                            [LAUNCHER_HYDRA] = signal,
+                            [LAUNCHER_INTEL] = UINT8_MAX};
+
+    return statuses[family];
+}
+
 cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal)
 {
-    char name[NAME_BYTES];
-    const bool is_caught = signal == SIGTERM || signal == SIGINT || signal == SIGHUP;
-    const bool is_mpirun = strcmp(launcher_name(name, step), "srun") != 0;
-    cairn_verdict verdict = cairn_verdict_failed(is_caught && is_mpirun ? CAIRN_EXIT_FAILURE : SIGNAL_STATUS + signal,
-                                                 "ended by the script (signal %d)", signal);
+    cairn_verdict verdict =
+        cairn_verdict_failed(status_on_signal(family_of(step), signal), "ended by the script (signal %d)", signal);
 
     verdict.outcome = CAIRN_OUTCOME_ENDED;
     verdict.is_own = true;
@@ -74,7 +96,8 @@ void cairn_step_report(const cairn_run *run, const char *failure)
     cairn_console_write_err(run->console, line, strlen(line));
 }
 
-/* srun exits with the highest status of its tasks, which may have failed one by one. */
+/* Tasks may have failed one by one. srun exits with their highest status, and names them. Hydra
+ * combines the bits of all. */
 static int add_failed_tasks(const cairn_run *run, int result)
 {
     char path[CAIRN_PATH_BYTES];
@@ -84,16 +107,18 @@ static int add_failed_tasks(const cairn_run *run, int result)
 
     (void)cairn_rundir_path(path, run->options->dir, RUNDIR_TASKS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_TASK_STATUS, &tasks, &count, NULL);
+    const bool is_slurm = count > 0 && family_of(run->options->dir) == LAUNCHER_SLURM;
+
     while (count-- > 0) {
         (void)cairn_rundir_numbered(path, run->options->dir, RUNDIR_TASK_STATUS, tasks[count], NULL);
         const int status = cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_u64(text, 1) : 1;
 
-        if (status != 0) {
+        if (status != 0 && is_slurm) {
             (void)snprintf(text, sizeof text, "task %llu ended with exit status %d", (unsigned long long)tasks[count],
                            status);
             cairn_step_report(run, text);
         }
-        result = status > result ? status : result;
+        result = !is_slurm ? result | status : status > result ? status : result;
     }
     free(tasks);
     return result;

@@ -13,57 +13,6 @@
 #define FILE_BYTES_MAX (64 << 20)
 #define SPACES         " \t\r"
 
-/* ---------------------------------------------------------------- dialects */
-
-const cairn_dialect *cairn_dialect_of(const cairn_step_request *request)
-{
-    return strcmp(cairn_path_base(request->launcher), "srun") == 0 ||
-                   strcmp(cairn_path_base(request->arguments.items[0]), "srun") == 0
-               ? &cairn_dialect_srun
-               : &cairn_dialect_mpirun;
-}
-
-const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name)
-{
-    char word[NAME_BYTES + 2];
-
-    (void)snprintf(word, sizeof word, " %s ", name);
-    for (const cairn_option_row *row = dialect->options; strchr(name, ' ') == NULL && row->names != NULL; row++) {
-        if (strlen(name) < NAME_BYTES && strstr(row->names, word) != NULL) {
-            return row;
-        }
-    }
-    return NULL;
-}
-
-/* The launcher refuses an abbreviation that is ambiguous within one row. */
-static const cairn_option_row *find_abbreviated(const cairn_dialect *dialect, const char *start)
-{
-    const cairn_option_row *found = NULL;
-    char word[NAME_BYTES + 1];
-
-    (void)snprintf(word, sizeof word, " %s", start);
-    for (const cairn_option_row *row = dialect->options; row->names != NULL; row++) {
-        if (strstr(row->names, word) != NULL) {
-            if (found != NULL) {
-                return NULL;
-            }
-            found = row;
-        }
-    }
-    return found;
-}
-
-bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable)
-{
-    const char *const *prefix = dialect->placing;
-
-    while (*prefix != NULL && !cairn_starts_with(variable, *prefix)) {
-        prefix++;
-    }
-    return *prefix != NULL;
-}
-
 /* ---------------------------------------------------------------- queries */
 
 const cairn_call_option *cairn_call_find(const cairn_call *call, cairn_option_role role, uint32_t program)
@@ -83,6 +32,12 @@ const char *cairn_call_value(const cairn_call *call, cairn_option_role role, uin
     const cairn_call_option *const option = cairn_call_find(call, role, program);
 
     return option != NULL ? option->values[0] : NULL;
+}
+
+bool cairn_call_names_hosts(const cairn_call *call)
+{
+    return cairn_call_find(call, OPTION_HOSTS, CAIRN_ANY_PROGRAM) != NULL ||
+           cairn_call_find(call, OPTION_HOSTFILE, CAIRN_ANY_PROGRAM) != NULL;
 }
 
 const char *cairn_map_file(const char *value)
@@ -165,6 +120,19 @@ static const cairn_option_row *row_of_variable(const cairn_dialect *dialect, con
     return variable->name != NULL ? cairn_dialect_find(dialect, variable->option) : NULL;
 }
 
+/* Hydra reads the file of a variable only if no option replaces it. */
+static bool is_fallback(cairn_option_role role)
+{
+    return role == OPTION_APP || role == OPTION_HOSTFILE;
+}
+
+static int count_values(const cairn_call_option *option)
+{
+    return option->row->role == OPTION_VARIABLE && option->values[0] != NULL && strchr(option->values[0], '=') != NULL
+               ? 1
+               : option->row->values;
+}
+
 static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn_error *error)
 {
     const cairn_option_role role = option.row->role;
@@ -172,15 +140,14 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     if (role == OPTION_REFUSED) {
         return refuse(option.name, option.row->note, error);
     }
-    if ((option.row->values >= 1 && option.values[0] == NULL) ||
-        (option.row->values == 2 && option.values[1] == NULL)) {
+    if (count_values(&option) >= 1 && option.values[count_values(&option) - 1] == NULL) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: a value is missing", option.name);
     }
     if (role == OPTION_WAIT && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
         return refuse(option.name, "a step waits for all its tasks; -K ends them when one fails", error);
     }
     call->informs |= role == OPTION_INFORMS || (role == OPTION_MPI && strcmp(option.values[0], "list") == 0);
-    option.program = call->program_count - 1;
+    option.program = option.name[0] != '-' && is_fallback(role) ? 0 : call->program_count - 1;
     const cairn_status status = read_named_file(call, &option, error);
 
     if (status != CAIRN_OK) {
@@ -219,9 +186,10 @@ static cairn_status take_values(cairn_call *call, cairn_call_option option, cons
     if (attached != NULL && option.row->values == 0 && option.row->role != OPTION_REFUSED) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s takes no value", option.name);
     }
-    option.values[0] = attached;
-    for (int i = attached != NULL; i < option.row->values && **at != NULL; i++) {
-        option.values[i] = *(*at)++;
+    option.values[0] = attached != NULL ? keep(call, attached, strlen(attached)) : NULL;
+    for (int i = attached != NULL; i < count_values(&option) && **at != NULL; i++) {
+        option.values[i] = keep(call, **at, strlen(**at));
+        (*at)++;
     }
     return add_option(call, resolve_parameter(call, option), error);
 }
@@ -254,13 +222,15 @@ static cairn_status take_option(cairn_call *call, char *const **at, cairn_error 
     const cairn_option_row *row = cairn_dialect_find(call->dialect, bare);
 
     if (call->dialect->uses_getopt && (row == NULL || strlen(bare) == 1)) {
-        row = find_abbreviated(call->dialect, bare);
+        row = cairn_dialect_find_abbreviated(call->dialect, bare);
     }
     return take_values(call, (cairn_call_option){.row = row, .name = name},
                        word[length] == '=' ? word + length + 1 : NULL, at, error);
 }
 
-static cairn_status take_variables(cairn_call *call, const cairn_strings *environment, cairn_error *error)
+/* Takes the variables with the role `fallback`, or else all that are no fallbacks. */
+static cairn_status take_variables(cairn_call *call, const cairn_strings *environment, cairn_option_role fallback,
+                                   cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -270,6 +240,7 @@ static cairn_status take_variables(cairn_call *call, const cairn_strings *enviro
                                     .values = {cairn_value_in(environment, at->name)}};
 
         if (option.row == NULL || option.values[0] == NULL ||
+            (option.row->role != fallback && (is_fallback(option.row->role) || is_fallback(fallback))) ||
             (option.row->values == 0 && strcmp(option.values[0], "0") == 0)) {
             continue;
         }
@@ -316,32 +287,49 @@ static cairn_status take_words(cairn_call *call, char *const *at, cairn_error *e
     return status;
 }
 
-/* Each line of the file is a program with its options. It knows no quotes. */
+/* Splits a line of a file of programs, and returns the end of that line. Only Intel's launcher knows
+ * quotes, and Hydra continues a line that ends with a backslash. */
+static const char *split_line(const cairn_dialect *dialect, const char *at, cairn_strings *words)
+{
+    for (at += strspn(at, SPACES); strchr("#\n", *at) == NULL && (dialect->is_hydra || !cairn_starts_with(at, "//"));
+         at += strspn(at, SPACES)) {
+        cairn_pack word = {0};
+
+        if (dialect->is_hydra && cairn_take_text(&at, "\\\n")) {
+            continue;
+        }
+        for (bool is_quoted = false; strchr(is_quoted ? "\n" : SPACES "#\n", *at) == NULL; at++) {
+            const bool is_quote = *at == '"' && dialect == &cairn_dialect_intel;
+
+            is_quoted ^= is_quote;
+            cairn_pack_bytes(&word, at, !is_quote);
+        }
+        cairn_strings_take(words, &word);
+    }
+    return at + strcspn(at, "\n");
+}
+
+/* Each line of the file is a program with its options. Hydra's first one continues the command line,
+ * so it may have only options. */
 static cairn_status take_app_file(cairn_call *call, const char *text, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
+    bool is_first = true;
 
-    if (call->program_count > 1 || call->programs[0].count > 0) {
+    if (!call->dialect->is_hydra && (call->program_count > 1 || call->programs[0].count > 0)) {
         return cairn_fail(error, CAIRN_E_INVALID, "--app and a program on the command line exclude each other");
     }
-    for (; status == CAIRN_OK && *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
-        const size_t first = call->texts.count;
-        char **words = NULL;
+    for (; status == CAIRN_OK && *text != '\0'; text += *text == '\n') {
+        cairn_strings words = {0};
 
-        for (text += strspn(text, SPACES); strchr("#\n", *text) == NULL && !cairn_starts_with(text, "//");
-             text += strspn(text, SPACES)) {
-            text += strlen(keep(call, text, strcspn(text, SPACES "#\n"))) + call->texts.has_failed;
+        text = split_line(call->dialect, text, &words);
+        call->texts.has_failed |= words.has_failed;
+        if (words.count > 0) {
+            status = !is_first && call->programs[call->program_count - 1].count > 0 ? add_program(call, error) : status;
+            status = status == CAIRN_OK ? take_words(call, words.items, error) : status;
+            is_first = false;
         }
-        const size_t count = call->texts.count - first;
-
-        if (count == 0 || (words = (char **)calloc(count + 1, sizeof *words)) == NULL) {
-            call->texts.has_failed |= count > 0;
-            continue;
-        }
-        memcpy((void *)words, (void *)(call->texts.items + first), count * sizeof *words);
-        status = call->programs[call->program_count - 1].count > 0 ? add_program(call, error) : CAIRN_OK;
-        status = status == CAIRN_OK ? take_words(call, words, error) : status;
-        free((void *)words);
+        cairn_strings_free(&words);
     }
     return status;
 }
@@ -379,12 +367,18 @@ cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *reques
     *call = (cairn_call){.dialect = cairn_dialect_of(request), .step = step};
     cairn_status status = add_program(call, error);
 
-    status = status == CAIRN_OK ? take_variables(call, &request->environment, error) : status;
+    status = status == CAIRN_OK ? take_variables(call, &request->environment, OPTION_SURVEYED, error) : status;
     status = status == CAIRN_OK ? take_words(call, request->arguments.items + 1, error) : status;
+    if (status == CAIRN_OK && cairn_call_find(call, OPTION_APP, CAIRN_ANY_PROGRAM) == NULL) {
+        status = take_variables(call, &request->environment, OPTION_APP, error);
+    }
     const cairn_call_option *const app = cairn_call_find(call, OPTION_APP, CAIRN_ANY_PROGRAM);
 
     if (status == CAIRN_OK && app != NULL) {
         status = take_app_file(call, app->file, error);
+    }
+    if (status == CAIRN_OK && !cairn_call_names_hosts(call)) {
+        status = take_variables(call, &request->environment, OPTION_HOSTFILE, error);
     }
     return status == CAIRN_OK ? complete_programs(call, error) : status;
 }

@@ -3,7 +3,6 @@
 #define CAIRN_SUPERVISOR_TRANSLATION_CALL_H
 
 #include "command/supervisor/translation/dialect.h"
-#include "foundation/rundir/steps/step.h"
 
 #define CAIRN_ANY_PROGRAM UINT32_MAX
 
@@ -29,12 +28,6 @@ typedef struct cairn_call {
     cairn_strings texts; /* to which all of this points */
 } cairn_call;
 
-/* By the launcher's name. */
-const cairn_dialect *cairn_dialect_of(const cairn_step_request *request);
-/* The row of a name without dashes, or NULL. */
-const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name);
-bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable);
-
 /* The files that options name are copied to the step's directory, and a later call for the same
  * step reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
@@ -45,6 +38,8 @@ void cairn_call_free(cairn_call *call);
 const cairn_call_option *cairn_call_find(const cairn_call *call, cairn_option_role role, uint32_t program);
 /* Its first value, or NULL. */
 const char *cairn_call_value(const cairn_call *call, cairn_option_role role, uint32_t program);
+/* Whether any option names hosts, or a file of them. */
+bool cairn_call_names_hosts(const cairn_call *call);
 /* Where the value of an OPTION_MAP names a file, or NULL. The path ends at a colon. */
 const char *cairn_map_file(const char *value);
 /* The value of "NAME" in a list of "NAME=VALUE", or NULL. */

@@ -1,5 +1,6 @@
-/* The carrier is the launcher that starts a step's companions: mpirun, unless `cairn run` has
- * --launcher srun. It only puts each on its host. The rest is in the table of tasks. */
+/* The carrier is the launcher that starts a step's companions: that of Cairn's own MPI, unless
+ * `cairn run` has --launcher srun. It only puts each on its host. The rest is in the table of
+ * tasks. */
 #include "command/supervisor/translation/parts.h"
 
 #include "foundation/base/array.h"
@@ -23,7 +24,8 @@ static bool is_for_survey(const char *variable)
     static const char *const prefixes[] = {"SLURM_EXACT=",         "SLURM_EXCLUSIVE=",          "SLURM_HINT=",
                                            "SLURM_CPUS_PER_TASK=", "SLURM_TRES_PER_TASK=",      "SRUN_",
                                            "SLURM_OVERLAP=",       "OMPI_MCA_mca_base_env_list"};
-    const cairn_dialect *const dialects[] = {&cairn_dialect_mpirun, &cairn_dialect_srun};
+    const cairn_dialect *const dialects[] = {&cairn_dialect_mpirun, &cairn_dialect_srun, &cairn_dialect_hydra,
+                                             &cairn_dialect_intel};
     bool is_found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
@@ -60,9 +62,36 @@ static void put(const char *variable)
     }
 }
 
+/* Whether the script's settings may be meant for an MPI like the companions'. srun tells nothing
+ * about the program's. */
+static bool is_for_own_mpi(const cairn_translation *t, const cairn_step_task *task)
+{
+    const uint32_t major = CAIRN_OPEN_MPI_MAJOR;
+
+    return major > 0 && (t->call.dialect->is_slurm ||
+                         (t->call.dialect == &cairn_dialect_mpirun && translation_is_orte(task) == (major < 5)));
+}
+
+static bool is_export(const cairn_call_option *option)
+{
+    return strcmp(option->name + strspn(option->name, "-"), "x") == 0;
+}
+
+/* These choose a network in any MPI that knows them. Intel's libfabric has providers of its own. */
+static bool is_for_network(const cairn_translation *t, const char *variable)
+{
+    static const char *const prefixes[] = {"UCX_", "PSM", "HCOLL_", "MPIR_CVAR_", "MPICH_", "OMPI_MCA_btl_tcp_if_"};
+    bool is_found = cairn_starts_with(variable, "FI_") && t->call.dialect != &cairn_dialect_intel;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
+        is_found = is_found || cairn_starts_with(variable, prefixes[i]);
+    }
+    return is_found;
+}
+
 /* The companions carry the program's messages, so they get the script's settings for the network,
- * and its libraries. */
-static void set_environment(cairn_translation *t)
+ * and its libraries. The libraries and components of another MPI would keep them from starting. */
+static void set_environment(cairn_translation *t, bool is_own_mpi)
 {
     const cairn_strings *const of_script = &t->request->environment;
     cairn_strings all = {0};
@@ -73,6 +102,8 @@ static void set_environment(cairn_translation *t)
     for (size_t i = 0; i < t->present.variables.count; i++) {
         cairn_strings_add(&all, "%s", t->present.variables.items[i]);
     }
+    const size_t own_count = all.count;
+
     for (size_t i = 0; i < of_script->count; i++) {
         if (!is_supervisors(of_script->items[i])) {
             cairn_strings_add(&all, "%s", of_script->items[i]);
@@ -80,13 +111,19 @@ static void set_environment(cairn_translation *t)
     }
     for (size_t i = 0; i < t->call.option_count; i++) {
         const cairn_call_option *const option = &t->call.options[i];
+        const char *const value = option->values[1];
 
-        if (option->row->role == OPTION_PARAMETER) {
-            cairn_strings_add(&all, "%s%s=%s", option->row->note, option->values[0], option->values[1]);
+        if (option->row->role == OPTION_PARAMETER || option->row->role == OPTION_VARIABLE) {
+            cairn_strings_add(&all, "%s%s%s%s", option->row->note, option->values[0], value != NULL ? "=" : "",
+                              value != NULL ? value : "");
+        } else if (option->row->role == OPTION_CARRIED && !is_own_mpi && is_export(option)) {
+            cairn_strings_add(&all, "%s", option->values[0]);
         }
     }
     for (size_t i = 0; i < all.count; i++) {
-        put(all.items[i]);
+        if (i < own_count || is_own_mpi || is_for_network(t, all.items[i])) {
+            put(all.items[i]);
+        }
     }
     /* The survey holds the step's memory, which overlapping steps share only since Slurm 22.05. */
     if (t->call.dialect->is_slurm) {
@@ -102,7 +139,7 @@ static void set_environment(cairn_translation *t)
 static bool is_carried(const cairn_call_option *option)
 {
     static const char *const prefixes[] = {"LD_LIBRARY_PATH", "UCX_", "FI_", "PSM", "HCOLL_", "OMPI_MCA_", "OPAL_"};
-    bool is_found = strcmp(option->name + strspn(option->name, "-"), "x") != 0;
+    bool is_found = !is_export(option);
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
         is_found = is_found || (cairn_starts_with(option->values[0], prefixes[i]) && !is_for_survey(option->values[0]));
@@ -110,12 +147,12 @@ static bool is_carried(const cairn_call_option *option)
     return is_found;
 }
 
-static void set_arguments(cairn_translation *t, cairn_run_options *options)
+static void set_arguments(cairn_translation *t, bool is_own_mpi, cairn_run_options *options)
 {
     cairn_pack line = {0};
 
     cairn_pack_printf(&line, "%s", options->launcher_arguments != NULL ? options->launcher_arguments : "");
-    for (size_t i = 0; options->launcher == &cairn_mpirun && i < t->call.option_count; i++) {
+    for (size_t i = 0; is_own_mpi && options->launcher == &cairn_mpirun && i < t->call.option_count; i++) {
         const cairn_call_option *const option = &t->call.options[i];
 
         if (option->row->role == OPTION_CARRIED && is_carried(option)) {
@@ -223,9 +260,11 @@ static cairn_status set_hosts(cairn_translation *t, cairn_run_options *options, 
 cairn_status translation_carry(cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
                                cairn_run_options *options, cairn_error *error)
 {
+    const bool is_own_mpi = is_for_own_mpi(t, tasks);
+
     cairn_task_list(tasks, TASK_ARGUMENT, &t->job);
-    set_environment(t);
-    set_arguments(t, options);
+    set_environment(t, is_own_mpi);
+    set_arguments(t, is_own_mpi, options);
     if (!lay_out(t, tasks, count) || t->texts.has_failed || t->job.has_failed) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the layout of %u ranks", count);
     }

@@ -134,8 +134,8 @@ static bool is_dropped(const cairn_translation *t, const cairn_call_option *opti
     const cairn_option_role role = option->row->role;
     char variable[VARIABLE_BYTES] = "";
 
-    if (role == OPTION_PARAMETER) {
-        (void)snprintf(variable, sizeof variable, "%s%s", option->row->note, option->values[0]);
+    if (role == OPTION_PARAMETER || role == OPTION_VARIABLE) {
+        (void)snprintf(variable, sizeof variable, "%s%s=", option->row->note, option->values[0]);
     }
     if (role == OPTION_EXCLUDE) { /* see add_excluded */
         return true;
@@ -148,7 +148,7 @@ static cairn_status add_given(const cairn_translation *t, const cairn_call_optio
                               cairn_error *error)
 {
     /* Of the variables, only one that names hosts comes here. */
-    const char *const name = option->name[0] == '-' ? option->name : "--nodelist";
+    const char *const name = option->name[0] == '-' ? option->name : t->call.dialect->is_hydra ? "-f" : "--nodelist";
     cairn_pack hosts = {0};
 
     if (option->file != NULL) {
@@ -183,25 +183,60 @@ static void add_excluded(const cairn_translation *t, uint32_t program, cairn_com
     add_packed(t, "--exclude", &hosts, command);
 }
 
-/* Outside Slurm, mpirun knows only the hosts that it is told of. */
-static void add_hosts_left(const cairn_translation *t, uint32_t program, cairn_command *command)
+/* "HOST:SLOTS" for each host that is left, unless the options' own hosts count. */
+static void list_hosts_left(const cairn_translation *t, uint32_t program, char separator, cairn_pack *hosts)
 {
     const cairn_present *const present = &t->present;
     cairn_strings named = {0};
-    cairn_pack hosts = {0};
 
-    (void)translation_named_hosts(t, program, &named);
+    for (uint32_t i = 0; i < t->call.program_count; i++) {
+        if (i == program || program == CAIRN_ANY_PROGRAM) {
+            (void)translation_named_hosts(t, i, &named);
+        }
+    }
     const cairn_strings *const list = named.count > 0 && present->hosts.count == 0 ? &named : &present->hosts;
 
     for (size_t i = 0; (t->is_relaxed || named.count == 0) && i < list->count; i++) {
         const uint32_t slots = cairn_present_slots(present, list->items[i]);
 
         if (cairn_host_index(&present->lost, list->items[i]) == present->lost.count) {
-            cairn_pack_printf(&hosts, "%s%s:%u", hosts.bytes > 0 ? "," : "", list->items[i], slots > 0 ? slots : 1);
+            cairn_pack_bytes(hosts, &separator, hosts->bytes > 0);
+            cairn_pack_printf(hosts, "%s:%u", list->items[i], slots > 0 ? slots : 1);
         }
     }
-    add_packed(t, "--host", &hosts, command);
     cairn_strings_free(&named);
+}
+
+/* Outside Slurm, mpirun knows only the hosts that it is told of. */
+static void add_hosts_left(const cairn_translation *t, uint32_t program, cairn_command *command)
+{
+    cairn_pack hosts = {0};
+
+    list_hosts_left(t, program, ',', &hosts);
+    add_packed(t, "--host", &hosts, command);
+}
+
+/* The same for Hydra, which takes one list for all programs. Intel's takes slots only from a
+ * -machinefile, and then ignores the number of ranks on each host that the script asks for. */
+static cairn_status add_machines_left(const cairn_translation *t, cairn_command *command, cairn_error *error)
+{
+    const bool has_own_slots =
+        !t->is_relaxed && (cairn_call_find(&t->call, OPTION_PER_NODE, CAIRN_ANY_PROGRAM) != NULL ||
+                           cairn_value_in(&t->request->environment, "I_MPI_PERHOST") != NULL);
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack hosts = {0};
+    cairn_status status = CAIRN_OK;
+
+    list_hosts_left(t, CAIRN_ANY_PROGRAM, '\n', &hosts);
+    if (hosts.bytes > 0 || !cairn_pack_ok(&hosts)) {
+        cairn_pack_u8(&hosts, '\n');
+        (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, t->call.option_count, NULL);
+        status = cairn_pack_ok(&hosts) ? cairn_replace_file(path, hosts.data, hosts.bytes, error)
+                                       : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
+        add_option(t, has_own_slots ? "-f" : "-machinefile", path, command);
+    }
+    free(hosts.data);
+    return status;
 }
 
 /* A relaxed srun has one component, since each would need hosts of its own. */
@@ -246,7 +281,7 @@ static void add_itself(const cairn_translation *t, uint32_t program, cairn_comma
     const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
 
     if (search != NULL) {
-        add_option(t, "--path", search, command);
+        add_option(t, t->call.dialect->is_hydra ? "-path" : "--path", search, command);
     }
     cairn_command_add(command, (const char *const *)t->call.programs[program].items);
 }
@@ -261,6 +296,9 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
 
     set_environment(t, command);
     cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? dialect->for_root : NULL));
+    if (dialect->is_hydra && !t->present.is_slurm) {
+        status = add_machines_left(t, command, error);
+    }
     for (uint32_t program = 0; program < programs; program++) {
         cairn_command_add(command, program == 0 ? dialect->always : CAIRN_ARGV(":"));
         cairn_command_add(command, program == 0 && t->is_relaxed ? dialect->relaxed : CAIRN_ARGV(NULL));
@@ -272,7 +310,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
         add_counts(t, program, command);
         if (dialect->is_slurm) {
             add_excluded(t, program, command);
-        } else if (!t->present.is_slurm) {
+        } else if (!dialect->is_hydra && !t->present.is_slurm) {
             add_hosts_left(t, program, command);
         }
         (program == itself ? add_itself : add_reporter)(t, program, command);

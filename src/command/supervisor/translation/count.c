@@ -75,10 +75,29 @@ static uint32_t add_from_hostfile(const cairn_present *present, const char *text
     return slots;
 }
 
+/* Each line of Hydra's file begins with "HOST" or "HOST:SLOTS". */
+static uint32_t add_machines(const char *text, cairn_strings *hosts)
+{
+    char word[CAIRN_HOST_NAME_BYTES];
+    uint32_t slots = 0;
+
+    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
+        text += strspn(text, SPACES);
+        (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(text, SPACES "#\n"), text);
+        slots += add_listed(word, hosts);
+    }
+    return slots;
+}
+
 uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts)
 {
+    const bool is_hydra = t->call.dialect->is_hydra;
     const cairn_call_option *option = cairn_call_find(&t->call, OPTION_HOSTS, program);
 
+    if (is_hydra && option == NULL) {
+        program = CAIRN_ANY_PROGRAM;
+        option = cairn_call_find(&t->call, OPTION_HOSTS, program);
+    }
     if (option != NULL) {
         return add_listed(option->file != NULL ? option->file : option->values[0], hosts);
     }
@@ -86,6 +105,9 @@ uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, c
     option = option != NULL ? option : cairn_call_find(&t->call, OPTION_MAP, program);
     if (option == NULL || option->file == NULL) {
         return 0;
+    }
+    if (is_hydra) {
+        return add_machines(option->file, hosts);
     }
     const uint32_t ranks = add_ranked(option->file, hosts);
 
@@ -149,7 +171,7 @@ uint32_t translation_count(const cairn_translation *t, uint32_t program)
         slots += whole->tasks[i];
     }
     cairn_strings_free(&named);
-    if (given > 0) {
+    if (given > 0 || t->call.dialect == &cairn_dialect_intel) { /* whose default follows from the hardware */
         return given;
     }
     return t->call.dialect->is_slurm ? count_for_srun(t, program, hosts) : count_for_mpirun(t, program, hosts, slots);

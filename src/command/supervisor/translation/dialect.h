@@ -3,14 +3,14 @@
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_DIALECT_H
 #define CAIRN_SUPERVISOR_TRANSLATION_DIALECT_H
 
-#include <stdbool.h>
-#include <stddef.h>
+#include "foundation/rundir/steps/step.h"
 
 /* What becomes of an option. The survey (survey.h) gets all before OPTION_IMPLIED. */
 typedef enum cairn_option_role {
     OPTION_SURVEYED,  /* the survey shows or has all its effect */
     OPTION_CARRIED,   /* the mpirun that starts the companions gets it too */
     OPTION_PARAMETER, /* the same, as a variable with the prefix `note` */
+    OPTION_VARIABLE,  /* sets one, as "NAME VALUE" or "NAME=VALUE" */
     OPTION_EXCLUDE,   /* hosts to avoid */
 
     /* These place ranks, and are dropped if the placement must be relaxed. */
@@ -32,6 +32,7 @@ typedef enum cairn_option_role {
     OPTION_OUTPUT,
     OPTION_ERRORS,
     OPTION_OPEN_MODE,
+    OPTION_ONE_RANK, /* whose output is shown */
     OPTION_LABEL,
     OPTION_MERGE,
     OPTION_STYLE, /* a list that may ask for those two */
@@ -62,6 +63,7 @@ typedef struct cairn_option_variable {
 typedef struct cairn_dialect {
     const char *name;
     const cairn_option_row *options;
+    const struct cairn_dialect *base; /* has the options that this one lacks; or NULL */
     const cairn_option_variable *variables;
     const char *const *placing;                /* prefixes of the variables that place ranks */
     const char *rank_variable, *size_variable; /* of a task */
@@ -73,9 +75,18 @@ typedef struct cairn_dialect {
     bool uses_getopt;
     /* Its tasks are a job step, which waits for resources and holds them. */
     bool is_slurm;
+    /* Names have any case, hosts are named once for all programs, and output has patterns. */
+    bool is_hydra;
 } cairn_dialect;
 
-extern const cairn_dialect cairn_dialect_mpirun, cairn_dialect_srun;
+extern const cairn_dialect cairn_dialect_mpirun, cairn_dialect_srun, cairn_dialect_hydra, cairn_dialect_intel;
+
+const cairn_dialect *cairn_dialect_of(const cairn_step_request *request);
+/* The row of a name without dashes, or NULL. */
+const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const char *name);
+const cairn_option_row *cairn_dialect_find_abbreviated(const cairn_dialect *dialect, const char *start);
+/* Whether "NAME=VALUE" is one of the variables that place ranks. */
+bool cairn_dialect_places(const cairn_dialect *dialect, const char *variable);
 
 static inline bool cairn_option_places(cairn_option_role role)
 {

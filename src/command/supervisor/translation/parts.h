@@ -1,12 +1,14 @@
 /* The parts of the translation. A file calls only those above it:
  *
  *   dialect_*.c    the options of each launcher
+ *   dialect.c      finds a dialect, and its options
  *   call.c         parses the command line
  *   present.c      the present allocation, and the names of earlier ones
  *   survey.c       runs the script's launcher, with cairn-task for each program
  *   count.c        how many ranks a request means when hosts are lost
  *   command.c      the command line and the environment of a survey
- *   streams.c      the options for input and output
+ *   patterns.c     Hydra's options for output
+ *   streams.c      the other options for input and output
  *   table.c        completes what the tasks have reported
  *   carrier.c      the options of the run that starts the companions
  *   translation.c  which surveys are tried, and what their failure means */
@@ -58,6 +60,10 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
                                  cairn_error *error);
 /* Whether tasks get the script's value of a variable that the survey has not had. */
 bool translation_restores(const cairn_translation *t, const char *variable);
+
+/* --- patterns.c --- */
+/* Adds the fields for output to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */
+cairn_status translation_add_patterns(cairn_translation *t, cairn_error *error);
 
 /* --- streams.c --- */
 /* Adds the fields for streams to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */

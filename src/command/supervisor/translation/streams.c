@@ -267,6 +267,9 @@ cairn_status translation_add_streams(cairn_translation *t, cairn_error *error)
         keep_stored(t);
         return CAIRN_OK;
     }
+    if (t->call.dialect->is_hydra) {
+        return add_input(t, error) == CAIRN_OK ? translation_add_patterns(t, error) : error->status;
+    }
     cairn_status status = parse_style(&t->call, &labels, &merges, error);
 
     if (labels) {

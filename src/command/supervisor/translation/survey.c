@@ -41,6 +41,8 @@ static const char *const disturbances[] = {
     "daemon has unexpectedly failed",
     "has lost communication",
     "unable to reliably start",
+    "Launch proxy failed",
+    "Unable to run bstrap_proxy",
 };
 
 int cairn_survey_stop_status(const char *step)

@@ -10,6 +10,7 @@
 #define TIMEOUT_OF_ORTE  110
 #define TIMEOUT_OF_PRRTE 241
 #define TIMEOUT_OF_SLURM (128 + SIGTERM)
+#define TIMEOUT_OF_HYDRA 255
 
 /* ---------------------------------------------------------------- hosts */
 
@@ -121,6 +122,19 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
     *task = kept;
 }
 
+/* The survey has had no plugin of Slurm's, and wrappers read the rank from these. */
+static void add_pmi_variables(const cairn_translation *t, uint32_t rank)
+{
+    const char *const plugin = cairn_call_value(&t->call, OPTION_MPI, CAIRN_ANY_PROGRAM);
+    cairn_step_task *const task = &t->survey.tasks[rank];
+
+    if (plugin != NULL && (strcmp(plugin, "pmi2") == 0 || strcmp(plugin, "cray_shasta") == 0) &&
+        cairn_task_getenv(task, "PMI_RANK") == NULL) {
+        cairn_task_add(task, TASK_VARIABLE, "PMI_RANK=%u", rank);
+        cairn_task_add(task, TASK_VARIABLE, "PMI_SIZE=%u", t->survey.count);
+    }
+}
+
 /* A relaxed srun has had one program for all. */
 static uint32_t program_of(const cairn_translation *t, uint32_t rank)
 {
@@ -204,8 +218,10 @@ static cairn_status add_endings(cairn_translation *t, cairn_error *error)
     const bool is_slurm = t->call.dialect->is_slurm;
     const cairn_call_option *const limit = cairn_call_find(&t->call, OPTION_TIME, CAIRN_ANY_PROGRAM);
     const cairn_call_option *const kills = cairn_call_find(&t->call, OPTION_KILL, CAIRN_ANY_PROGRAM);
-    const bool ends_alone = is_slurm && (kills == NULL || cairn_leading_u64(kills->values[0], 1) == 0);
+    const bool is_hydra = t->call.dialect->is_hydra;
+    const bool ends_alone = is_hydra || (is_slurm && (kills == NULL || cairn_leading_u64(kills->values[0], 1) == 0));
     const int status = is_slurm                               ? TIMEOUT_OF_SLURM
+                       : is_hydra                             ? TIMEOUT_OF_HYDRA
                        : translation_is_orte(t->survey.tasks) ? TIMEOUT_OF_ORTE
                                                               : TIMEOUT_OF_PRRTE;
     uint64_t seconds = 0;
@@ -221,6 +237,10 @@ static cairn_status add_endings(cairn_translation *t, cairn_error *error)
         if (ends_alone && t->survey.count > 1) {
             cairn_task_add(&t->survey.tasks[i], TASK_ENDS_ALONE, "1");
         }
+        if (is_hydra) {
+            cairn_task_add(&t->survey.tasks[i], TASK_SIGNAL_STATUS, "%s",
+                           t->call.dialect == &cairn_dialect_intel ? "255" : "");
+        }
     }
     return CAIRN_OK;
 }
@@ -232,6 +252,7 @@ cairn_status translation_complete(cairn_translation *t, cairn_error *error)
     add_nodes(t);
     for (uint32_t i = 0; i < t->survey.count && status == CAIRN_OK; i++) {
         restore_variables(t, &t->survey.tasks[i]);
+        add_pmi_variables(t, i);
         status = add_program(t, i, error);
     }
     status = status == CAIRN_OK ? add_endings(t, error) : status;

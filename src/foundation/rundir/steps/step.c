@@ -141,6 +141,22 @@ bool cairn_step_request_is_command(const cairn_step_request *request)
     return strcmp(name, "sbatch") == 0 || strcmp(name, "scancel") == 0 || strcmp(name, "scontrol") == 0;
 }
 
+/* Intel's Hydra starts its proxies through a program of its own, which lies beside it. */
+cairn_launcher_family cairn_step_request_family(const cairn_step_request *request)
+{
+    const char *const name = cairn_path_base(request->launcher);
+    char path[CAIRN_PATH_BYTES];
+
+    if (strcmp(name, "mpiexec.hydra") == 0) {
+        (void)cairn_path_format(path, NULL, "%.*shydra_bstrap_proxy", (int)(name - request->launcher),
+                                request->launcher);
+        return access(path, F_OK) == 0 ? LAUNCHER_INTEL : LAUNCHER_HYDRA;
+    }
+    return strcmp(name, "srun") == 0 || strcmp(cairn_path_base(request->arguments.items[0]), "srun") == 0
+               ? LAUNCHER_SLURM
+               : LAUNCHER_OPEN_MPI;
+}
+
 cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error)
 {
     for (size_t i = 0; i < request->limits.count; i++) {

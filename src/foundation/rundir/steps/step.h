@@ -37,6 +37,14 @@ cairn_status cairn_step_request_read(const char *step, cairn_step_request *reque
 void cairn_step_request_free(cairn_step_request *request);
 /* Whether it is for sbatch, scancel or scontrol, which start no ranks but must not be repeated. */
 bool cairn_step_request_is_command(const cairn_step_request *request);
+typedef enum cairn_launcher_family {
+    LAUNCHER_OPEN_MPI,
+    LAUNCHER_SLURM,
+    LAUNCHER_HYDRA, /* of MPICH and MVAPICH */
+    LAUNCHER_INTEL  /* Intel MPI's version of Hydra */
+} cairn_launcher_family;
+/* For any other request. */
+cairn_launcher_family cairn_step_request_family(const cairn_step_request *request);
 /* Gives this process the request's working directory, umask and limits. */
 cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error);
 

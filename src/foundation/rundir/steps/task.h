@@ -35,9 +35,10 @@ typedef enum cairn_task_field {
     TASK_ERRORS = 'E',
     TASK_OUTPUT_LABEL = 'o', /* and what precedes each line */
     TASK_ERRORS_LABEL = 'r',
-    TASK_MERGES = 'm',     /* present if standard error goes to standard output */
-    TASK_TIME_LIMIT = 't', /* "SECONDS STATUS": after so long the step ends with that status */
-    TASK_ENDS_ALONE = 'k'  /* present if its own failure leaves the other tasks running */
+    TASK_MERGES = 'm',        /* present if standard error goes to standard output */
+    TASK_TIME_LIMIT = 't',    /* "SECONDS STATUS": after so long the step ends with that status */
+    TASK_SIGNAL_STATUS = 'x', /* the step's if it dies of a signal; "": the signal's number; absent: 128 more */
+    TASK_ENDS_ALONE = 'k'     /* present if its own failure leaves the other tasks running */
 } cairn_task_field;
 
 typedef cairn_strings cairn_step_task;

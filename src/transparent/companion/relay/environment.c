@@ -39,7 +39,7 @@ static const char *const hidden[] = {
 
 typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
 
-/* Those of Open MPI are always set, the others are corrected. */
+/* Some are always set, the others are corrected. A step has only those of the script's launcher. */
 static const struct {
     const char *prefix;
     number value;
@@ -53,6 +53,10 @@ static const struct {
     {"OMPI_UNIVERSE_SIZE=", SIZE, false},
     {"OMPI_WORLD_SIZE=", SIZE, false},
     {"OMPI_WORLD_LOCAL_SIZE=", LOCAL_SIZE, false},
+    {"PMI_RANK=", RANK, false},
+    {"PMI_SIZE=", SIZE, false},
+    {"MPI_LOCALRANKID=", LOCAL_RANK, false},
+    {"MPI_LOCALNRANKS=", LOCAL_SIZE, false},
     {"SLURM_PROCID=", RANK, false},
     {"SLURM_LOCALID=", LOCAL_RANK, false},
     {"SLURM_NTASKS=", SIZE, false},
@@ -137,7 +141,8 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
         }
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {
-        if (numbered[i].is_always_set || find(original, numbered[i].prefix) != NULL) {
+        if ((numbered[i].is_always_set && !cairn_config_is_set(CONFIG_STEP)) ||
+            find(original, numbered[i].prefix) != NULL) {
             cairn_pack_printf(&text, "%s%u", numbered[i].prefix, values[numbered[i].value]);
             cairn_pack_u8(&text, 0);
         }

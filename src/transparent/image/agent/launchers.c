@@ -15,19 +15,23 @@
 #include <stdio.h>
 #include <unistd.h>
 
-typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, OTHER_MPI, COMMAND, SCONTROL } launcher_kind;
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND, SCONTROL } launcher_kind;
 
 /* The first row that matches counts. A site may have renamed a launcher, such as to srun.real, so a
  * name may have an extension if the library confirms it. */
 static const struct launcher {
     const char *name;    /* of the executable */
-    const char *library; /* a part of the name of one that it has loaded, or NULL */
+    const char *library; /* a part of the name of one that it has loaded, or of its own path; or NULL */
     launcher_kind kind;
 } launchers[] = {
-    {"mpiexec.hydra", NULL, OTHER_MPI},
-    {"hydra_pmi_proxy", NULL, OTHER_MPI}, /* whatever its launcher is called */
-    {"mpiexec.gforker", NULL, OTHER_MPI},
-    {"mpirun_rsh", NULL, OTHER_MPI},
+    {"mpiexec.hydra", NULL, LAUNCHER},
+    {"hydra_pmi_proxy", NULL, UNSUPPORTED}, /* of a Hydra that has another name */
+    {"hydra_bstrap_proxy", NULL, UNSUPPORTED},
+    {"mpiexec.gforker", NULL, UNSUPPORTED},
+    {"mpirun_rsh", NULL, UNSUPPORTED},
+    {"aprun", NULL, UNSUPPORTED},
+    {"mpiexec", "/pals/", UNSUPPORTED}, /* Cray's */
+    {"mpirun", "/pals/", UNSUPPORTED},
     {"orterun", NULL, LAUNCHER},
     {"prterun", NULL, LAUNCHER},
     {"prte", NULL, LAUNCHER},
@@ -50,21 +54,23 @@ static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
     return strstr(basename(object->dlpi_name), part) != NULL;
 }
 
-static bool matches(const struct launcher *row, const char *name)
+static bool matches(const struct launcher *row, const char *path)
 {
+    const char *const name = basename(path);
     const size_t stem = strcspn(name, ".");
 
     if (row->library == NULL) {
         return strcmp(name, row->name) == 0;
     }
     return stem == strlen(row->name) && memcmp(name, row->name, stem) == 0 &&
-           dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0;
+           (row->library[0] == '/' ? strstr(path, row->library) != NULL
+                                   : dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0);
 }
 
-static launcher_kind kind_of(const char *name)
+static launcher_kind kind_of(const char *path)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(launchers); i++) {
-        if (matches(&launchers[i], name)) {
+        if (matches(&launchers[i], path)) {
             return launchers[i].kind;
         }
     }
@@ -108,7 +114,7 @@ static bool changes_jobs(char **argv)
 
 static bool is_replaced(launcher_kind kind, int argc, char **argv)
 {
-    if (kind == LAUNCHER || kind == OTHER_MPI) {
+    if (kind == LAUNCHER || kind == UNSUPPORTED) {
         return argc > 1 && !starts_nothing(argc, argv);
     }
     return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(argc, argv) &&
@@ -178,15 +184,15 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     const long length = CAIRN_SYSTEM_CALL(SYS_readlink, "/proc/self/exe", path, sizeof path - 1);
 
     path[length > 0 ? length : 0] = '\0';
-    const launcher_kind kind = control != NULL ? kind_of(basename(path)) : NO_LAUNCHER;
+    const launcher_kind kind = control != NULL ? kind_of(path) : NO_LAUNCHER;
     if (!is_replaced(kind, argc, argv)) {
         return;
     }
     const char *const name = basename(argv[0]);
-    if (kind == OTHER_MPI) {
+    if (kind == UNSUPPORTED) {
         refuse(CAIRN_EXIT_USAGE, path,
-               "is the launcher of another MPI: only Open MPI's mpirun and Slurm's srun can start the steps of a "
-               "job script. Build the program with Open MPI");
+               "cannot start the steps of a job script: use Open MPI's mpirun, Hydra's mpiexec.hydra (MPICH, MVAPICH, "
+               "Intel MPI) or Slurm's srun");
     }
     if (control->script.is_step) {
         refuse(CAIRN_EXIT_USAGE, name,

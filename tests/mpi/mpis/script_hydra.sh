@@ -1,0 +1,27 @@
+#!/bin/bash
+# Job scripts with the mpiexec and the programs of Debian's MPICH.
+# shellcheck disable=SC2016 # the scripts are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/mpis/hydra.bash
+. "$(dirname "$0")/hydra.bash"
+command -v mpiexec.mpich >/dev/null || skip "Debian's MPICH is not installed"
+
+write more <<'SCRIPT'
+#!/bin/bash
+lines mpiexec.mpich
+HYDRA_HOST_FILE=hosts try "binding" mpirun.mpich -bind-to hwthread -genvnone "$(command -v view)"
+SCRIPT
+same_as_plain "the options of Hydra" more
+expect_text "$room/reference.out" '^\[2\] rank 2 of 3, .*/other, .* A=a b B= KEPT=kept: two$' "$what, without Cairn"
+
+afresh "what cannot be honoured is refused, and a time limit ends a step"
+run_transparent -- bash -c 'for option in -disable-auto-cleanup -no-such-option "-prepend-pattern %t"; do
+        mpiexec.mpich $option -n 1 touch started; echo $?
+    done
+    MPIEXEC_TIMEOUT=1 mpiexec.mpich sleep 1000; echo $?'
+[ "$(xargs <"$out")" = "2 2 2 255" ] || show=$out fail "$what: other statuses"
+for word in -disable-auto-cleanup -no-such-option '-prepend-pattern %t' 'time limit of 1 s'; do
+    expect_text "$err" "mpiexec.mpich: .*$word" "$what"
+done
+[ ! -e "$work/started" ] || fail "$what: a refused command has run"
+report
