@@ -28,6 +28,11 @@
     int PMPIX_##name(__VA_ARGS__);                                                                                     \
     int MPIX_##name(__VA_ARGS__) __attribute__((weak, visibility("default"), alias("PMPIX_" #name)));                  \
     int PMPIX_##name(__VA_ARGS__)
+/* Gives a function the names PMPI_NAME and MPI_NAME, however mpi.h declares them. */
+#define LOCAL_ALIAS(name, function)                                                                                    \
+    extern __typeof__(function) local_P##name __asm__("PMPI_" #name) __attribute__((alias(#function)));                \
+    extern __typeof__(function) local_##name __asm__("MPI_" #name)                                                     \
+        __attribute__((weak, visibility("default"), alias(#function)))
 
 /* The name of MPI's function, within a LOCAL one. */
 #define LOCAL_CALL (&__func__[1])
@@ -37,7 +42,7 @@
 int local_error_on(MPI_Comm comm, int code, const char *call);
 int local_error(int code, const char *call);
 /* The same with a given handler. `object` is the address of the handle. A handler gets the name of
- * the call after the code, as it does from Open MPI. */
+ * the call after the code, as it does from Open MPI. Returns the code as the handler leaves it. */
 int local_call_handler(MPI_Errhandler handler, void *object, int code, const char *call);
 
 /* For the end of MPI_Init. MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal` from then on. An

@@ -5,8 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* MPI_ERRORS_ABORT of MPI 4, and the handler of MPICH's C++ bindings, which throw on the result. */
-#define ERRORS_ABORT ((MPI_Errhandler)0x54000003)
+/* The handler of MPICH's C++ bindings, which throw on the result. */
 #define ERRORS_THROW ((MPI_Errhandler)0x54000002)
 
 typedef void handler_function(void);
@@ -36,7 +35,7 @@ static error_handler *handler_of(MPI_Errhandler handle)
 
 static bool is_predefined(MPI_Errhandler handle)
 {
-    return handle == MPI_ERRORS_ARE_FATAL || handle == MPI_ERRORS_RETURN || handle == ERRORS_ABORT ||
+    return handle == MPI_ERRORS_ARE_FATAL || handle == MPI_ERRORS_RETURN || handle == MPI_ERRORS_ABORT ||
            handle == ERRORS_THROW;
 }
 
@@ -91,11 +90,14 @@ _Noreturn static void end_fatally(int code, const char *call)
     exit(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE);
 }
 
-static void call_function(const error_handler *handler, void *handle, int code, const char *call)
+/* Returns the code as the function leaves it. */
+static int call_function(const error_handler *handler, void *handle, int code, const char *call)
 {
     if (handler->proxy != NULL) {
         handler->proxy((int)handler->kind, handle, &code, handler->function);
-    } else if (handler->has_state && handler->kind == OBJECT_FILE) {
+        return MPI_SUCCESS; /* else the C++ binding would call the handler again */
+    }
+    if (handler->has_state && handler->kind == OBJECT_FILE) {
         ((stateful_file_function *)handler->function)(*(MPI_File *)handle, code, handler->state);
     } else if (handler->has_state) {
         ((stateful_function *)handler->function)(*(int *)handle, code, handler->state);
@@ -104,6 +106,7 @@ static void call_function(const error_handler *handler, void *handle, int code, 
     } else {
         ((MPI_Comm_errhandler_function *)handler->function)(handle, &code, call, NULL);
     }
+    return code;
 }
 
 /* The function may leave by an exception or a long jump, so no reference is held across it. */
@@ -116,11 +119,12 @@ static int invoke(const MPI_Errhandler *slot, void *handle, int code, const char
 
     object_unlock();
     if (copy.function != NULL) {
-        call_function(&copy, handle, code, call);
-    } else if (chosen != MPI_ERRORS_RETURN && chosen != ERRORS_THROW) {
+        return call_function(&copy, handle, code, call);
+    }
+    if (chosen != MPI_ERRORS_RETURN && chosen != ERRORS_THROW) {
         end_fatally(code, call);
     }
-    return copy.proxy != NULL ? MPI_SUCCESS : code; /* else C++'s binding would call the handler again */
+    return code;
 }
 
 int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call)
@@ -130,7 +134,11 @@ int local_call_handler(MPI_Errhandler handler, void *handle, int code, const cha
 
 int object_error(const object *owner, void *handle, int code, const char *call)
 {
-    return invoke(&owner->handler, handle, code, call);
+    const error_handler *handler = handler_of(owner->handler);
+    const bool has_proxy = handler != NULL && handler->proxy != NULL;
+    const int result = invoke(&owner->handler, handle, code, call);
+
+    return has_proxy ? result : code; /* the front must not take a failure for success */
 }
 
 int local_error(int code, const char *call)

@@ -28,12 +28,9 @@ static const known_hint known[] = {
     {OBJECT_WINDOW, BOOLEAN, "same_size", "false"},
     {OBJECT_WINDOW, BOOLEAN, "same_disp_unit", "false"},
     {OBJECT_WINDOW, BOOLEAN, "alloc_shared_noncontig", "false"},
-    {OBJECT_FILE, ANY_TEXT, "access_style", NULL},
     {OBJECT_FILE, BOOLEAN, "collective_buffering", NULL},
     {OBJECT_FILE, NUMBER, "cb_buffer_size", NULL},
     {OBJECT_FILE, NUMBER, "cb_nodes", NULL},
-    {OBJECT_FILE, ANY_TEXT, "romio_cb_read", NULL},
-    {OBJECT_FILE, ANY_TEXT, "romio_cb_write", NULL},
     {OBJECT_FILE, ANY_TEXT, "file_perm", NULL},
 };
 

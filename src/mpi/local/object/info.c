@@ -154,13 +154,6 @@ LOCAL(Info_dup, MPI_Info handle, MPI_Info *out)
     return object_finish(info_create(begin(handle), out), LOCAL_CALL);
 }
 
-/* The local half knows nothing of the hardware that would still be true after a restore. */
-LOCAL(Get_hw_resource_info, MPI_Info *out)
-{
-    object_lock();
-    return object_finish(info_create(&(info_list){0}, out), LOCAL_CALL);
-}
-
 LOCAL(Info_free, MPI_Info *handle)
 {
     if (handle == NULL) {

@@ -9,14 +9,15 @@ static bool is_valid(const MPI_Status *status)
 }
 
 #define ACCESSORS(name, field)                                                                                         \
-    LOCAL(Status_get_##name, const MPI_Status *status, int *out)                                                       \
+    static int get_##name(const MPI_Status *status, int *out)                                                          \
     {                                                                                                                  \
         if (!is_valid(status) || out == NULL) {                                                                        \
-            return local_error(MPI_ERR_ARG, LOCAL_CALL);                                                               \
+            return local_error(MPI_ERR_ARG, "MPI_Status_get_" #name);                                                  \
         }                                                                                                              \
         *out = status->field;                                                                                          \
         return MPI_SUCCESS;                                                                                            \
     }                                                                                                                  \
+    LOCAL_ALIAS(Status_get_##name, get_##name); /* some releases declare it without const */                           \
     LOCAL(Status_set_##name, MPI_Status *status, int value)                                                            \
     {                                                                                                                  \
         if (!is_valid(status)) {                                                                                       \
