@@ -53,6 +53,8 @@ typedef enum locality {
 
 locality abi_locality(int split_type);
 
+/* Whether MPI_Compare_and_swap takes this predefined type. */
+bool abi_can_swap(MPI_Datatype type);
 /* Whether this is MPI_UNWEIGHTED. */
 bool abi_is_unweighted(const int *weights);
 

@@ -309,6 +309,11 @@ int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, M
     return code;
 }
 
+bool types_is_predefined_op(MPI_Op op)
+{
+    return (unsigned)PMPI_Op_c2f(op) <= (unsigned)PMPI_Op_c2f(MPI_NO_OP); /* the last one */
+}
+
 /* MPI looks at both even if there is nothing to reduce. It asks the error handler of MPI_COMM_WORLD
  * then, or since version 5 that of MPI_COMM_SELF; the program's communicator may have another one. */
 bool types_reducible(MPI_Datatype type, MPI_Op op)
@@ -329,8 +334,8 @@ bool types_reducible(MPI_Datatype type, MPI_Op op)
         (void)PMPI_Comm_get_errhandler(asked[i], &handlers[i]);
         (void)PMPI_Comm_set_errhandler(asked[i], MPI_ERRORS_RETURN);
     }
-    /* MPI_NO_OP is the last predefined one. MPICH checks those only if it has an element. */
-    const bool is_of_program = (unsigned)PMPI_Op_c2f(op) > (unsigned)PMPI_Op_c2f(MPI_NO_OP);
+    /* MPICH checks a predefined operation only if it has an element. */
+    const bool is_of_program = !types_is_predefined_op(op);
     const bool has_element = !is_of_program && type != MPI_DATATYPE_NULL && has_name(type);
 
     code = PMPI_Reduce_local((long double[4]){0}, (long double[4]){0}, has_element, type, op);

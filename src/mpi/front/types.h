@@ -50,6 +50,7 @@ bool types_reducible(MPI_Datatype type, MPI_Op op);
 /* Has types_reducible seen an operation that the program has created? */
 bool types_have_program_ops(void);
 /* Its result must not depend on the order: rounding aside, a built-in one's does not. */
+bool types_is_predefined_op(MPI_Op op);
 bool types_commutes(MPI_Op op);
 
 #endif

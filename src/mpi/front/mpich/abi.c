@@ -48,6 +48,11 @@ const char *abi_failing_call(va_list more)
     return local_call_handler != NULL ? va_arg(more, const char *) : NULL;
 }
 
+bool abi_can_swap(MPI_Datatype type)
+{
+    return type != MPI_FLOAT && type != MPI_DOUBLE && type != MPI_LONG_DOUBLE;
+}
+
 /* That is a variable of the program's libmpi, which need not be in the global scope. */
 bool abi_is_unweighted(const int *weights)
 {

@@ -25,6 +25,8 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 /* An error on a communicator whose handler the program has not set, or on no object, goes to the
  * handler that it has set on MPI_COMM_SELF, or else to that of MPI_COMM_WORLD. */
 #define ABI_ERRORS_FALL_BACK true
+/* An origin may accumulate, say, MPI_LONG into MPI_INT64_T. */
+#define ABI_COMPARES_ACCUMULATED_TYPES false
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

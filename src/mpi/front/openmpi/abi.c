@@ -26,6 +26,12 @@ const char *abi_failing_call(va_list more)
     return va_arg(more, const char *);
 }
 
+bool abi_can_swap(MPI_Datatype type)
+{
+    (void)type;
+    return true;
+}
+
 bool abi_is_unweighted(const int *weights)
 {
     return weights == MPI_UNWEIGHTED;

@@ -52,7 +52,7 @@ static bool is_like_target(const span *origin, const target *to)
     return origin == NULL || (origin->type == to->type && origin->count == to->count);
 }
 
-/* The commonest call copies elements of one predefined type, and needs neither a check by MPI nor a
+/* The commonest call copies elements of one predefined type, and needs neither further checks nor a
  * layout. Returns its bytes, or 0 for any other call. */
 static size_t simple_bytes(const call *c)
 {
@@ -62,36 +62,45 @@ static size_t simple_bytes(const call *c)
     return is_simple ? (size_t)c->to.count * types_flat(c->to.type) : 0;
 }
 
-/* A count that is as valid as this one. */
-static int narrow(int64_t count)
+static int check_span(int64_t count, MPI_Datatype type)
 {
-    return count < 0 ? -1 : count > INT_MAX ? INT_MAX : (int)count;
+    if (count < 0) {
+        return MPI_ERR_COUNT;
+    }
+    return type == 0 || fault_is_bad_type(type) ? MPI_ERR_TYPE : MPI_SUCCESS;
 }
 
-/* MPI checks counts, datatypes and the operation, in a call that has no target and moves nothing.
- * It calls the window's error handler itself. */
-static int check_arguments(const window *w, const call *c)
+static MPI_Datatype unit_of(MPI_Datatype type)
 {
-    const span *data = c->data;
-    const span *result = c->result;
-    int code = MPI_SUCCESS;
+    return types_flat(type) != 0 ? type : layout_of(type)->unit;
+}
 
-    window_errors_of(c->name);
-    if (data != NULL) {
-        code = PMPI_Put(data->buffer, narrow(data->count), data->type, MPI_PROC_NULL, 0, narrow(c->to.count),
-                        c->to.type, w->handle);
+/* For a call with data that does not just replace. An empty datatype suits any operation. */
+static int check_operation(const call *c)
+{
+    if (c->op == MPI_OP_NULL || c->op == MPI_NO_OP || !types_is_predefined_op(c->op)) {
+        return MPI_ERR_OP;
     }
-    /* Open MPI would refuse to accumulate an empty datatype, which the standard allows. */
-    if (data != NULL && code == MPI_SUCCESS && c->op != MPI_REPLACE && bytes_of(data->count, data->type) > 0) {
-        code = PMPI_Accumulate(data->buffer, narrow(data->count), data->type, MPI_PROC_NULL, 0, narrow(c->to.count),
-                               c->to.type, c->op, w->handle);
+    if (bytes_of(c->data->count, c->data->type) == 0) {
+        return MPI_SUCCESS;
     }
-    if (result != NULL && code == MPI_SUCCESS) {
-        code = PMPI_Get((void *)(uintptr_t)result->buffer, narrow(result->count), result->type, MPI_PROC_NULL, 0,
-                        narrow(c->to.count), c->to.type, w->handle);
+    MPI_Datatype unit = unit_of(c->to.type);
+
+    if (unit == MPI_DATATYPE_NULL || (ABI_COMPARES_ACCUMULATED_TYPES && unit_of(c->data->type) != unit)) {
+        return MPI_ERR_ARG;
     }
-    window_errors_of(NULL);
-    return code;
+    return types_reducible(unit, c->op) ? MPI_SUCCESS : MPI_ERR_OP;
+}
+
+static int check_arguments(const call *c)
+{
+    int code = c->data != NULL ? check_span(c->data->count, c->data->type) : MPI_SUCCESS;
+
+    if (code == MPI_SUCCESS && c->result != NULL) {
+        code = check_span(c->result->count, c->result->type);
+    }
+    code = code == MPI_SUCCESS ? check_span(c->to.count, c->to.type) : code;
+    return code == MPI_SUCCESS && c->data != NULL && c->op != MPI_REPLACE ? check_operation(c) : code;
 }
 
 static int check_target(const window *w, const call *c)
@@ -112,7 +121,7 @@ static int check_target(const window *w, const call *c)
 
 static int check_types(const call *c, size_t bytes)
 {
-    if (c->expected != NULL && types_flat(c->to.type) == 0) {
+    if (c->expected != NULL && (types_flat(c->to.type) == 0 || !abi_can_swap(c->to.type))) {
         return MPI_ERR_TYPE;
     }
     if ((c->data != NULL && bytes_of(c->data->count, c->data->type) > bytes) ||
@@ -310,9 +319,6 @@ static int access_target(window *w, const call *c, size_t bytes, MPI_Request *la
                    element->end + (to_last > 0 ? to_last : 0))) {
         return MPI_ERR_RMA_RANGE;
     }
-    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
-        return MPI_ERR_TYPE;
-    }
     if (bytes > UNFLUSHED_BYTES) {
         access_in_pieces(w, c, element, later);
     } else {
@@ -331,12 +337,9 @@ static int perform(const call *c, MPI_Request *later)
         return MPI_ERR_WIN;
     }
     const size_t simple = simple_bytes(c);
-    int code = simple > 0 ? MPI_SUCCESS : check_arguments(w, c);
+    int code = simple > 0 ? MPI_SUCCESS : check_arguments(c);
 
-    if (code != MPI_SUCCESS) {
-        return code;
-    }
-    if (c->to.rank != MPI_PROC_NULL && !(simple > 0 && copy_directly(w, c, simple))) {
+    if (code == MPI_SUCCESS && c->to.rank != MPI_PROC_NULL && !(simple > 0 && copy_directly(w, c, simple))) {
         const size_t bytes = bytes_of(c->to.count, c->to.type);
 
         code = check_target(w, c);

@@ -29,16 +29,11 @@ void window_errors_are_fatal(MPI_Win handle)
     (void)PMPI_Win_set_errhandler(handle, fatal);
 }
 
-void window_errors_of(const char *call)
-{
-    failing_call = call;
-}
-
 int window_error(const window *w, int code, const char *call)
 {
-    window_errors_of(call);
+    failing_call = call;
     (void)PMPI_Win_call_errhandler(w->handle, code);
-    window_errors_of(NULL);
+    failing_call = NULL;
     return code;
 }
 

@@ -1,5 +1,5 @@
 /* One-sided calls. The program's handle of a window is a real window of MPI's, of this rank alone
- * and without memory. It keeps the name, the info and the error handler, and checks arguments.
+ * and without memory. It keeps the name, the info and the error handler.
  *
  *     window.c           creating and freeing windows
  *     error.c     their error handlers, and attributes.c their attributes
@@ -135,9 +135,6 @@ void windows_finalize(void);
 void window_errors_are_fatal(MPI_Win handle);
 /* Calls the window's handler, and returns the code if that returns. */
 int window_error(const window *w, int code, const char *call);
-/* Until the next call, errors that MPI finds on a window are reported under this name, or under
- * MPI's own if it is NULL. */
-void window_errors_of(const char *call);
 
 /* ---------------------------------------------------------------- order.c */
 
