@@ -19,6 +19,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/memory/available.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
@@ -35,7 +36,7 @@ enum { HOST_PERCENT = 60, SHARE_MIN = 100000000 };
 uint64_t scan_spill_share(const scan *s)
 {
     const char *dir = cairn_config_text(CONFIG_DIR);
-    uint64_t here = cairn_leading_u64(getenv("OMPI_COMM_WORLD_LOCAL_SIZE"), 0), available = cairn_memory_available("");
+    uint64_t here = cairn_launcher_numbers_read().local_count, available = cairn_memory_available("");
 
     if (available == 0 || (s->count > 1 && here < s->count && (dir == NULL || *dir == '\0'))) {
         return 0;

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/host/features.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
 
 #include <inttypes.h>
@@ -108,7 +109,7 @@ static void take_steps(probe *p)
 /* It includes what may keep MPI_Init from returning. */
 static void announce(probe *p)
 {
-    const uint64_t rank = cairn_leading_u64(getenv("PMIX_RANK"), 0);
+    const uint32_t rank = cairn_launcher_numbers_read().rank;
     json_t *const results = json_array();
 
     cairn_probe_try_locked_memory(results);

@@ -4,15 +4,11 @@
 #ifndef CAIRN_CHANNEL_LAUNCHED_H
 #define CAIRN_CHANNEL_LAUNCHED_H
 
-#include <cairn/status.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "foundation/os/rank/launcher_numbers.h"
 
-typedef struct cairn_launched {
-    uint32_t count; /* 0: nobody says */
-    uint32_t rank;  /* of this process; 0 also when nobody says */
-    bool by_srun;
-} cairn_launched;
+#include <cairn/status.h>
+
+typedef cairn_launcher_numbers cairn_launched;
 
 /* Before MPI begins: MPI itself may set some of it. */
 cairn_launched cairn_launched_read(void);

@@ -1,6 +1,7 @@
 /* Links are opened and closed, and lose peers. */
 #include "rank/channel/launched.h"
 #include "rank/channel/link_parts.h"
+#include "rank/channel/link_shortcuts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,7 +70,9 @@ static cairn_status begin_mpi(cairn_link *link, int *argc, char ***argv, cairn_e
         return cairn_fail(error, CAIRN_E_MPI, "MPI_Irecv failed");
     }
     /* A send to nobody is done at once, and tells what a request looks like that needs no test. */
-    if (MPI_Isend(NULL, 0, MPI_BYTE, MPI_PROC_NULL, TAG_FRAME, link->comm, &link->complete) != MPI_SUCCESS) {
+    link->complete = MPI_REQUEST_NULL;
+    if (LINK_SHARES_COMPLETE_REQUEST &&
+        MPI_Isend(NULL, 0, MPI_BYTE, MPI_PROC_NULL, TAG_FRAME, link->comm, &link->complete) != MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "MPI_Isend failed");
     }
     return CAIRN_OK;

@@ -9,6 +9,7 @@
  * A probe finds a frame only when all posted slots of its sender are matched. So the receipts of a
  * peer, slots and probed ones, are in the order of its frames, and a dead peer blocks only its own. */
 #include "rank/channel/link_parts.h"
+#include "rank/channel/link_shortcuts.h"
 
 #include <stdlib.h>
 
@@ -224,9 +225,10 @@ static void receive_probed(cairn_link *link, MPI_Message *message, const MPI_Sta
     if (peer->is_deaf || peer->is_spawned) {
         return;
     }
-    receipt *r = new_receipt(status->_ucount);
+    const size_t bytes = link_received_bytes(status);
+    receipt *r = new_receipt(bytes);
 
-    if (r == NULL || MPI_Imrecv(wire_of(r), (int)status->_ucount, MPI_BYTE, message, &r->request) != MPI_SUCCESS) {
+    if (r == NULL || MPI_Imrecv(wire_of(r), (int)bytes, MPI_BYTE, message, &r->request) != MPI_SUCCESS) {
         free(r);
         receive_failed(link, peer);
         return;
@@ -296,12 +298,14 @@ static inline __attribute__((always_inline)) bool open_frame(cairn_link *link, l
 {
     receipt *r = take_oldest(link, peer);
 
-    if (__builtin_expect(r->kind == RECEIPT_EVICTED && status->_cancelled, 0)) {
+    if (__builtin_expect(r->kind == RECEIPT_EVICTED && link_was_cancelled(status), 0)) {
         free_receipt(r);
         return false;
     }
+    const size_t bytes = link_received_bytes(status);
+
     /* MPI_Testany of Open MPI does not return the error of a persistent request. */
-    if (__builtin_expect(status->_ucount < WIRE_BYTES_MIN || r->envelope.magic == 0, 0)) {
+    if (__builtin_expect(bytes < WIRE_BYTES_MIN || r->envelope.magic == 0, 0)) {
         receive_failed(link, peer);
         return false;
     }
@@ -309,7 +313,7 @@ static inline __attribute__((always_inline)) bool open_frame(cairn_link *link, l
     if (__builtin_expect((r->envelope.flags & CAIRN_FLAG_LONG) != 0, 0)) {
         r->envelope.bytes = ((const announcement *)frame->payload)->bytes;
     } else {
-        r->envelope.bytes = status->_ucount - WIRE_BYTES_MIN - link->vector_bytes;
+        r->envelope.bytes = bytes - WIRE_BYTES_MIN - link->vector_bytes;
     }
     return true;
 }

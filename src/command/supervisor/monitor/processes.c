@@ -2,9 +2,9 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/limits.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/run_request.h"
@@ -14,7 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RANK_VARIABLE "OMPI_COMM_WORLD_RANK"
 #define KILL_SECONDS  10.0 /* a process in the middle of a disk write is slow to end */
 #define KILL_ROUNDS   5
 #define POLL_SECONDS  0.002
@@ -47,7 +46,7 @@ static bool uses_other_dir(pid_t pid, const char *dir)
 static bool matches(const search *s, pid_t pid)
 {
     return cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), s->run.id) &&
-           (!s->ranks_only || cairn_proc_has_env(pid, RANK_VARIABLE, NULL)) && !uses_other_dir(pid, s->run.dir);
+           (!s->ranks_only || cairn_launcher_rank_of(pid, &(uint32_t){0})) && !uses_other_dir(pid, s->run.dir);
 }
 
 /* Sets s->found. Must be called until it returns false, which frees the search. A process is
@@ -178,12 +177,10 @@ cairn_survey cairn_processes_survey(cairn_run_key run, pid_t launcher)
 bool cairn_processes_find_ranks(cairn_run_key run, pid_t launcher, pid_t *pids, uint32_t count)
 {
     bool any_with_cairn = false;
-    char text[16];
     uint32_t rank;
 
     for (search s = search_for(run, false); find_next(&s);) {
-        if (s.found.pid != launcher && cairn_proc_getenv(s.found.pid, RANK_VARIABLE, text, sizeof text) &&
-            cairn_parse_u32(text, 0, count - 1, &rank)) {
+        if (s.found.pid != launcher && cairn_launcher_rank_of(s.found.pid, &rank) && rank < count) {
             pids[rank] = s.found.pid;
             any_with_cairn = any_with_cairn || has_loaded_cairn(s.found.pid);
         }

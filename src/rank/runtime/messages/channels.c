@@ -3,7 +3,6 @@
 #include "rank/runtime/runtime_parts.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/parse.h"
 #include "rank/channel/launched.h"
 
 #include <stdlib.h>
@@ -333,9 +332,9 @@ cairn_status cairn_say_gone(cairn_process *p, uint32_t peer, const char *what)
 
 static bool has_own_core(const cairn_process *p)
 {
-    const int64_t here = cairn_leading_i64(getenv("OMPI_COMM_WORLD_LOCAL_SIZE"), p->count);
+    const uint32_t here = cairn_launcher_numbers_read().local_count;
 
-    return (here < p->count ? here : p->count) <= sysconf(_SC_NPROCESSORS_ONLN); /* spares sleep */
+    return (here > 0 && here < p->count ? here : p->count) <= sysconf(_SC_NPROCESSORS_ONLN); /* spares sleep */
 }
 
 cairn_status cairn_channels_open(cairn_process *p, bool vectors)

@@ -5,6 +5,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/path.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
 #include "transparent/journal/intercept/filter.h"
 
@@ -12,14 +13,6 @@
 #include <stdlib.h>
 
 #define PROBE_SECONDS 30.0
-
-/* Under mpirun, Slurm's variable is that of the daemon. */
-static bool is_first_of_host(void)
-{
-    const char *index = getenv("OMPI_COMM_WORLD_LOCAL_RANK");
-
-    return cairn_leading_u64(index != NULL ? index : getenv("SLURM_LOCALID"), 0) == 0;
-}
 
 /* The probes fork, which a rank with registered memory should not do. */
 static uint32_t ask_tracer(const char *tools)
@@ -45,7 +38,7 @@ void jn_warn_of_host(const cairn_journal_options *options, const char *tools)
     char host[CAIRN_HOST_NAME_BYTES];
     char text[sizeof(cairn_feature_verdict) + sizeof host + 200];
 
-    if (!cairn_config_is_set(CONFIG_HOST_LACKS) || is_done || !is_first_of_host()) {
+    if (!cairn_config_is_set(CONFIG_HOST_LACKS) || is_done || cairn_launcher_numbers_read().local_rank > 0) {
         return;
     }
     is_done = true;
