@@ -110,6 +110,7 @@ set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINI
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)
+include(package/Carrier.cmake)
 
 # extras
 cairn_extra(scan "${CAIRN_SCAN}" COMMANDS scan data)

@@ -1,7 +1,7 @@
 /* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/supervisor/launcher/daemons/no_sigterm.h"
+#include "command/supervisor/launcher/openmpi/no_sigterm.h"
 #include "command/supervisor/modules.h"
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/array.h"

@@ -85,7 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (cairn_slurm_parse_failed_node(line, name, state) && (strlen(name) == 0 || strlen(state) == 0)) {
             abort();
         }
-        (void)cairn_slurm_lists_pmix(line);
+        (void)cairn_slurm_lists_plugin(line, "pmix");
     }
     return 0;
 }

@@ -120,12 +120,13 @@ use_named_hosts() {
     fi
     cat >"$room/agent" <<'AGENT'
 #!/usr/bin/env bash
+[ "$1" != -x ] || shift # Hydra's
 host=$1
 shift
 exec unshare --uts --mount bash -c 'hostname "$0"; mount -t tmpfs tmpfs /dev/shm; exec bash -c "$*"' "$host" "$@"
 AGENT
     chmod +x "$room/agent"
-    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent
+    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent HYDRA_LAUNCHER_EXEC=$room/agent
     export OMPI_MCA_reachable=weighted # Open MPI 5 finds no route from an address to itself otherwise
 }
 
@@ -297,13 +298,17 @@ has_committed() {
 
 # Processes of the launch that `cairn run` (process id $1) has going: mpirun and its ranks, by parentage, so that nobody else's is met.
 mpirun_of() {
-    pgrep -P "$1" -x 'mpirun|orterun|prterun' | head -n 1
+    pgrep -P "$1" -x 'mpirun|orterun|prterun|mpiexec.hydra' | head -n 1
 }
 
 ranks_of() {
     local mpirun
     mpirun=$(mpirun_of "$1")
-    [ -n "$mpirun" ] && pgrep -P "$mpirun"
+    [ -n "$mpirun" ] || return
+    if [ "$(<"/proc/$mpirun/comm")" = mpiexec.hydra ]; then # below its proxy, each has a cairn-rank
+        mpirun=$(pgrep -P "$mpirun") && mpirun=$(pgrep -d , -P "$mpirun") || return
+    fi
+    pgrep -P "$mpirun"
 }
 
 # --- heartbeats: only these functions know where they are ---

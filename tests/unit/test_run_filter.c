@@ -1,6 +1,6 @@
 /* What mpirun says, of Open MPI 4.1 and 5.0: which of it a user sees, and what `cairn run` learns from it. */
 #include "command/supervisor/launcher/filter.h"
-#include "command/supervisor/launcher/openmpi.h"
+#include "command/supervisor/launcher/openmpi/versions.h"
 #include "command/supervisor/launcher/slurm.h"
 #include "support/unit.h"
 
@@ -466,14 +466,14 @@ static void of_sinfo(void)
 
 static void of_the_list_of_mpis(void)
 {
-    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("MPI plugin types are...\n\tnone pmi2 pmix\n"));
-    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("\tpmix_v4\n"));
-    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("specific pmix plugin versions available: pmix_v4"));
-    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("none,cray_shasta,pmix,pmi2"));
-    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("\tnone\n\tpmi2\n"));
-    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("srun: error: /usr/lib/mpi_pmix.so: cannot open\n"));
-    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("pmixture\n"));
-    CU_ASSERT_FALSE(cairn_slurm_lists_pmix(""));
+    CU_ASSERT_TRUE(cairn_slurm_lists_plugin("MPI plugin types are...\n\tnone pmi2 pmix\n", "pmix"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_plugin("\tpmix_v4\n", "pmix"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_plugin("specific pmix plugin versions available: pmix_v4", "pmix"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_plugin("none,cray_shasta,pmix,pmi2", "pmix"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_plugin("\tnone\n\tpmi2\n", "pmix"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_plugin("srun: error: /usr/lib/mpi_pmix.so: cannot open\n", "pmix"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_plugin("pmixture\n", "pmix"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_plugin("", "pmix"));
 }
 
 static void which_mpirun(void)

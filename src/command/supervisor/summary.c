@@ -242,7 +242,7 @@ static void suggest_without(const cairn_run *run)
 
     if (options->container != NULL || cairn_is_container_runtime(cairn_path_base(options->job[0]))) {
         cairn_console_print(run->console, "a rank's container must see Cairn and DIR at the host's paths, have the "
-                                          "same Open MPI, and share the host's process ids and network");
+                                          "same MPI, and share the host's process ids and network");
     }
     if (options->launcher_arguments != NULL) {
         cairn_console_print(

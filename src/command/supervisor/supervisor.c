@@ -270,6 +270,10 @@ static int set_up(supervisor *s)
     if (options->in_place && !options->transparent) {
         cairn_job_input_share(&s->input, &s->program, options->dir, &s->console);
     }
+    if (options->launcher->is_hydra && !options->transparent &&
+        cairn_job_input_publish(&s->input, options->dir, s->traits.is_local, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
+    }
     return CONTINUE;
 }
 
@@ -290,6 +294,22 @@ static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_v
     }
 }
 
+/* For a launcher that names no lost host. One that fails the first launch is the user's mistake. */
+static void blame_silent_hosts(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const uint32_t known = s->hosts.lost.count;
+
+    if (s->options.launcher->find_lost == NULL || s->options.allocation.nodes.count > 0 ||
+        evidence->report.signal == SIGKILL || evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE ||
+        (verdict->outcome != CAIRN_OUTCOME_RESTART && s->failure_count == 0)) {
+        return;
+    }
+    s->options.launcher->find_lost(evidence->plan, &s->hosts);
+    if (s->hosts.lost.count > known) {
+        *verdict = cairn_verdict_restart("host %s was lost", s->hosts.lost.names[known]);
+    }
+}
+
 /* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
 static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
 {
@@ -307,6 +327,7 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
     } else if (!has_lost_nodes && verdict->outcome == CAIRN_OUTCOME_RESTART) {
         blame_daemons(s, evidence, verdict);
     }
+    blame_silent_hosts(s, evidence, verdict);
     if (has_lost_nodes || (report->start_failed && allocation->nodes.count > 0)) { /* Slurm may be back soon */
         verdict->outcome = CAIRN_OUTCOME_RESTART;
     } else if (has_failed_to_start && report->signal == SIGSEGV &&

@@ -15,6 +15,7 @@ static const cairn_member members[] = {
     MEMBER(TEXT, dir),
     MEMBER(TEXT, program),
     MEMBER(TEXT, input),
+    MEMBER(TEXT, carrier),
     MEMBER(NUMBER, input_offset),
     MEMBER(NUMBER, ranks),
     MEMBER(TEXT, slurm_job),

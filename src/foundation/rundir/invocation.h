@@ -17,6 +17,7 @@ typedef struct cairn_invocation {
     char *workdir, *dir;       /* real paths; by `dir` a move of DIR is noticed */
     char *program;             /* where the program was found in PATH */
     char *input;               /* the file that was standard input */
+    char *carrier;             /* the family of Cairn's own MPI; NULL: Open MPI */
     uint64_t input_offset;
     uint64_t ranks;
 

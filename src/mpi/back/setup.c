@@ -12,8 +12,8 @@
 #include "mpi/back/parts.h"
 
 #include "foundation/base/checksum.h"
-#include "foundation/base/parse.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/input.h"
 #include "foundation/rundir/paths.h"
 #include "rank/snapshot/checkpoint.h"
 
@@ -170,23 +170,6 @@ static void hide_output(void)
     (void)close(nowhere);
 }
 
-/* "OFFSET:INODE:PATH", of supervisor/launcher/input.c. -1: that file is not there, as on another host. */
-static int open_input(const char *name)
-{
-    int64_t from = 0;
-    uint64_t inode = 0;
-    const bool is_valid = cairn_take_i64(&name, &from) && cairn_take_text(&name, ":") &&
-                          cairn_take_u64(&name, &inode) && cairn_take_text(&name, ":");
-    const int input = is_valid ? open(name, O_RDONLY | O_CLOEXEC) : -1;
-    struct stat status;
-
-    if (input >= 0 && (fstat(input, &status) != 0 || status.st_ino != inode || lseek(input, from, SEEK_SET) < 0)) {
-        (void)close(input);
-        return -1;
-    }
-    return input;
-}
-
 /* mpirun has given standard input to the failed rank. */
 static void take_input(void)
 {
@@ -196,7 +179,7 @@ static void take_input(void)
     if (name == NULL || process->self != 0 || (fstat(STDIN_FILENO, &own) == 0 && S_ISREG(own.st_mode))) {
         return;
     }
-    const int input = open_input(name);
+    const int input = cairn_input_reference_open(name);
 
     if (input < 0 || dup2(input, STDIN_FILENO) < 0) {
         refuse("its standard input cannot be read on this host");

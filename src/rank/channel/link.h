@@ -61,7 +61,8 @@ bool cairn_link_reaches(const cairn_link *link, uint32_t peer);
  * `others` ranks, one after the other: cairn_link_invite, which makes the child wait for it, and gives it the port that
  * it is to connect to. When it has connected the next one's turn comes, and cairn_link_invite with CAIRN_LINK_NO_MORE in
  * the end. If one dies in its turn the child is to be given up: it ends itself. */
-bool cairn_link_spawns(void); /* this MPI can: Open MPI 4, not 5 (its MPI_Comm_connect finds no server) */
+bool cairn_link_outlives_peers(void); /* this MPI lets a rank continue after another has failed */
+bool cairn_link_spawns(void);         /* this MPI can: Open MPI 4, not 5 (its MPI_Comm_connect finds no server) */
 #define CAIRN_PORT_BYTES 256
 typedef struct cairn_link_birth {
     uint32_t slot;   /* the child's number */

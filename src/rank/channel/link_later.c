@@ -103,15 +103,26 @@ cairn_status link_open_later(cairn_link *link, MPI_Comm parent, cairn_error *err
 }
 
 /* The library is asked, and not the header: a program may run with another version than it was built
- * with. */
-bool cairn_link_spawns(void)
+ * with. Returns 0 for another MPI. */
+static uint64_t open_mpi_version(void)
 {
-    static const char name[] = "Open MPI v";
     char version[MPI_MAX_LIBRARY_VERSION_STRING];
+    const char *at = version;
     int length = 0;
 
-    return MPI_Get_library_version(version, &length) == MPI_SUCCESS && strncmp(version, name, sizeof name - 1) == 0 &&
-           cairn_leading_u64(version + sizeof name - 1, 0) < 5;
+    return MPI_Get_library_version(version, &length) == MPI_SUCCESS && cairn_take_text(&at, "Open MPI v")
+               ? cairn_leading_u64(at, 0)
+               : 0;
+}
+
+bool cairn_link_outlives_peers(void)
+{
+    return open_mpi_version() > 0;
+}
+
+bool cairn_link_spawns(void)
+{
+    return open_mpi_version() > 0 && open_mpi_version() < 5;
 }
 
 const void *cairn_link_facts(const cairn_link *link, size_t *bytes)

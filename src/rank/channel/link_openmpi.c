@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HEADER_BYTES 128 /* Open MPI's own count towards an eager limit */
+#define HEADER_BYTES  128 /* Open MPI's own count towards an eager limit */
 #define ABORT_SECONDS 1.0 /* for the launcher to read the last output */
 
 int cairn_link_threads = MPI_THREAD_SERIALIZED;

@@ -62,6 +62,10 @@ cairn_status cairn_process_read_environment(cairn_process *p)
         (void)snprintf(p->dir, sizeof p->dir, "%s", dir);
         p->survive = p->recover || cairn_config_flag(CONFIG_SURVIVE);
     }
+    if (p->survive && !cairn_link_outlives_peers()) {
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s needs Open MPI: this MPI ends all ranks when one fails",
+                          cairn_config_name(p->recover ? CONFIG_SPARES : CONFIG_SURVIVE));
+    }
     return CAIRN_OK;
 }
 

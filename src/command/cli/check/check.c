@@ -29,7 +29,7 @@ static double touch_deadline(const check *c)
 static bool places_ranks(const char *arguments)
 {
     static const char *const options[] = {"map-by", "mapping_policy", "pernode", "persocket", "rankfile",
-                                          "-N ",    "-byslot",        "-bynode", "-bycore"};
+                                          "-N ",    "-byslot",        "-bynode", "-bycore",   "-ppn"};
 
     for (size_t i = 0; arguments != NULL && i < CAIRN_COUNT_OF(options); i++) {
         if (strstr(arguments, options[i]) != NULL) {
@@ -79,11 +79,11 @@ static int place_probes(check *c)
     list_expected(c, options->hostfile != NULL ? &placement.hosts : &options->allocation.nodes);
     cairn_nodelist_free(&placement.hosts);
 
-    const bool is_mpirun = options->launcher == &cairn_mpirun;
+    const bool is_mpirun = options->launcher->one_per_host != NULL;
     const bool is_placed = is_mpirun && places_ranks(arguments);
     const bool has_other_hosts = is_mpirun && arguments != NULL &&
                                  (strstr(arguments, "-host") != NULL || strstr(arguments, "-H ") != NULL ||
-                                  strstr(arguments, "-machinefile") != NULL);
+                                  strstr(arguments, "-machinefile") != NULL || strstr(arguments, "-f ") != NULL);
 
     if (has_other_hosts) {
         c->expected.count = 0;

@@ -84,7 +84,8 @@ static void build_command(const check *c, const check_run *run, cairn_command *c
         cairn_strings_add(words, "--hostfile=%s", options->hostfile);
     }
     if (c->maps_by_node || options->launcher_arguments != NULL) {
-        cairn_strings_add(words, "--%s-args=%s%s", options->launcher->name, c->maps_by_node ? "--map-by node " : "",
+        cairn_strings_add(words, "--%s-args=%s%s%s", options->launcher->name,
+                          c->maps_by_node ? options->launcher->one_per_host : "", c->maps_by_node ? " " : "",
                           options->launcher_arguments != NULL ? options->launcher_arguments : "");
     }
     if (run->container != NULL) {

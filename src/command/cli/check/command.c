@@ -2,7 +2,7 @@
 #include "command/cli/check/check.h"
 #include "command/cli/cli.h"
 #include "command/supervisor/companion.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/config.h"
 
@@ -128,7 +128,7 @@ static int resolve_launcher(check_settings *settings)
     const char *const other = is_srun ? cairn_mpirun.name : cairn_srun.name;
     cairn_error error;
 
-    options->launcher = is_srun ? &cairn_srun : &cairn_mpirun;
+    options->launcher = cairn_launcher_named(settings->run.launcher);
     options->launcher_arguments = is_srun ? settings->run.srun_args : settings->run.mpirun_args;
     if ((is_srun ? settings->run.mpirun_args : settings->run.srun_args) != NULL) {
         return REFUSE("--%s-args is for --launcher %s", other, other);

@@ -1,7 +1,7 @@
 #include "command/cli/check/check.h"
 
 #include "command/site/protocol.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "foundation/os/time.h"
 
 #include <inttypes.h>
@@ -103,12 +103,15 @@ static void judge_launcher(check *c, const reader *r, const check_run *run, doub
 static void judge_last_step(check *c, const reader *r, const check_run *run)
 {
     const bool is_mpi = strcmp(r->step, "mpi") == 0;
-    const char *const cure = is_mpi ? "let Open MPI's TCP ports pass between the hosts, or choose the network with "
-                                      "--mpirun-args '--mca btl_tcp_if_include NAME'; " MORE_TIME
-                                    : "leave out a host that hangs, or have DIR's file system repaired; " MORE_TIME;
+    char cure[300] = "leave out a host that hangs, or have DIR's file system repaired; " MORE_TIME;
     json_t *const silence = json_array();
     char key[24];
 
+    if (is_mpi) {
+        (void)snprintf(cure, sizeof cure,
+                       "let %s's TCP ports pass between the hosts, or choose the network with %s; " MORE_TIME,
+                       cairn_carrier.family, cairn_carrier.network_advice);
+    }
     SITE_ADD_IMPOSSIBLE(silence, r->step, cure, "%s", is_mpi ? "no MPI message from here arrives" : "the probe hangs");
     for (size_t i = 0; i < json_array_size(r->silent); i++) {
         check_merge(c, cairn_probe_text(r->names, rank_key(key, json_array_get(r->silent, i))), silence);

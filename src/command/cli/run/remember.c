@@ -1,6 +1,7 @@
 #include "command/cli/run/remember.h"
 
 #include "command/cli/cli.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/program.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -137,5 +138,6 @@ bool run_describe(const run_settings *settings, cairn_invocation *invocation)
         }
     }
     return invocation->workdir != NULL && describe_program(&settings->run, invocation) &&
-           describe_allocation(invocation);
+           describe_allocation(invocation) &&
+           copy_text(&invocation->carrier, cairn_carrier.is_mpich ? cairn_carrier.family : NULL);
 }

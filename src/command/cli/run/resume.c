@@ -2,6 +2,7 @@
  * working directory, variables and standard input, and then continues as `cairn run`. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/carrier.h"
 #include "command/cli/run/context.h"
 #include "command/cli/run/remember.h"
 #include "command/supervisor/launcher/program.h"
@@ -214,6 +215,22 @@ static int apply_without(resumption *r)
     return RUN_CONTINUE;
 }
 
+/* Without a complete invocation no options are remembered. */
+static int change_carrier(resumption *r)
+{
+    cairn_pack note = {0};
+    cairn_error error;
+
+    if (r->is_complete && resume_change_carrier(&r->stored, &r->settings.given, &note, &error) != CAIRN_OK) {
+        return report(CAIRN_EXIT_USAGE, "%s", error.text);
+    }
+    if (note.bytes > 0) {
+        (void)report(0, "%s", cairn_shell_text(&note));
+    }
+    free(note.data);
+    return RUN_CONTINUE;
+}
+
 static bool has_number(const char *item, uint64_t number)
 {
     return number > 0 && cairn_leading_u64(value_of(item), 0) == number;
@@ -285,8 +302,7 @@ static int leave_allocation(resumption *r)
         return refuse_outside_allocation(r);
     }
     const char *const arguments = value_of(cairn_strings_find(&stored->options, "mpirun-args"));
-    if (arguments != NULL && !is_given(r, "mpirun-args") &&
-        (strstr(arguments, "host") != NULL || strstr(arguments, "-H") != NULL || strstr(arguments, "file") != NULL)) {
+    if (arguments != NULL && !is_given(r, "mpirun-args") && resume_may_name_hosts(arguments)) {
         return report(CAIRN_EXIT_USAGE,
                       "--mpirun-args '%s' may name hosts of the earlier start: give it anew, or --without mpirun-args",
                       arguments);
@@ -422,9 +438,10 @@ static int read_allocation(resumption *r)
 
 int cairn_cli_resume(int argc, char **argv)
 {
-    static int (*const steps[])(resumption *) = {load,           skip_repeated_options, check_state,
-                                                 apply_without,  read_allocation,       leave_allocation,
-                                                 choose_workdir, merge_options,         restore_context};
+    static int (*const steps[])(resumption *) = {
+        load,           skip_repeated_options, check_state,      apply_without,
+        change_carrier, read_allocation,       leave_allocation, choose_workdir,
+        merge_options,  restore_context};
     resumption r = {.settings = run_default_settings(&cairn_resume_usage)};
 
     cairn_monitor_control_prepare(); /* checking a large input takes a while */

@@ -4,6 +4,7 @@
 #include "command/cli/run/detect.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/script/launcher.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
@@ -176,7 +177,7 @@ static int resolve_launcher(command_line *line)
     const struct {
         const cairn_launcher *launcher;
         const char *arguments;
-    } choices[] = {{&cairn_mpirun, settings->mpirun_args}, {&cairn_srun, settings->srun_args}};
+    } choices[] = {{cairn_carrier.mpirun, settings->mpirun_args}, {&cairn_srun, settings->srun_args}};
     cairn_error error;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(choices); i++) {
@@ -245,7 +246,8 @@ static int check_snapshots(command_line *line)
 static const char *find_stream_option(char *const *arguments)
 {
     static const char *const names[] = {
-        "output", "output-filename", "tag-output", "timestamp-output", "xml", "xterm", "stdin", "label", "input", NULL};
+        "output", "output-filename", "tag-output",      "timestamp-output", "xml", "xterm", "stdin", "label",
+        "input",  "prepend-rank",    "prepend-pattern", "outfile-pattern",  NULL};
     char name[32];
 
     for (; arguments != NULL && *arguments != NULL; arguments++) {
@@ -416,7 +418,10 @@ int run_check_for_script(const run_settings *settings)
 
     options->transparent = options->script = true;
     options->in_place = options->spares != NO_SPARES;
-    int status = check_snapshots(&line);
+    cairn_error error;
+    int status = cairn_carrier_check(options, &error) == CAIRN_OK
+                     ? check_snapshots(&line)
+                     : cairn_cli_usage_error(settings->usage->name, "%s", error.text);
 
     status = status == CONTINUE ? check_transparent(&line) : status;
     return status == CONTINUE ? check_others(&line) : status;

@@ -3,7 +3,7 @@
 #include "command/cli/common.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/suggest.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 
@@ -16,7 +16,7 @@ run_settings run_default_settings(const cairn_usage *usage)
 {
     return (run_settings){
         .run = {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = 30, .unless_done = -1},
-        .launcher = cairn_mpirun.name,
+        .launcher = cairn_default_launcher()->name,
         .usage = usage};
 }
 

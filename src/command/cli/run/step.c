@@ -4,7 +4,7 @@
 #include "command/cli/common.h"
 #include "command/cli/run/settings.h"
 #include "command/cli/sbatch/submission.h"
-#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/command.h"
 #include "command/supervisor/steps/files.h"
@@ -55,7 +55,7 @@ static void inherit(run_settings *settings)
     options->script = false;
     options->undo_files = false;
     options->ranks = 0;
-    options->launcher = uses_srun ? &cairn_srun : &cairn_mpirun;
+    options->launcher = cairn_launcher_named(settings->launcher);
     options->launcher_arguments = uses_srun ? settings->srun_args : settings->mpirun_args;
     options->in_place = options->spares != NO_SPARES;
     options->spares = options->in_place ? options->spares : 0;

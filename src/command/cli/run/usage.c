@@ -128,7 +128,7 @@ static const cairn_usage_row rows[] = {
     USAGE_HEADING("Launching"),
     STRING("hostfile", hostfile, "FILE", USAGE_FILE, "hosts to run on, in mpirun's format"),
     USAGE_WORD("launcher", 0, run_settings, launcher, "NAME", "mpirun srun",
-               "mpirun (default), or srun in a Slurm allocation with the PMIx plugin"),
+               "mpirun (default), which is that of the MPI that Cairn was built with; or srun in a Slurm allocation"),
     USAGE_STRING("mpirun-args", 0, run_settings, mpirun_args, "ARGS", USAGE_TEXT,
                  "additional arguments for mpirun, quoted as in a shell: --mpirun-args '--map-by node'"),
     USAGE_STRING("srun-args", 0, run_settings, srun_args, "ARGS", USAGE_TEXT, "the same for --launcher srun"),

@@ -6,6 +6,7 @@
  * Open MPI 5 calls itself prterun, and may print a space or a NUL before its next message. */
 #include "command/supervisor/launcher/filter.h"
 
+#include "command/supervisor/launcher/hydra/messages.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -245,8 +246,13 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
     const bool is_padded = length > 0 && is_padding(line[0]);
 
     if (interruption != NULL && (continues_line || interruption > line + is_padded)) {
-        cairn_report_parse_line(filter->report, interruption);
+        if (!filter->report->is_mpich || !cairn_hydra_parse_line(filter->report, interruption)) {
+            cairn_report_parse_line(filter->report, interruption);
+        }
         (void)show(filter, line, (size_t)(interruption - line));
+        return length + 1;
+    }
+    if (filter->report->is_mpich && cairn_hydra_parse_line(filter->report, line) && !continues_line) {
         return length + 1;
     }
     if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {

@@ -41,7 +41,11 @@ bool cairn_hostfile_parse_line(const char *line, char name[CAIRN_HOSTFILE_NAME_B
 
     (void)snprintf(name, CAIRN_HOSTFILE_NAME_BYTES, "%.*s", (int)strcspn(start, SEPARATORS), start);
     count = count == NULL ? NULL : strchr(count, '=');
-    *slots = count == NULL ? *slots : (uint32_t)cairn_leading_u64(count + 1, 0);
+    if (count != NULL) {
+        *slots = (uint32_t)cairn_leading_u64(count + 1, 0);
+    } else if (start[strlen(name)] == ':') { /* Hydra's format */
+        *slots = (uint32_t)cairn_leading_u64(start + strlen(name) + 1, *slots);
+    }
     return name[0] != '\0' && name[0] != '#';
 }
 

@@ -271,8 +271,30 @@ void cairn_job_input_share(cairn_job_input *input, const cairn_program *program,
             path = "";
         }
     }
-    (void)snprintf(input->reference, sizeof input->reference, "%lld:%llu:%s", (long long)offset,
-                   (unsigned long long)file.st_ino, path);
+    cairn_input_reference_make(input->reference, offset, file.st_ino, path);
+}
+
+/* Other hosts are sure to see only the file system of DIR. */
+cairn_status cairn_job_input_publish(cairn_job_input *input, const char *dir, bool is_local, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+    struct stat shared;
+
+    if (input->file < 0 || fstat(input->file, &file) != 0 || file.st_size <= input->offset) {
+        return CAIRN_OK;
+    }
+    if (is_local || (stat(dir, &shared) == 0 && shared.st_dev == file.st_dev && find_path(input->file, &file, path))) {
+        cairn_input_reference_make(input->reference, input->offset, file.st_ino,
+                                   is_local ? cairn_proc_path(path, getpid(), "fd/%d", input->file) : path);
+        return CAIRN_OK;
+    }
+    (void)cairn_rundir_path(input->copy, dir, RUNDIR_INPUT, NULL);
+    if (!write_copy(input, input->copy, false, &file)) {
+        return cairn_fail_errno(error, errno, input->copy, "copy standard input");
+    }
+    cairn_input_reference_make(input->reference, 0, file.st_ino, input->copy);
+    return CAIRN_OK;
 }
 
 void cairn_job_input_release(cairn_job_input *input)

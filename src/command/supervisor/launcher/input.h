@@ -11,14 +11,15 @@
 #define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 
 #include "command/supervisor/launcher/program.h"
+#include "foundation/rundir/input.h"
 
 #include <sys/types.h>
 
 typedef struct cairn_job_input {
-    int file;                              /* -1: the input is empty */
-    off_t offset;                          /* where the input begins in the file */
-    char copy[CAIRN_PATH_BYTES];           /* a copy in DIR, or "" */
-    char reference[CAIRN_PATH_BYTES + 48]; /* "OFFSET:INODE:PATH" for mpi/back/setup.c, or "" */
+    int file;                                    /* -1: the input is empty */
+    off_t offset;                                /* where the input begins in the file */
+    char copy[CAIRN_PATH_BYTES];                 /* a copy in DIR, or "" */
+    char reference[CAIRN_INPUT_REFERENCE_BYTES]; /* CONFIG_INPUT, or "" */
 } cairn_job_input;
 
 /* Takes hold of standard input, once. Warns if there may be input that rank 0 will not get.
@@ -33,6 +34,8 @@ cairn_status cairn_job_input_remember(const cairn_job_input *input, const char *
 /* Makes the input available to a replacement of rank 0. Call it with the lock on DIR. */
 void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
                            cairn_console *console);
+/* The same for cairn-rank, on this host or on any. */
+cairn_status cairn_job_input_publish(cairn_job_input *input, const char *dir, bool is_local, cairn_error *error);
 /* Returns a new descriptor at the beginning of the input, or -1 if the input is empty. */
 int cairn_job_input_open(const cairn_job_input *input);
 void cairn_job_input_release(cairn_job_input *input);

@@ -37,6 +37,18 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
     }
 }
 
+/* Without a launcher before it, cairn-rank is the command itself (script/launcher.c). */
+static void add_rank_program(const cairn_launch_plan *plan, cairn_command *command)
+{
+    if (plan->options->launcher->is_hydra) {
+        cairn_command_add(command, CAIRN_ARGV(plan->traits->rank_program));
+    }
+    if (plan->program->preload_list != NULL) {
+        cairn_strings_add(&command->arguments, "LD_PRELOAD=%s", plan->program->preload_list);
+    }
+    cairn_command_add(command, CAIRN_ARGV("--"));
+}
+
 static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
     const cairn_run_options *const options = plan->options;
@@ -47,9 +59,12 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
         return false;
     }
     cairn_launch_environment(plan, command);
-    cairn_command_add(command, CAIRN_ARGV(options->launcher->name));
+    cairn_command_add(command, CAIRN_ARGV(options->launcher->is_hydra ? plan->traits->path : options->launcher->name));
     options->launcher->build(plan, scratch, command);
     cairn_command_add(command, (const char *const *)user_arguments);
+    if (plan->traits->rank_program[0] != '\0') {
+        add_rank_program(plan, command);
+    }
     add_rank_command(plan, command);
     free(user_arguments);
     return !command->arguments.has_failed && !command->environment.has_failed;
@@ -117,9 +132,11 @@ static cairn_child_fd inherit_lock(int lock)
 }
 
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
-                                   cairn_error *error)
+                                   const cairn_console *console, cairn_error *error)
 {
-    int input = plan->options->transparent ? -1 : cairn_job_input_open(plan->input);
+    const bool is_hydra = plan->options->launcher->is_hydra;
+    const int log = console->log != NULL ? fileno(console->log) : CAIRN_CHILD_NULL;
+    int input = plan->options->transparent || is_hydra ? -1 : cairn_job_input_open(plan->input);
     int out = -1;
     int err = -1;
     cairn_status status;
@@ -136,8 +153,9 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
             .program = plan->traits->path[0] != '\0' ? plan->traits->path : NULL,
             .env = (const char *const *)command->environment.items,
             .fds = {{STDIN_FILENO, input >= 0 ? input : CAIRN_CHILD_NULL},
-                    {STDOUT_FILENO, out},
+                    {STDOUT_FILENO, is_hydra ? log : out},
                     {STDERR_FILENO, err},
+                    is_hydra ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
                     inherit_lock(plan->lock),
                     inherit_lock(launch->scratch.session.lock),
                     inherit_lock(launch->scratch.shared_memory.lock)},
@@ -157,22 +175,32 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     return status;
 }
 
+/* Hydra passes other signals on to the ranks. Its proxies kill them once it is gone. */
+static int end_signal_of(const cairn_launcher_traits *traits)
+{
+    if (traits->rank_program[0] != '\0') {
+        return SIGKILL;
+    }
+    return traits->blocks_sigterm ? SIGINT : SIGTERM;
+}
+
 cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *plan, cairn_console *console,
                                 cairn_error *error)
 {
     cairn_command command = {0};
     cairn_status status;
 
-    *launch = (cairn_launch){.end_signal = plan->traits->blocks_sigterm ? SIGINT : SIGTERM,
-                             .out = -1,
-                             .err = -1,
-                             .scratch = CAIRN_SCRATCH_NONE};
+    *launch =
+        (cairn_launch){.end_signal = end_signal_of(plan->traits), .out = -1, .err = -1, .scratch = CAIRN_SCRATCH_NONE};
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }
     status = plan->options->script           ? cairn_layout_record_allocation(plan->options, error)
              : plan->options->layout != NULL ? cairn_layout_prepare(plan, console, error)
                                              : CAIRN_OK;
+    if (status == CAIRN_OK && plan->options->launcher->prepare != NULL) {
+        status = plan->options->launcher->prepare(plan, error);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
@@ -191,7 +219,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     }
     if (build_command(plan, &launch->scratch, &command)) {
         log_command(plan, &command, console);
-        status = start_launcher(launch, plan, &command, error);
+        status = start_launcher(launch, plan, &command, console, error);
     } else {
         status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");
     }

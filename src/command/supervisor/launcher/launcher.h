@@ -1,5 +1,5 @@
-/* A launcher is the program that starts the ranks: mpirun or srun. Each is one table of operations,
- * and nothing outside that table's file depends on which of them is in use. */
+/* A launcher is the program that starts the ranks: Open MPI's mpirun, Hydra or srun. Each is one
+ * table of properties and operations. carrier.h tells which of them this Cairn can use. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_LAUNCHER_H
 #define CAIRN_SUPERVISOR_LAUNCHER_LAUNCHER_H
 
@@ -20,7 +20,10 @@ typedef struct cairn_launcher_traits {
     bool reports_rank_ends;            /* it prints how each rank ends while failures are tolerated */
     bool follows_hostfile;             /* it has no other list of hosts, so it numbers its daemons in that order */
     char no_sigterm[CAIRN_PATH_BYTES]; /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
-    uint32_t host_lacks;               /* the kernel features that this host lacks; set by supervisor/site.h */
+    /* cairn-rank, which starts each rank and reports its end (hydra/messages.h); "": it is not used. */
+    char rank_program[CAIRN_PATH_BYTES];
+    const char *srun_plugin; /* for `srun --mpi`; NULL: the user has chosen one */
+    uint32_t host_lacks;     /* the kernel features that this host lacks; set by supervisor/site.h */
 } cairn_launcher_traits;
 
 /* All that is needed to start one launch. */
@@ -47,6 +50,11 @@ typedef struct cairn_launcher {
     bool tasks_are_ranks;
     /* It passes SIGTERM on to the ranks and gives them time to exit. */
     bool terminates_gently;
+    /* Its standard output has only its own messages, and that of the ranks is CAIRN_RANKS_OUTPUT_FD.
+     * It finds its proxy by argv[0]. */
+    bool is_hydra;
+    /* Its arguments that spread ranks over the hosts; NULL: it does so by itself. */
+    const char *one_per_host;
     /* This many launches of a run may crash in MPI_Init through no fault of the program. */
     unsigned spurious_crashes;
 
@@ -55,11 +63,17 @@ typedef struct cairn_launcher {
     /* Examines the installed launcher, and fails if it is unusable. */
     cairn_status (*probe)(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error);
+    /* Writes the files that a launch needs. May be NULL. */
+    cairn_status (*prepare)(const cairn_launch_plan *plan, cairn_error *error);
     /* Adds the launcher's own options and variables. The ranks' variables are set already. */
     void (*build)(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command);
+    /* After a failed launch, marks the hosts that do not respond. NULL: its messages name them. */
+    void (*find_lost)(const cairn_launch_plan *plan, cairn_hosts *hosts);
 } cairn_launcher;
 
-extern const cairn_launcher cairn_mpirun, cairn_srun;
+#define CAIRN_RANKS_OUTPUT_FD 200 /* above the locks that a launcher inherits */
+
+extern const cairn_launcher cairn_mpirun, cairn_hydra, cairn_srun;
 
 /* Sets the variables that do not depend on the launcher (environment.c). */
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);

@@ -61,6 +61,14 @@ bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES])
            cairn_resolve_installed("../libexec/check", directory);
 }
 
+cairn_status cairn_find_rank_program(char path[CAIRN_PATH_BYTES], cairn_error *error)
+{
+    return cairn_resolve_installed(CAIRN_LIBEXEC "/cairn-rank", path) ||
+                   cairn_resolve_installed("../libexec/cairn/cairn-rank", path)
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_NOT_FOUND, "this installation of Cairn has no cairn-rank");
+}
+
 /* In the build tree, the tools of --transparent lie where installed jobs would. */
 static bool is_job_name(const char *name)
 {

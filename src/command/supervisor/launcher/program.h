@@ -58,6 +58,8 @@ bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds the directory of the programs that `cairn check` launches. */
 bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES]);
+/* Finds cairn-rank (src/command/rank). */
+cairn_status cairn_find_rank_program(char path[CAIRN_PATH_BYTES], cairn_error *error);
 /* The path of the batch script that resumes a run, or just its name if it is not installed. */
 const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES]);
 /* Resolves an existing path that is relative to the directory of the running `cairn`. */

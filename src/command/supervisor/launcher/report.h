@@ -20,6 +20,7 @@ typedef struct cairn_rank_end {
 /* Ranks, signals and statuses are -1 if they have not been reported, and strings are "". */
 typedef struct cairn_report {
     bool tasks_are_ranks; /* as in cairn_launcher */
+    bool is_mpich;        /* the carrier is, so hydra/messages.h applies */
     bool replaces_libmpi; /* a preloaded library of Cairn brings its own */
 
     /* The failure for which the launcher has ended the job. */
@@ -30,6 +31,10 @@ typedef struct cairn_report {
     char mpi_error[400];      /* the lines with which Open MPI has aborted on an MPI error */
 
     char other_mpi[500]; /* a rank has loaded another MPI; the message for the user */
+
+    /* From cairn-rank. */
+    uint32_t ended_count;
+    bool has_fatal_end;
 
     /* While failures are tolerated. */
     cairn_rank_end *ends;

@@ -142,11 +142,11 @@ bool cairn_slurm_parse_time_left(const char *text, double *seconds)
 }
 
 /* "pmix" and "pmix_v4" count as words of their own, but not inside the path in an error message. */
-bool cairn_slurm_lists_pmix(const char *text)
+bool cairn_slurm_lists_plugin(const char *text, const char *plugin)
 {
-    for (const char *at = text; (at = strstr(at, "pmix")) != NULL; at++) {
+    for (const char *at = text; (at = strstr(at, plugin)) != NULL; at++) {
         const unsigned char before = at == text ? ' ' : (unsigned char)at[-1];
-        const unsigned char after = (unsigned char)at[strlen("pmix")];
+        const unsigned char after = (unsigned char)at[strlen(plugin)];
 
         if ((isspace(before) || before == ',') && (isspace(after) || after == ',' || after == '_' || after == '\0')) {
             return true;

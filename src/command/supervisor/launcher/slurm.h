@@ -44,7 +44,7 @@ bool cairn_slurm_parse_failed_node(const char *line, char name[CAIRN_HOST_NAME_B
                                    char state[CAIRN_NODE_STATE_BYTES]);
 /* Parses the output of `squeue --format=%L`: [[DAYS-]HOURS:]MINUTES:SECONDS, or UNLIMITED. */
 bool cairn_slurm_parse_time_left(const char *text, double *seconds);
-/* Whether the output of `srun --mpi=list` offers PMIx. */
-bool cairn_slurm_lists_pmix(const char *text);
+/* Whether the output of `srun --mpi=list` offers this plugin. */
+bool cairn_slurm_lists_plugin(const char *text, const char *plugin);
 
 #endif

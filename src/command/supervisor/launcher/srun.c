@@ -1,11 +1,15 @@
-/* Slurm's srun as the launcher. The ranks find each other through Slurm's PMIx plugin. */
-#include "command/supervisor/launcher/launcher.h"
+/* Slurm's srun as the launcher. The ranks find each other through the plugin of Slurm that
+ * the carrier speaks. */
+#include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/paths.h"
 
 static cairn_status check(const cairn_run_options *options, cairn_error *error)
 {
+    if (cairn_carrier_check(options, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
     if (cairn_run_tolerates_failures(options)) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "%s needs --launcher mpirun: under srun one failed rank ends all others, and the job is "
@@ -22,6 +26,15 @@ static cairn_status check(const cairn_run_options *options, cairn_error *error)
     return CAIRN_OK;
 }
 
+/* Sites set SLURM_MPI_TYPE for their default MPI. Open MPI takes only a version of PMIx from it. */
+static bool has_chosen_plugin(const cairn_run_options *options)
+{
+    const char *const type = getenv("SLURM_MPI_TYPE");
+
+    return (options->launcher_arguments != NULL && strstr(options->launcher_arguments, "--mpi") != NULL) ||
+           (type != NULL && type[0] != '\0' && (cairn_carrier.is_mpich || cairn_starts_with(type, "pmix")));
+}
+
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error)
 {
@@ -29,21 +42,29 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
     char path[CAIRN_PATH_BYTES];
     char *output = NULL;
 
-    (void)options;
     (void)program;
     *traits = (cairn_launcher_traits){0};
     if (!cairn_find_in_path("srun", path)) {
         return cairn_fail(error, CAIRN_E_NOT_FOUND, "srun: not found in PATH");
     }
+    if (has_chosen_plugin(options)) {
+        return CAIRN_OK;
+    }
     if (cairn_child_run(&list, true, CAIRN_SLURM_TIMEOUT, &output, error) < 0) {
         return error->status;
     }
-    const bool has_pmix = cairn_slurm_lists_pmix(output);
+    for (const char *const *plugin = cairn_carrier.srun_plugins; *plugin != NULL; plugin++) {
+        if (traits->srun_plugin == NULL && cairn_slurm_lists_plugin(output, *plugin)) {
+            traits->srun_plugin = *plugin;
+        }
+    }
     free(output);
-    return has_pmix ? CAIRN_OK
-                    : cairn_fail(error, CAIRN_E_NOT_FOUND,
-                                 "srun has no PMIx plugin (see `srun --mpi=list`), which Open MPI needs: use "
-                                 "--launcher mpirun");
+    return traits->srun_plugin != NULL
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_NOT_FOUND,
+                            "srun has no %s plugin (see `srun --mpi=list`), which %s needs: use --launcher mpirun, or "
+                            "choose a plugin with --srun-args --mpi=NAME",
+                            cairn_carrier.is_mpich ? cairn_carrier.srun_plugins[0] : "PMIx", cairn_carrier.family);
 }
 
 static void set_environment(cairn_command *command)
@@ -90,7 +111,9 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 {
     (void)scratch;
     set_environment(command);
-    cairn_command_add(command, CAIRN_ARGV("--mpi=pmix"));
+    if (plan->traits->srun_plugin != NULL) {
+        cairn_strings_add(&command->arguments, "--mpi=%s", plan->traits->srun_plugin);
+    }
     if (plan->program->preload_list != NULL) {
         /* srun would prefer the LD_PRELOAD of its own environment to that of --export. */
         cairn_command_unsetenv(command, "LD_PRELOAD");

@@ -1,10 +1,13 @@
 #include "command/supervisor/monitor/monitor.h"
 
+#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/filter.h"
+#include "command/supervisor/launcher/hydra/messages.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/modules.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
+#include "command/supervisor/monitor/hydra/watch.h"
 #include "command/supervisor/monitor/judge.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "command/supervisor/monitor/processes.h"
@@ -46,6 +49,7 @@ struct cairn_monitor {
     cairn_requests requests;
     cairn_startup_watch startup;
     cairn_failure_watch failures;
+    cairn_hydra_watch hydra;
     cairn_crash_watch crashes;
     cairn_stall_watch stall;
     cairn_launch_events_watch history;
@@ -88,6 +92,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
         return NULL;
     }
     m->evidence.report.replaces_libmpi = plan->program->is_preloaded;
+    m->evidence.report.is_mpich = cairn_carrier.is_mpich;
     beat_file_prepare(options->dir);
     cairn_memory_kill_ignore(options->dir);
     m->memory_kills = cairn_memory_kills_read("").count;
@@ -183,6 +188,10 @@ static void terminate_ranks(cairn_monitor *m)
         return;
     }
     shutdown->phase = CAIRN_SHUTDOWN_SENT;
+    if (plan->options->launcher->is_hydra) { /* it reaches all hosts, and cairn-rank keeps it from killing */
+        (void)kill(m->launch->pid, SIGTERM);
+        return;
+    }
     (void)kill(m->launch->pid, SIGSTOP);
     (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGTERM);
     (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGCONT);
@@ -228,7 +237,8 @@ static void advance_shutdown(cairn_monitor *m, double now)
     cairn_shutdown *const shutdown = &m->control->shutdown;
 
     if (shutdown->phase == CAIRN_SHUTDOWN_SENT && shutdown->nothing_to_save) {
-        if (cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
+        if (plan->options->launcher->is_hydra ? m->evidence.report.ended_count >= cairn_plan_ranks(plan)
+                                              : cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
             shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         } else if (m->evidence.ranks.joined == 0) {
             cairn_processes_end_late_ranks(cairn_run_key_of(plan));
@@ -287,6 +297,9 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
     cairn_evidence *const evidence = &m->evidence;
     cairn_verdict verdict = check_other_mpi(m, false);
 
+    if (verdict.outcome == CAIRN_OUTCOME_NONE && evidence->plan->traits->rank_program[0] != '\0') {
+        verdict = cairn_hydra_watch_check(&m->hydra, evidence, now);
+    }
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : cairn_crashes_check(&m->crashes, evidence);
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
     if (verdict.outcome == CAIRN_OUTCOME_NONE && m->deadlock != NULL) {
@@ -573,6 +586,10 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
+    if (monitor->evidence.plan->traits->rank_program[0] != '\0') {
+        monitor->evidence.wait_status =
+            cairn_hydra_wait_status(&monitor->evidence.report, monitor->evidence.wait_status);
+    }
 
     cairn_verdict verdict = final_verdict(monitor);
     if (monitor->ending_signal != 0 && verdict.outcome != CAIRN_OUTCOME_DONE) {

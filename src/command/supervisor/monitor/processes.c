@@ -14,9 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define KILL_SECONDS  10.0 /* a process in the middle of a disk write is slow to end */
-#define KILL_ROUNDS   5
-#define POLL_SECONDS  0.002
+#define KILL_SECONDS 10.0 /* a process in the middle of a disk write is slow to end */
+#define KILL_ROUNDS  5
+#define POLL_SECONDS 0.002
 
 /* One pass over the processes. Only one handle is open at a time, however many ranks there are. */
 typedef struct search {

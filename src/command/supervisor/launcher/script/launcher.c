@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/script/launcher.h"
 
-#include "command/supervisor/launcher/openmpi.h"
+#include "command/supervisor/launcher/carrier.h"
+#include "command/supervisor/launcher/openmpi/versions.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
@@ -99,9 +100,21 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
 /* The parameters that begin with mca_ tell Open MPI where it is installed. */
 static bool is_for_steps(const char *variable)
 {
-    static const char *const prefixes[] = {"SLURM_",          "PBS_",  "LSB_",      "LSF_",      "PE_HOSTFILE=",
-                                           "SGE_ROOT=",       "FLUX_", "OMPI_MCA_", "PRTE_MCA_", "PMIX_MCA_",
-                                           "OMPI_COMM_WORLD_"};
+    static const char *const prefixes[] = {"SLURM_",
+                                           "PBS_",
+                                           "LSB_",
+                                           "LSF_",
+                                           "PE_HOSTFILE=",
+                                           "SGE_ROOT=",
+                                           "FLUX_",
+                                           "OMPI_MCA_",
+                                           "PRTE_MCA_",
+                                           "PMIX_MCA_",
+                                           "OMPI_COMM_WORLD_",
+                                           "PMI_",
+                                           "PMIX_RANK=",
+                                           "PMIX_NAMESPACE=",
+                                           "MPI_LOCAL"};
     bool found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
@@ -173,11 +186,32 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 
 static const cairn_launcher launcher = {.name = "mpirun", .forwards_input = true, .probe = probe, .build = build};
 
+/* ---------------------------------------------------------------- without a launcher
+ * A process of MPICH needs none to be a job of one rank. */
+
+static cairn_status probe_alone(const cairn_run_options *options, const cairn_program *program,
+                                cairn_launcher_traits *traits, cairn_error *error)
+{
+    *traits = (cairn_launcher_traits){.is_local = true};
+    const cairn_status status = cairn_find_rank_program(traits->path, error);
+
+    memcpy(traits->rank_program, traits->path, sizeof traits->path);
+    return status == CAIRN_OK ? write_command(options, program, error) : status;
+}
+
+static void build_alone(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
+{
+    (void)scratch;
+    set_environment(plan, command);
+}
+
+static const cairn_launcher alone = {.name = "cairn-rank", .probe = probe_alone, .build = build_alone};
+
 cairn_run_options cairn_script_options(const cairn_run_options *of_run)
 {
     cairn_run_options own = *of_run;
 
-    own.launcher = &launcher;
+    own.launcher = cairn_carrier.is_mpich ? &alone : &launcher;
     own.launcher_arguments = NULL;
     own.container = NULL;
     own.hostfile = NULL;

@@ -201,7 +201,7 @@ static bool write_files(const lab_plan *plan)
     if (enter == NULL || hosts == NULL) {
         return false;
     }
-    fprintf(enter, "#!/bin/sh\ncase $1 in\n");
+    fprintf(enter, "#!/bin/sh\n[ \"$1\" != -x ] || shift\ncase $1 in\n");
     for (unsigned i = 0; i < plan->ranks; i++) {
         fprintf(enter, "10.79.0.%u) pid=%d ;;\n", FIRST + i, (int)plan->hosts[i]);
         fprintf(hosts, "10.79.0.%u slots=1\n", FIRST + i);
@@ -223,6 +223,7 @@ static pid_t start_job(const lab_plan *plan, const char *log)
 
     (void)setenv("OMPI_MCA_plm_rsh_agent", cairn_path_join(path, plan->scratch, "enter"), 1);
     (void)setenv("PRTE_MCA_plm_ssh_agent", path, 1);
+    (void)setenv("HYDRA_LAUNCHER_EXEC", path, 1);
     (void)setenv("TMPDIR", plan->scratch, 1); /* Open MPI leaves directories there when it is killed */
     (void)snprintf(ranks, sizeof ranks, "%u", plan->ranks);
     /* All hosts and clients share this machine, so a leader is often late. Each new leader gives all

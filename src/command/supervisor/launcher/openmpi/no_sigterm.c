@@ -1,4 +1,4 @@
-#include "command/supervisor/launcher/daemons/no_sigterm.h"
+#include "command/supervisor/launcher/openmpi/no_sigterm.h"
 
 #include "foundation/os/child.h"
 #include "foundation/os/path.h"

@@ -1,8 +1,8 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
-#include "command/supervisor/launcher/daemons/no_sigterm.h"
 #include "command/supervisor/launcher/inspect.h"
-#include "command/supervisor/launcher/openmpi.h"
+#include "command/supervisor/launcher/openmpi/no_sigterm.h"
+#include "command/supervisor/launcher/openmpi/versions.h"
 #include "command/supervisor/launcher/step/layout.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -380,6 +380,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 const cairn_launcher cairn_mpirun = {
     .name = "mpirun",
     .forwards_input = true,
+    .one_per_host = "--map-by node",
     .probe = probe,
     .build = build,
 };

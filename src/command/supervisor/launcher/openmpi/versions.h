@@ -1,7 +1,7 @@
 /* The names that differ between the mpirun of Open MPI 4 (ORTE) and that of Open MPI 5 (PRRTE).
  * docs/internals/open-mpi.md explains the workarounds. */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_H
-#define CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_H
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_VERSIONS_H
+#define CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_VERSIONS_H
 
 /* A NULL string or an empty list means that this version has or needs no such thing. */
 typedef struct cairn_openmpi {

@@ -1,4 +1,4 @@
-#include "command/supervisor/launcher/openmpi.h"
+#include "command/supervisor/launcher/openmpi/versions.h"
 
 #include "foundation/base/parse.h"
 

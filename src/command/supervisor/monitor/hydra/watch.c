@@ -1,0 +1,29 @@
+#include "command/supervisor/monitor/hydra/watch.h"
+
+#include "command/supervisor/launcher/hydra/hosts.h"
+#include "foundation/base/text.h"
+
+#define CHECK_SECONDS 1.0
+#define END_SECONDS   2.0 /* for Hydra to pass on the last output, and to end the launch itself */
+
+cairn_verdict cairn_hydra_watch_check(cairn_hydra_watch *watch, cairn_evidence *evidence, double now)
+{
+    cairn_report *const report = &evidence->report;
+    /* Ranks that were told to end have the grace period for it. */
+    bool is_over = report->has_fatal_end && !evidence->shutdown->nothing_to_save;
+
+    if (!is_over && !evidence->plan->traits->is_local && evidence->ranks.joined == 0 && !report->start_failed &&
+        !report->has_fatal_end && now - watch->checked_at >= CHECK_SECONDS) {
+        watch->checked_at = now;
+        is_over = report->start_failed = cairn_hydra_has_lost_starter(evidence->launcher);
+        if (is_over) {
+            (void)cairn_text_append(report->last_message, sizeof report->last_message,
+                                    "Hydra could not start its proxy on all hosts.\n");
+        }
+    }
+    if (is_over && watch->over_since <= 0) {
+        watch->over_since = now;
+    }
+    return watch->over_since > 0 && now - watch->over_since > END_SECONDS ? CAIRN_VERDICT(LINGERING)
+                                                                          : CAIRN_VERDICT(NONE);
+}
