@@ -38,10 +38,10 @@ typedef struct handle_table {
     uint32_t first_free;
 } handle_table;
 
-/* The handle with index 0. No predefined handle has the highest bit. */
+/* The handle with index 0. No predefined one has both highest bits; MPI_FLOAT_INT has the first. */
 static inline uint32_t handle_first(handle_kind kind)
 {
-    return 1U << 31 | (uint32_t)kind << HANDLE_INDEX_BITS;
+    return 3U << 30 | (uint32_t)kind << HANDLE_INDEX_BITS;
 }
 
 /* Returns NULL for a handle that is predefined, of another kind, freed or garbage. */
