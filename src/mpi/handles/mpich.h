@@ -4,6 +4,9 @@
 #define CAIRN_MPI_HANDLES_MPICH_H
 
 #include <mpi.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #ifndef MPI_ERRORS_ABORT /* MPICH 4.0 */
 #define MPI_ERRORS_ABORT          ((MPI_Errhandler)0x54000003)
@@ -28,5 +31,16 @@
 #define BINDING(result, name, ...)                                                                                     \
     __attribute__((visibility("default"))) result name(__VA_ARGS__);                                                   \
     result name(__VA_ARGS__)
+
+static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
+{
+    status->count_lo = (int)(uint32_t)bytes;
+    status->count_hi_and_cancelled = (int)((bytes >> 32) << 1 | is_cancelled);
+}
+
+static inline size_t status_bytes(const MPI_Status *status)
+{
+    return (size_t)((uint32_t)status->count_hi_and_cancelled >> 1) << 32 | (uint32_t)status->count_lo;
+}
 
 #endif

@@ -30,15 +30,4 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 
-static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
-{
-    status->count_lo = (int)(uint32_t)bytes;
-    status->count_hi_and_cancelled = (int)((bytes >> 32) << 1 | is_cancelled);
-}
-
-static inline size_t status_bytes(const MPI_Status *status)
-{
-    return (size_t)((uint32_t)status->count_hi_and_cancelled >> 1) << 32 | (uint32_t)status->count_lo;
-}
-
 #endif

@@ -10,7 +10,7 @@ typedef __int128 wide;
 
 typedef struct bound {
     wide value;
-    bool is_set, is_explicit;
+    bool is_set, is_marked;
 } bound;
 
 typedef struct step_list {
@@ -25,22 +25,15 @@ static bool fits(wide value)
     return value >= INT64_MIN && value <= INT64_MAX;
 }
 
-/* `direction` is -1 for a lower bound and 1 for an upper one. An explicit bound overrides all that
- * are not. */
-static void extend(bound *bound_, int direction, wide value, bool is_explicit)
+/* `direction` is -1 for a lower bound and 1 for an upper one. One that is marked by MPI_LB or
+ * MPI_UB overrides all others. The standard wants that for resized types too, but no MPICH does it. */
+static void extend(bound *bound_, int direction, wide value, bool is_marked)
 {
     const bool is_beyond = direction < 0 ? value < bound_->value : value > bound_->value;
 
-    if (!bound_->is_set || (is_explicit == bound_->is_explicit ? is_beyond : is_explicit)) {
-        *bound_ = (bound){value, true, is_explicit};
+    if (!bound_->is_set || (is_marked == bound_->is_marked ? is_beyond : is_marked)) {
+        *bound_ = (bound){value, true, is_marked};
     }
-}
-
-/* The standard lets the explicit bounds of a part override the other parts, and so does MPICH 3.3.
- * Later releases do so only for MPI_LB and MPI_UB themselves. */
-static bool passes_bounds_on(const type_node *part)
-{
-    return part->arguments.combiner == MPI_COMBINER_NAMED;
 }
 
 /* Returns false if a result does not fit into 64 bits. */
@@ -63,12 +56,13 @@ static bool measure(type_node *node)
         if (block->count == 0) {
             continue;
         }
-        extend(&lb, -1, low + part->head.lb, part->has_explicit_lb && passes_bounds_on(part));
-        extend(&ub, 1, high + part->head.lb + part->head.extent, part->has_explicit_ub && passes_bounds_on(part));
+        extend(&lb, -1, low + part->head.lb, part->has_marked_lb);
+        extend(&ub, 1, high + part->head.lb + part->head.extent, part->has_marked_ub);
         if (part->head.size > 0) {
             extend(&true_lb, -1, low + part->head.true_lb, false);
             extend(&true_ub, 1, high + part->head.true_lb + part->head.true_extent, false);
         }
+        node->is_resized |= part->is_resized;
         size += (wide)block->count * part->head.size;
         if (!fits(size)) {
             return false;
@@ -81,8 +75,8 @@ static bool measure(type_node *node)
     node->head.extent = (int64_t)(ub.value - lb.value);
     node->head.true_lb = (int64_t)true_lb.value;
     node->head.true_extent = (int64_t)(true_ub.value - true_lb.value);
-    node->has_explicit_lb = lb.is_explicit;
-    node->has_explicit_ub = ub.is_explicit;
+    node->has_marked_lb = lb.is_marked;
+    node->has_marked_ub = ub.is_marked;
     return fits(lb.value) && fits(ub.value) && fits(ub.value - lb.value) && fits(true_lb.value) &&
            fits(true_ub.value) && fits(true_ub.value - true_lb.value);
 }

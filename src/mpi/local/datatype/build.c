@@ -42,7 +42,8 @@ static type_node *with_bounds(type_node *node, int64_t lb, int64_t extent)
     if (node != NULL) {
         node->head.lb = lb;
         node->head.extent = extent;
-        node->has_explicit_lb = node->has_explicit_ub = true;
+        node->has_marked_lb = node->has_marked_ub = false;
+        node->is_resized = true;
     }
     return node;
 }
@@ -87,10 +88,21 @@ static type_node *build_list(const type_arguments *a, int *code)
     return node_assemble(blocks, count, code);
 }
 
-/* A struct is padded like one of C, unless its upper bound was given. */
+/* The standard pads no struct that has a resized part. MPICH follows it only if all parts are one
+ * datatype. */
+static bool needs_padding(const type_node *node)
+{
+    bool keeps_bounds = node->is_resized;
+
+    for (size_t i = 1; i < node->block_count; i++) {
+        keeps_bounds = keeps_bounds && node->blocks[i].part == node->blocks[0].part;
+    }
+    return !keeps_bounds && !node->has_marked_ub && node->head.extent % node->alignment != 0;
+}
+
 static type_node *padded(type_node *node, int *code)
 {
-    if (node != NULL && !node->has_explicit_ub && node->head.extent % node->alignment != 0) {
+    if (node != NULL && needs_padding(node)) {
         const int64_t padding = node->alignment - node->head.extent % node->alignment;
 
         (void)require(!__builtin_add_overflow(node->head.extent, padding, &node->head.extent), MPI_ERR_COUNT, code);

@@ -63,7 +63,8 @@ struct type_node {
     size_t block_count;
     int64_t basic_count; /* of basic elements */
     int64_t alignment;
-    bool has_explicit_lb, has_explicit_ub;
+    bool has_marked_lb, has_marked_ub; /* by MPI_LB or MPI_UB */
+    bool is_resized;                   /* it has given bounds, or a part that has */
     bool is_permanent; /* predefined, and so without a count of references */
     number_kind number;
     _Atomic size_t references;

@@ -9,9 +9,11 @@ _Static_assert(sizeof(long) == 8 && sizeof(long double) == 16, "the handles hold
 
 #define NUMBER_CHAR (CHAR_MIN < 0 ? NUMBER_I8 : NUMBER_U8)
 
-/* The C pairs have handles from 0x8c000000 on, and so get the rows behind the others. */
-#define PAIR_ROWS   0x50
-#define ROW(handle) (((uint32_t)(handle)&0xffU) + ((uint32_t)(handle) >> 31) * PAIR_ROWS)
+/* The last byte of a handle is its row. The C pairs have handles from 0x8c000000 on and come behind
+ * the others. A type of Intel MPI has the last byte of MPI_LOGICAL1, and gets the unused row 0. */
+#define PAIR_ROWS      0x50
+#define INTEL_BFLOAT16 0x4c000247
+#define ROW(handle) ((handle) == INTEL_BFLOAT16 ? 0 : ((uint32_t)(handle)&0xffU) + ((uint32_t)(handle) >> 31) * PAIR_ROWS)
 #define SIZE(handle) ((handle) >> 8 & 0xff)
 
 #define NAMED(text, number_, handle_, size_, extent_, true_extent_, external)                                          \
@@ -113,8 +115,9 @@ static type_node named[PAIR_ROWS + 5] = {
     BASIC("MPI_LOGICAL8", 0x4c00084a, LOGICAL64),
     BASIC("MPI_LOGICAL16", 0x4c00104b, LOGICAL128),
     BASIC("MPIX_BFLOAT16", 0x4c00024c, BFLOAT),
-    MARKER("MPI_LB", 0x4c000010, has_explicit_lb),
-    MARKER("MPI_UB", 0x4c000011, has_explicit_ub),
+    BASIC("MPIX_C_BF16", INTEL_BFLOAT16, BFLOAT),
+    MARKER("MPI_LB", 0x4c000010, has_marked_lb),
+    MARKER("MPI_UB", 0x4c000011, has_marked_ub),
     TWICE("MPI_2INT", 0x4c000816, INT_INT, MPI_INT, 4),
     TWICE("MPI_2INTEGER", 0x4c000820, INT_INT, 0x4c00041b, 4),
     TWICE("MPI_2REAL", 0x4c000821, FLOAT_FLOAT, 0x4c00041c, 4),
@@ -132,5 +135,5 @@ type_node *node_named(MPI_Datatype handle)
 {
     const uint32_t row = ROW(handle);
 
-    return row < CAIRN_COUNT_OF(named) && named[row].head.handle == handle && handle != 0 ? &named[row] : NULL;
+    return row < CAIRN_COUNT_OF(named) && named[row].head.handle == handle ? &named[row] : NULL;
 }

@@ -1,12 +1,12 @@
 /* The counts of a status, which holds a number of bytes. */
+#include "foundation/base/parse.h"
 #include "mpi/local/datatype/node.h"
 
 #include <limits.h>
+#include <pthread.h>
+#include <string.h>
 
-static int64_t bytes_of(const MPI_Status *status)
-{
-    return (int64_t)((uint64_t)((unsigned)status->count_hi_and_cancelled >> 1) << 32 | (unsigned)status->count_lo);
-}
+#pragma weak PMPI_Get_library_version /* of the program's MPI, which need not be initialised for it */
 
 static int64_t count_whole(const type_node *node, int64_t bytes)
 {
@@ -46,7 +46,7 @@ static int64_t count_basic(const type_node *node, int64_t bytes)
         if (node == NULL || status == NULL || status == MPI_STATUS_IGNORE || out == NULL) {                            \
             return local_error(node == NULL ? MPI_ERR_TYPE : MPI_ERR_ARG, LOCAL_CALL);                                 \
         }                                                                                                              \
-        const int64_t count = counter(node, bytes_of(status));                                                         \
+        const int64_t count = counter(node, (int64_t)status_bytes(status));                                                         \
                                                                                                                        \
         *out = (type)(count > (max) ? MPI_UNDEFINED : count);                                                          \
         return MPI_SUCCESS;                                                                                            \
@@ -58,20 +58,56 @@ GET(Get_elements, int, INT_MAX, count_basic)
 GET(Get_elements_x, MPI_Count, INT64_MAX, count_basic)
 GET(Get_elements_c, MPI_Count, INT64_MAX, count_basic)
 
-/* As in MPICH, the count is one of whole elements. The standard means basic ones. */
+/* The count of MPI_Status_set_elements is one of basic elements in the standard and in MPICH 5, but
+ * one of whole elements in all earlier members of the family. A program gets what its MPI does. */
+static bool sets_basic_elements;
+
+static void read_version(void)
+{
+    static const char PREFIX[] = "MPICH Version:";
+    static char version[MPI_MAX_LIBRARY_VERSION_STRING];
+    int length;
+
+    sets_basic_elements = PMPI_Get_library_version != NULL &&
+                          PMPI_Get_library_version(version, &length) == MPI_SUCCESS &&
+                          strncmp(version, PREFIX, sizeof PREFIX - 1) == 0 &&
+                          cairn_leading_u64(version + sizeof PREFIX - 1, 0) >= 5;
+}
+
+/* The bytes of the first `count` basic elements of the stream. */
+static __int128 bytes_of_basic(const type_node *node, int64_t count)
+{
+    __int128 bytes = 0;
+
+    while (count > 0 && node->basic_count > 0) {
+        const type_block *block = node->blocks;
+
+        bytes += (__int128)(count / node->basic_count) * node->head.size;
+        count %= node->basic_count;
+        for (; count > 0 && count >= block->count * block->part->basic_count; block++) {
+            bytes += block->count * block->part->head.size;
+            count -= block->count * block->part->basic_count;
+        }
+        node = count > 0 ? block->part : node;
+    }
+    return bytes;
+}
+
 static int set_elements(MPI_Status *status, MPI_Datatype handle, MPI_Count count, const char *call)
 {
-    const datatype *type = datatype_of(handle);
-    int64_t bytes;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const type_node *node = node_of(handle);
 
-    if (type == NULL || status == NULL || status == MPI_STATUS_IGNORE) {
-        return local_error(type == NULL ? MPI_ERR_TYPE : MPI_ERR_ARG, call);
+    if (node == NULL || status == NULL || status == MPI_STATUS_IGNORE) {
+        return local_error(node == NULL ? MPI_ERR_TYPE : MPI_ERR_ARG, call);
     }
-    if (count < 0 || __builtin_mul_overflow(count, type->size, &bytes)) {
+    (void)pthread_once(&once, read_version);
+    const __int128 bytes = sets_basic_elements ? bytes_of_basic(node, count) : (__int128)count * node->head.size;
+
+    if (count < 0 || bytes > INT64_MAX) {
         return local_error(MPI_ERR_COUNT, call);
     }
-    status->count_lo = (int)(uint32_t)bytes;
-    status->count_hi_and_cancelled = (int)((uint32_t)(bytes >> 32) << 1 | (status->count_hi_and_cancelled & 1));
+    status_set(status, (size_t)bytes, (status->count_hi_and_cancelled & 1) != 0);
     return MPI_SUCCESS;
 }
 

@@ -54,9 +54,7 @@ LOCAL(Op_create_c, operation_function_c *function, int commutes, MPI_Op *out)
     return create((operation){.function_c = function, .commutes = commutes != 0}, out, LOCAL_CALL);
 }
 
-__typeof__(PMPIX_Op_create_x) MPIX_Op_create_x __attribute__((weak, visibility("default"), alias("PMPIX_Op_create_x")));
-
-int PMPIX_Op_create_x(operation_function_x *function, void (*destructor)(void *state), int commutes, void *state,
+LOCAL_EXTENSION(Op_create_x, operation_function_x *function, void (*destructor)(void *state), int commutes, void *state,
                       MPI_Op *out)
 {
     const operation model = {.function_x = function, .destructor = destructor, .state = state, .commutes = commutes};
