@@ -52,6 +52,13 @@ run mpirun --oversubscribe "${raw[@]}" -n 3 "$tools/layer_threads" 30
 expect_code 0 "threads"
 expect_text "$out" '^3 processes, 4 threads: all right$' "threads"
 
+echo "- the requests and buffers of MPI 4.1"
+run mpirun --oversubscribe "${raw[@]}" -n 2 "$tools/layer_requests"
+expect_code 0 "MPI 4.1"
+expect_text "$out" '^ok$' "MPI 4.1"
+run "$cairn" run --quiet --dir "$room/requests" -n 2 --interval off --watch mpi -- "$tools/layer_requests"
+expect_code 0 "MPI 4.1 under --watch mpi"
+
 echo "- what is missing stops the program"
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" missing
 expect_code 3 "a missing function"

@@ -102,10 +102,16 @@ static schedule *gather_or_scatter(const char *call, int *code, collective_kind 
     schedule *s = begin_rooted(call, comm, is_in_place ? 0 : own->count, is_in_place ? UNUSED_TYPE : own->type,
                                gathers ? out->type : in->type, root, code);
 
-    if (s != NULL && gathers) {
+    if (s == NULL) {
+        return NULL;
+    }
+    if (gathers) {
         collective_gather(s, own->buffer, own->count, own->type, out, root);
-    } else if (s != NULL) {
+    } else {
         collective_scatter(s, in, own->buffer, own->count, own->type, root);
+    }
+    if (ABI_REFUSES_ALIASES && root == schedule_on(s)->rank) {
+        pieces_check_apart(s, in, gathers ? 0 : root, out, gathers ? root : 0);
     }
     return collective_declare(s, &(collective_call){kind, call, in, out, .root = root}, code);
 }
@@ -129,6 +135,7 @@ static schedule *allgather(const char *call, int *code, collective_kind kind, co
 
     if (s != NULL) {
         collective_allgather(s, in->buffer, in->count, in->type, out);
+        pieces_check_apart(s, in, 0, out, schedule_on(s)->rank);
     }
     return collective_declare(s, &(collective_call){kind, call, in, out, .root = 0}, code);
 }
@@ -146,6 +153,7 @@ static schedule *alltoall(const char *call, int *code, collective_kind kind, con
 
     if (s != NULL) {
         collective_alltoall(s, in, out);
+        pieces_check_apart(s, in, schedule_on(s)->rank, out, schedule_on(s)->rank);
     }
     return collective_declare(s, &(collective_call){kind, call, in, out, .root = 0}, code);
 }

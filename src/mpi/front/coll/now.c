@@ -13,7 +13,7 @@
 typedef struct numbers {
     communicator *on;
     int tag;
-    int count;
+    int64_t count;
     MPI_Datatype type;
     MPI_Op op;
     size_t bytes;
@@ -92,10 +92,10 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int64
                               communicator *c, int *code)
 {
     _Alignas(16) char room[2][MOST_BYTES];
-    numbers n = {.on = c, .count = (int)count, .type = type, .op = op, .sum = room[0], .other = room[1]};
+    numbers n = {.on = c, .count = count, .type = type, .op = op, .sum = room[0], .other = room[1]};
 
     if (threads_many || finding_checks_mpi() || schedule_under_way() || c->local != NULL || count <= 0 ||
-        count > MOST_BYTES || !message_is_short(c->context + 1)) {
+        (ABI_REFUSES_ALIASES && in == out) || count > MOST_BYTES || !message_is_short(c->context + 1)) {
         return false;
     }
     n.bytes = types_flat(type) * (size_t)count;

@@ -39,6 +39,19 @@ bool pieces_check(schedule *s, const pieces *all, int size)
     return true;
 }
 
+void pieces_check_apart(schedule *s, const pieces *in, int in_index, const pieces *out, int out_index)
+{
+    if (!ABI_REFUSES_ALIASES || in->buffer == MPI_IN_PLACE || out->buffer == MPI_IN_PLACE || schedule_is_inter(s) ||
+        schedule_error(s) != MPI_SUCCESS) {
+        return;
+    }
+    if (pieces_bytes(in, in_index) > 0 && pieces_bytes(out, out_index) > 0 &&
+        pieces_type(in, in_index) == pieces_type(out, out_index) &&
+        pieces_at(in, in_index) == pieces_at(out, out_index)) {
+        schedule_fail(s, MPI_ERR_BUFFER);
+    }
+}
+
 void pieces_send(schedule *s, const pieces *all, int rank, int to)
 {
     schedule_send(s, pieces_at(all, rank), pieces_count(all, rank), pieces_type(all, rank), to);

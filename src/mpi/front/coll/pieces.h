@@ -41,6 +41,9 @@ size_t pieces_bytes(const pieces *all, int rank); /* when it is sent */
 bool pieces_check_one(schedule *s, const pieces *all, int rank);
 /* The same for the first `size`. If they have one datatype, the caller has checked that. */
 bool pieces_check(schedule *s, const pieces *all, int size);
+/* The schedule fails if this rank's pieces of its data and of its result are the same memory. The
+ * program should have passed MPI_IN_PLACE, but only some MPIs insist on that. */
+void pieces_check_apart(schedule *s, const pieces *in, int in_index, const pieces *out, int out_index);
 void pieces_send(schedule *s, const pieces *all, int rank, int to);
 void pieces_receive(schedule *s, const pieces *all, int rank, int from);
 

@@ -16,6 +16,13 @@ static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm co
     return false;
 }
 
+static void check_apart(schedule *s, const void *in, const void *out, int64_t count, MPI_Datatype type)
+{
+    if (in == out) {
+        pieces_check_apart(s, SAME(in, count, type), 0, SAME(out, count, type), 0);
+    }
+}
+
 /* collective_declare for operands of one size. */
 static schedule *declare(schedule *s, collective_call call, int64_t count, MPI_Datatype type, int *code)
 {
@@ -54,6 +61,7 @@ static schedule *reduce(const char *call, int *code, OPERANDS(int64_t), int root
                       : NULL;
 
     if (s != NULL) {
+        check_apart(s, in, out, root == schedule_on(s)->rank ? count : 0, type);
         collective_reduce(s, in, out, count, type, op, root);
     }
     return declare(s, (collective_call){.kind = KIND_REDUCE, .function = call, .root = root, .op = op}, count, type,
@@ -67,6 +75,7 @@ static schedule *allreduce(const char *call, int *code, OPERANDS(int64_t), MPI_C
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
     if (s != NULL) {
+        check_apart(s, in, out, count, type);
         collective_allreduce(s, in, out, count, type, op);
     }
     return declare(s, (collective_call){.kind = KIND_ALLREDUCE, .function = call, .op = op}, count, type, code);
@@ -95,6 +104,7 @@ static schedule *scan(const char *call, int *code, collective_kind kind, OPERAND
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
 
     if (s != NULL) {
+        check_apart(s, in, out, count, type);
         collective_scan(s, in, out, count, type, op, kind == KIND_EXSCAN);
     }
     return declare(s, (collective_call){.kind = kind, .function = call, .op = op}, count, type, code);
@@ -115,6 +125,7 @@ static schedule *reduce_scatter(const char *call, int *code, const void *in, con
     const communicator *c = schedule_on(s);
 
     collective_reduce_scatter(s, in, out, op);
+    check_apart(s, in, out->buffer, pieces_count(out, c->rank), out->type);
     return declare_scattered(s, c, (collective_call){.kind = kind, .function = call, .op = op}, out, code);
 }
 

@@ -135,6 +135,11 @@ communicator *schedule_on(const schedule *s)
     return s->now;
 }
 
+bool schedule_is_inter(const schedule *s)
+{
+    return s->on->local != NULL;
+}
+
 void schedule_within(schedule *s)
 {
     s->now = s->on->local;
@@ -245,6 +250,7 @@ schedule *schedule_checked(schedule *s, const char *call, int *code)
     if (s->error == MPI_SUCCESS) {
         return s;
     }
+    s->on->calls--; /* it has sent nothing, so this rank may repeat it with right arguments */
     *code = communicator_error(s->on, s->error, call);
     schedule_free(s);
     return NULL;

@@ -21,6 +21,7 @@ void schedule_describe(schedule *s, const struct collective_call *call);
 struct call_check *schedule_check(const schedule *s); /* NULL without --watch mpi */
 /* Whose ranks the next steps say: it begins with the call's own communicator. */
 communicator *schedule_on(const schedule *s);
+bool schedule_is_inter(const schedule *s); /* the call's own is an intercommunicator */
 /* Of an intercommunicator's call: the next steps are within its own group, or with the other one. */
 void schedule_within(schedule *s);
 void schedule_across(schedule *s);
