@@ -58,11 +58,6 @@ cairn_without_sanitizers(cairn_guard)
 target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)
 
-add_library(cairn_serial_mpi MODULE transparent/serial/serial.c)
-cairn_without_sanitizers(cairn_serial_mpi)
-target_link_libraries(cairn_serial_mpi PRIVATE ${CMAKE_DL_LIBS})
-cairn_tool(cairn_serial_mpi cairn-serial)
-
 # The agent preloads itself into it.
 file(GLOB standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
 add_executable(cairn_standin ${standin_files})

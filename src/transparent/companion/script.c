@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #define PRELOAD "LD_PRELOAD="
-#define LIBRARY "libcairn-serial.so"
+#define LIBRARY "libcairn-remote.so"
 
 #define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */
 #define FILTER_SECONDS   30.0 /* for the rest of its input */

@@ -94,6 +94,18 @@ static void report_exit(int status, void *unused)
 
 /* ---------------------------------------------------------------- attaching */
 
+bool remote_is_alone(void)
+{
+    return cairn_agent_script_dir() != NULL;
+}
+
+void *remote_map_private(size_t bytes)
+{
+    void *const memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    return memory != MAP_FAILED ? memory : NULL;
+}
+
 /* Returns a descriptor of the companion's port and the start of its header, or -1. */
 static int open_port(port_header *header)
 {
@@ -167,8 +179,27 @@ static const char *connect_to_companion(void)
     return NULL;
 }
 
+/* Nobody reads this port or hears this bell, so they are private memory, which an image holds and a
+ * forked child may use. One rank sends only to itself, and touches few of their pages. */
+static void attach_alone(void)
+{
+    cairn_agent_note_lone_mpi();
+    void *const memory = remote_map_private(port_layout_for(1).bytes);
+
+    if (memory == NULL || (bell_file = remote_map_private(CAIRN_BELL_FILE_BYTES)) == NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");
+    }
+    remote_port = port_at(memory, 1);
+    remote_port.header->run = (uint64_t)getpid(); /* tells its temporary files from other commands' */
+    size = 1;
+}
+
 void remote_attach(void)
 {
+    if (remote_is_alone()) {
+        attach_alone();
+        return;
+    }
     cairn_agent_defer();
     errno = 0;
     const char *failure = cairn_agent_owner() > 0 ? connect_to_companion()

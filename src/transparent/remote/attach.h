@@ -8,6 +8,12 @@
 /* Its header is NULL before MPI_Init, after MPI_Finalize, and in a forked child. */
 extern port remote_port;
 
+/* Whether the process is a command of a job script. That is a job of one rank, and has no companion
+ * of its own, so any number of them can run at once. */
+bool remote_is_alone(void);
+/* Zeroed memory for what such a process would otherwise share. NULL: there is none. */
+void *remote_map_private(size_t bytes);
+
 /* For MPI_Init. Ends the process if it has no companion, or another process is the rank's MPI
  * process. */
 void remote_attach(void);

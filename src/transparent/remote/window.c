@@ -114,6 +114,9 @@ static void *join(window_entry *entry, uint32_t first)
 
 void *back_shared_map(const back_sharers *sharers, size_t bytes)
 {
+    if (remote_is_alone()) {
+        return remote_map_private(bytes);
+    }
     window_entry *entry = attach() && bytes < host->region_bytes ? free_entry() : NULL;
     void *memory = NULL;
 
@@ -147,6 +150,10 @@ void *back_shared_map(const back_sharers *sharers, size_t bytes)
 
 void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes)
 {
+    if (remote_is_alone()) {
+        (void)munmap(memory, bytes);
+        return;
+    }
     window_entry *entry = table;
 
     while (entry->state != WINDOW_LIVE || entry->address != (uintptr_t)memory) {

@@ -1,5 +1,5 @@
-/* A plain MPI program for one process, which uses files and windows: Open MPI has components for
- * both that need a session directory or a network. */
+/* A plain MPI program for one process, which uses files and windows. A rank with a companion
+ * keeps parts of both with that. */
 #include <mpi.h>
 #include <stdio.h>
 
@@ -23,6 +23,9 @@ int main(int argc, char **argv)
     MPI_Put(&value, 1, MPI_INT, 0, 0, 1, MPI_INT, window);
     MPI_Win_fence(0, window);
     printf("%d of %d\n", *memory, count);
+    MPI_Win_free(&window);
+    MPI_Win_allocate_shared(sizeof value, sizeof value, MPI_INFO_NULL, MPI_COMM_WORLD, (void *)&memory, &window);
+    *memory = value;
     MPI_Win_free(&window);
     MPI_Finalize();
     return 0;
