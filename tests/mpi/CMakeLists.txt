@@ -46,6 +46,12 @@ endforeach()
 # stacks.sh compiles these itself, with its own flags. The target gives the linters a compile command.
 add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/exchange.c)
 target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)
+# The same for the programs with large counts, which need the mpi.h of MPICH 4.
+if(cairn_mpich_include)
+  add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c)
+  target_include_directories(count_sources SYSTEM PRIVATE ${cairn_mpich_include})
+  target_link_libraries(count_sources PRIVATE cairn_flags)
+endif()
 
 # Those for --transparent: transparent/plain_NAME.c becomes build/tests/plain_NAME.
 file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
