@@ -3,6 +3,8 @@
 #include "foundation/base/parse.h"
 #include "mpi/front/coll/placement.h"
 
+#include <stdio.h>
+
 #define AGGREGATORS   64 /* at most, without a hint */
 #define SECTION_BYTES (4 << 20)
 #define SECTION_MIN   4096
@@ -37,6 +39,21 @@ int aggregator_rank(const file *f, int index)
     return placement_leader(p, (int)((int64_t)index * p->hosts / f->aggregators));
 }
 
+/* MPI_File_get_info shows the values that are in use. */
+static void publish_hints(const file *f)
+{
+    char number[16];
+    MPI_Info info;
+
+    (void)PMPI_Info_create(&info);
+    (void)snprintf(number, sizeof number, "%d", f->aggregators > 0 ? f->aggregators : 1);
+    (void)PMPI_Info_set(info, "cb_nodes", number);
+    (void)snprintf(number, sizeof number, "%d", f->section);
+    (void)PMPI_Info_set(info, "cb_buffer_size", number);
+    (void)PMPI_File_set_info(f->handle, info);
+    (void)PMPI_Info_free(&info);
+}
+
 /* The second handle keeps the default view. It is opened now, while the name still means this file. */
 void aggregator_open(file *f, MPI_Info info)
 {
@@ -51,6 +68,7 @@ void aggregator_open(file *f, MPI_Info info)
     file_tell(f, chosen, 2, MPI_INT);
     f->aggregators = chosen[0];
     f->section = chosen[1];
+    publish_hints(f);
     f->aggregator = -1;
     f->plain = MPI_FILE_NULL;
     for (int i = 0; i < f->aggregators; i++) {
@@ -60,7 +78,7 @@ void aggregator_open(file *f, MPI_Info info)
         const int mode = f->mode & (MPI_MODE_RDONLY | MPI_MODE_WRONLY | MPI_MODE_RDWR);
 
         back_mpi_begin();
-        if (PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->plain) == MPI_SUCCESS) {
+        if (PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->plain) == MPI_SUCCESS && f->plain != MPI_FILE_NULL) {
             (void)PMPI_File_set_errhandler(f->plain, MPI_ERRORS_RETURN);
         } else {
             f->plain = MPI_FILE_NULL;

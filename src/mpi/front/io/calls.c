@@ -2,340 +2,176 @@
  * two parts are the same calls. A nonblocking one may not wait for other ranks, and so is never
  * aggregated. */
 #include "mpi/front/io/file.h"
+#include "mpi/front/large.h"
 
-typedef int (*transfer)(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status);
+#define CHUNK_ELEMENTS (1 << 30)
 
-/* The program's buffer is read alone. */
-static void *readable(const void *buffer)
+/* How a call accesses the file. Without OWN_POINTER or SHARED_POINTER it has an offset. */
+enum { READS = 0, WRITES = 1, OWN_POINTER = 2, SHARED_POINTER = 4, COLLECTIVE = 8 };
+
+static int move_unlocked(const file *f, unsigned how, const file_access *a, MPI_Status *status)
 {
-    return (void *)(uintptr_t)buffer;
-}
-
-static int read_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    return PMPI_File_read_at(handle, at, buffer, count, type, status);
-}
-
-static int write_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    return PMPI_File_write_at(handle, at, buffer, count, type, status);
-}
-
-/* From the process's own pointer. */
-static int read_next(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    (void)at;
-    return PMPI_File_read(handle, buffer, count, type, status);
-}
-
-static int write_next(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    (void)at;
-    return PMPI_File_write(handle, buffer, count, type, status);
-}
-
-static int move(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    int code;
-
-    if (f == NULL) {
-        return MPI_ERR_FILE;
+    if ((how & OWN_POINTER) != 0) {
+        return a->writes ? PMPI_File_write(f->handle, a->buffer, a->count, a->type, status)
+                         : PMPI_File_read(f->handle, a->buffer, a->count, a->type, status);
     }
+    return a->writes ? PMPI_File_write_at(f->handle, a->at, a->buffer, a->count, a->type, status)
+                     : PMPI_File_read_at(f->handle, a->at, a->buffer, a->count, a->type, status);
+}
+
+static int move_alone(file *f, unsigned how, const file_access *access, MPI_Status *status)
+{
     if (!f->atomic) {
-        return how(f->handle, at, buffer, count, type, status);
+        return move_unlocked(f, how, access, status);
     }
     if (!file_lock(f)) {
         return file_error(f, MPI_ERR_IO);
     }
-    code = how(f->handle, at, buffer, count, type, status);
+    const int code = move_unlocked(f, how, access, status);
+
     file_unlock(f);
     return code;
 }
 
-static int move_together(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
-                         MPI_Status *status)
+static int move_together(file *f, unsigned how, file_access *access, MPI_Status *status)
 {
-    const bool has_pointer = how == read_next || how == write_next;
-    file_access access = {how == write_at || how == write_next, at, buffer, count, type};
+    const bool has_pointer = (how & OWN_POINTER) != 0;
     MPI_Offset elements;
 
+    if (has_pointer && f->aggregators > 0 && access->count > 0) { /* an empty view has no position */
+        (void)PMPI_File_get_position(f->handle, &access->at);
+    }
+    if (!file_two_phase(f, access, &elements, status)) {
+        return move_alone(f, how, access, status);
+    }
+    return has_pointer && elements > 0 ? PMPI_File_seek(f->handle, access->at + elements, MPI_SEEK_SET) : MPI_SUCCESS;
+}
+
+/* A committed datatype of so many elements, since MPI below the front may have no large counts. */
+static MPI_Datatype type_of_many(MPI_Count count, MPI_Datatype type)
+{
+    const int lengths[2] = {(int)(count / CHUNK_ELEMENTS), (int)(count % CHUNK_ELEMENTS)};
+    MPI_Datatype parts[2] = {MPI_DATATYPE_NULL, type};
+    MPI_Aint places[2] = {0};
+    MPI_Aint lower;
+    MPI_Datatype whole;
+
+    (void)PMPI_Type_get_extent(type, &lower, &places[1]);
+    places[1] *= (MPI_Aint)(count - lengths[1]);
+    (void)PMPI_Type_contiguous(CHUNK_ELEMENTS, type, &parts[0]);
+    (void)PMPI_Type_create_struct(2, lengths, places, parts, &whole);
+    (void)PMPI_Type_commit(&whole);
+    (void)PMPI_Type_free(&parts[0]);
+    return whole;
+}
+
+static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type,
+                MPI_Status *status)
+{
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
-    if (has_pointer && f->aggregators > 0 && count > 0) { /* an empty view has no position */
-        (void)PMPI_File_get_position(f->handle, &access.at);
-    }
-    if (!file_two_phase(f, &access, &elements, status)) {
-        return move(how, f, at, buffer, count, type, status);
-    }
-    return has_pointer && elements > 0 ? PMPI_File_seek(f->handle, access.at + elements, MPI_SEEK_SET) : MPI_SUCCESS;
-}
+    /* A wrong count or type is left to MPI, so that the rank still takes part in a collective call. */
+    const bool is_large = count > INT_MAX && count / CHUNK_ELEMENTS <= INT_MAX && !fault_is_bad_type(type);
+    file_access access = {.writes = (how & WRITES) != 0,
+                          .at = at,
+                          .buffer = (void *)(uintptr_t)buffer, /* one that is const is only read */
+                          .count = count < 0 || count > INT_MAX ? -1 : (int)count,
+                          .type = type};
+    int code = MPI_SUCCESS;
 
-/* A request that is complete. After an error there is none. */
-static int hand_out(int code, const MPI_Status *status, MPI_Request *out)
-{
-    request *r;
-
-    *out = MPI_REQUEST_NULL;
+    if (is_large) {
+        access.count = 1;
+        access.type = type_of_many(count, type);
+    }
+    if ((how & SHARED_POINTER) != 0) {
+        code = file_shared_claim(f, (how & COLLECTIVE) != 0, &access);
+    }
     if (code == MPI_SUCCESS) {
-        r = request_new(REQUEST_SEND, communicator_of(MPI_COMM_WORLD, "MPI_File_iwrite"), NULL, 0, MPI_BYTE,
-                        MPI_PROC_NULL, 0);
-        request_hand_out(r, out);
-        request_start(r);
-        r->bytes = status_bytes(status);
+        code = (how & COLLECTIVE) != 0 ? move_together(f, how, &access, status) : move_alone(f, how, &access, status);
+    }
+    if (is_large) {
+        (void)PMPI_Type_free(&access.type);
     }
     return code;
 }
 
-static int move_later(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
+/* The request is complete. After an error there is none. */
+static int move_later(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type,
                       MPI_Request *out)
 {
     MPI_Status status = {0};
+    const int code = move(f, how & ~(unsigned)COLLECTIVE, at, buffer, count, type, &status);
 
-    return hand_out(move(how, f, at, buffer, count, type, &status), &status, out);
+    *out = MPI_REQUEST_NULL;
+    if (code == MPI_SUCCESS) {
+        request *r =
+            request_new(REQUEST_SEND, communicator_of(MPI_COMM_WORLD, f->call), NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0);
+
+        request_hand_out(r, out);
+        request_start(r);
+        r->bytes = status_bytes(&status);
+    }
+    return code;
 }
 
-/* The second part of a call: what the first one has done. */
-static int finish(const file *f, MPI_Status *status)
+static int begin_split(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type)
 {
-    if (f == NULL) {
-        return MPI_ERR_FILE;
-    }
-    if (status != MPI_STATUS_IGNORE) {
+    return f == NULL ? MPI_ERR_FILE : move(f, how, at, buffer, count, type, &f->ahead);
+}
+
+static int end_split(const file *f, const void *buffer, MPI_Status *status)
+{
+    (void)buffer;
+    if (f != NULL && status != MPI_STATUS_IGNORE) {
         *status = f->ahead;
     }
-    return MPI_SUCCESS;
+    return f == NULL ? MPI_ERR_FILE : MPI_SUCCESS;
 }
 
-static MPI_Status *ahead_of(MPI_File handle)
-{
-    file *f = file_find(handle);
+/* ---------------------------------------------------------------- MPI's functions */
 
-    return f == NULL ? MPI_STATUS_IGNORE : &f->ahead;
-}
+/* The parameters that the calls begin with. A name of these is also that of a way to access. */
+#define READ(COUNT)       MPI_File handle, void *buffer, COUNT count, MPI_Datatype type
+#define WRITE(COUNT)      MPI_File handle, const void *buffer, COUNT count, MPI_Datatype type
+#define READ_AT(COUNT)    MPI_File handle, MPI_Offset at, void *buffer, COUNT count, MPI_Datatype type
+#define WRITE_AT(COUNT)   MPI_File handle, MPI_Offset at, const void *buffer, COUNT count, MPI_Datatype type
+#define HOW_READ(how)     READS | (how), 0
+#define HOW_WRITE(how)    WRITES | (how), 0
+#define HOW_READ_AT(how)  READS | (how), at
+#define HOW_WRITE_AT(how) WRITES | (how), at
 
-/* ---------------------------------------------------------------- reading */
+#define ARGUMENTS(FORM, how) file_of(handle, __func__), HOW_##FORM(how), buffer, count, type
+#define WITH_LAST(name, FORM, result, last)                                                                            \
+    ONE_FORM(name, result, FORM(int), last)                                                                            \
+    ONE_FORM(name##_c, result, FORM(MPI_Count), last)
 
-int MPI_File_read(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
+#define BLOCKING(name, FORM, how)                                                                                      \
+    WITH_LAST(MPI_File_##name, FORM, move(ARGUMENTS(FORM, how), status), MPI_Status *status)
+#define NONBLOCKING(name, FORM, how)                                                                                   \
+    WITH_LAST(MPI_File_i##name, FORM, move_later(ARGUMENTS(FORM, how), out), MPI_Request *out)
+#define SPLIT(name, FORM, how, BUFFER)                                                                                 \
+    ONE_FORM(MPI_File_##name##_begin, begin_split(ARGUMENTS(FORM, how)), FORM(int))                                    \
+    ONE_FORM(MPI_File_##name##_begin_c, begin_split(ARGUMENTS(FORM, how)), FORM(MPI_Count))                            \
+    ONE_FORM(MPI_File_##name##_end, end_split(file_of(handle, __func__), buffer, status), MPI_File handle,             \
+             BUFFER buffer, MPI_Status *status)
 
-    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
-}
+/* All the calls that read, or that write. */
+#define CALLS(verb, FORM, BUFFER)                                                                                      \
+    BLOCKING(verb, FORM, OWN_POINTER)                                                                                  \
+    NONBLOCKING(verb, FORM, OWN_POINTER)                                                                               \
+    BLOCKING(verb##_all, FORM, OWN_POINTER | COLLECTIVE)                                                               \
+    NONBLOCKING(verb##_all, FORM, OWN_POINTER | COLLECTIVE)                                                            \
+    SPLIT(verb##_all, FORM, OWN_POINTER | COLLECTIVE, BUFFER)                                                          \
+    BLOCKING(verb##_at, FORM##_AT, 0)                                                                                  \
+    NONBLOCKING(verb##_at, FORM##_AT, 0)                                                                               \
+    BLOCKING(verb##_at_all, FORM##_AT, COLLECTIVE)                                                                     \
+    NONBLOCKING(verb##_at_all, FORM##_AT, COLLECTIVE)                                                                  \
+    SPLIT(verb##_at_all, FORM##_AT, COLLECTIVE, BUFFER)                                                                \
+    BLOCKING(verb##_shared, FORM, SHARED_POINTER)                                                                      \
+    NONBLOCKING(verb##_shared, FORM, SHARED_POINTER)                                                                   \
+    BLOCKING(verb##_ordered, FORM, SHARED_POINTER | COLLECTIVE)                                                        \
+    SPLIT(verb##_ordered, FORM, SHARED_POINTER | COLLECTIVE, BUFFER)
 
-int MPI_File_iread(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(read_next, file_of(handle, __func__), 0, buffer, count, type, out);
-}
-
-int MPI_File_read_all(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-
-    return move_together(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
-}
-
-int MPI_File_iread_all(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(read_next, file_of(handle, __func__), 0, buffer, count, type, out);
-}
-
-int MPI_File_read_all_begin(MPI_File handle, void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return move_together(read_next, file_of(handle, __func__), 0, buffer, count, type, ahead_of(handle));
-}
-
-int MPI_File_read_all_end(MPI_File handle, void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_read_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-
-    return move(read_at, file_of(handle, __func__), at, buffer, count, type, status);
-}
-
-int MPI_File_iread_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(read_at, file_of(handle, __func__), at, buffer, count, type, out);
-}
-
-int MPI_File_read_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-
-    return move_together(read_at, file_of(handle, __func__), at, buffer, count, type, status);
-}
-
-int MPI_File_iread_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(read_at, file_of(handle, __func__), at, buffer, count, type, out);
-}
-
-int MPI_File_read_at_all_begin(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return move_together(read_at, file_of(handle, __func__), at, buffer, count, type, ahead_of(handle));
-}
-
-int MPI_File_read_at_all_end(MPI_File handle, void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_read_ordered_begin(MPI_File handle, void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return MPI_File_read_ordered(handle, buffer, count, type, ahead_of(handle));
-}
-
-int MPI_File_read_ordered_end(MPI_File handle, void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_iread_shared(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-    MPI_Status status = {0};
-
-    return hand_out(MPI_File_read_shared(handle, buffer, count, type, &status), &status, out);
-}
-
-/* ---------------------------------------------------------------- writing */
-
-int MPI_File_write(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-
-    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
-}
-
-int MPI_File_iwrite(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, out);
-}
-
-int MPI_File_write_all(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-
-    return move_together(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
-}
-
-int MPI_File_iwrite_all(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, out);
-}
-
-int MPI_File_write_all_begin(MPI_File handle, const void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return move_together(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, ahead_of(handle));
-}
-
-int MPI_File_write_all_end(MPI_File handle, const void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_write_at(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
-                      MPI_Status *status)
-{
-    ENTER;
-
-    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
-}
-
-int MPI_File_iwrite_at(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
-                       MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(write_at, file_of(handle, __func__), at, readable(buffer), count, type, out);
-}
-
-int MPI_File_write_at_all(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
-                          MPI_Status *status)
-{
-    ENTER;
-
-    return move_together(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
-}
-
-int MPI_File_iwrite_at_all(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
-                           MPI_Request *out)
-{
-    ENTER;
-
-    return move_later(write_at, file_of(handle, __func__), at, readable(buffer), count, type, out);
-}
-
-int MPI_File_write_at_all_begin(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return move_together(write_at, file_of(handle, __func__), at, readable(buffer), count, type, ahead_of(handle));
-}
-
-int MPI_File_write_at_all_end(MPI_File handle, const void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_write_ordered_begin(MPI_File handle, const void *buffer, int count, MPI_Datatype type)
-{
-    ENTER;
-
-    return MPI_File_write_ordered(handle, buffer, count, type, ahead_of(handle));
-}
-
-int MPI_File_write_ordered_end(MPI_File handle, const void *buffer, MPI_Status *status)
-{
-    ENTER;
-
-    (void)buffer;
-    return finish(file_of(handle, __func__), status);
-}
-
-int MPI_File_iwrite_shared(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
-{
-    ENTER;
-    MPI_Status status = {0};
-
-    return hand_out(MPI_File_write_shared(handle, buffer, count, type, &status), &status, out);
-}
+CALLS(read, READ, void *)
+CALLS(write, WRITE, const void *)

@@ -77,7 +77,8 @@ void file_tell(const file *f, void *data, int count, MPI_Datatype type)
 
 /* ---------------------------------------------------------------- opening */
 
-/* Some modes are for all processes together, and not for the file of one. */
+/* Some modes are for all processes together, and not for the file of one. The error handler may have
+ * changed the result, so only the handle says whether the file is open. */
 static int open_own(file *f, int left_out, MPI_Info info)
 {
     const int mode = f->mode & ~(MPI_MODE_DELETE_ON_CLOSE | MPI_MODE_SEQUENTIAL | left_out);
@@ -92,24 +93,31 @@ static int open_own(file *f, int left_out, MPI_Info info)
     return code;
 }
 
-/* The first process makes the file, and says so to the others. */
+static int failure_of(const file *f, int code)
+{
+    return f->handle == MPI_FILE_NULL && code == MPI_SUCCESS ? MPI_ERR_IO : code;
+}
+
+/* The first process makes the file, and tells the others. Afterwards all have a handle or none has. */
 static int open_in_turn(file *f, MPI_Info info)
 {
-    int code = MPI_SUCCESS;
+    const bool is_first = f->all->rank == 0;
+    int code = is_first ? open_own(f, 0, info) : MPI_SUCCESS;
+    int failure = failure_of(f, code);
 
-    f->handle = MPI_FILE_NULL;
-    if (f->all->rank == 0) {
-        code = open_own(f, 0, info);
+    file_tell(f, &failure, 1, MPI_INT);
+    if (failure != MPI_SUCCESS) {
+        return is_first ? code : file_error(f, failure);
     }
-    file_tell(f, &code, 1, MPI_INT);
-    if (f->all->rank != 0) {
-        if (code == MPI_SUCCESS) {
-            code = open_own(f, MPI_MODE_CREATE | MPI_MODE_EXCL, info);
-        } else {
-            (void)file_error(f, code);
-        }
+    if (!is_first) {
+        code = open_own(f, MPI_MODE_CREATE | MPI_MODE_EXCL, info);
     }
-    return file_agree(f, code);
+    failure = file_agree(f, failure_of(f, code));
+    if (failure != MPI_SUCCESS && f->handle != MPI_FILE_NULL) {
+        (void)PMPI_File_close(&f->handle);
+        return file_error(f, failure);
+    }
+    return code;
 }
 
 static void forget(file *f)
@@ -153,12 +161,9 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     f = memory_alloc(sizeof *f);
     *f = (file){.all = communicator_of(all, __func__), .call = __func__, .mode = mode, .name = strdup(name)};
     f->shape = (file_shape){.type = MPI_BYTE, .element = 1, .is_native = true};
+    f->handle = MPI_FILE_NULL;
     code = open_in_turn(f, info);
-    if (code != MPI_SUCCESS) {
-        if (f->handle != MPI_FILE_NULL) {
-            (void)PMPI_File_close(&f->handle);
-            (void)file_error(f, code);
-        }
+    if (f->handle == MPI_FILE_NULL) {
         forget(f);
         return code;
     }

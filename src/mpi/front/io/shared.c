@@ -142,83 +142,43 @@ static bool advance(file *f, MPI_Offset by, MPI_Offset *at)
     return done;
 }
 
-/* Elements of the view that so much data has. */
-static MPI_Offset elements(const file *f, int count, MPI_Datatype type)
+/* The etypes of an access. One with a wrong count or type, which will fail, has none. */
+static MPI_Offset elements(const file *f, const file_access *access)
 {
     MPI_Count size = 0;
 
-    (void)PMPI_Type_size_x(type, &size);
-    return f->shape.element == 0 ? 0 : count * size / f->shape.element;
-}
-
-/* ---------------------------------------------------------------- one after the other */
-
-int MPI_File_read_shared(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-    file *f = file_of(handle, __func__);
-    MPI_Offset at;
-
-    if (f == NULL) {
-        return MPI_ERR_FILE;
+    if (access->count <= 0 || f->shape.element == 0 || fault_is_bad_type(access->type)) {
+        return 0;
     }
-    return advance(f, elements(f, count, type), &at) ? MPI_File_read_at(handle, at, buffer, count, type, status)
-                                                     : file_error(f, MPI_ERR_IO);
+    (void)PMPI_Type_size_x(access->type, &size);
+    return access->count * size / f->shape.element;
 }
 
-int MPI_File_write_shared(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-    file *f = file_of(handle, __func__);
-    MPI_Offset at;
-
-    if (f == NULL) {
-        return MPI_ERR_FILE;
-    }
-    return advance(f, elements(f, count, type), &at) ? MPI_File_write_at(handle, at, buffer, count, type, status)
-                                                     : file_error(f, MPI_ERR_IO);
-}
-
-/* ---------------------------------------------------------------- in the order of ranks */
-
-/* Where this process's data begins. The last rank learns the total, and moves the pointer. */
-static int take_turn(file *f, int count, MPI_Datatype type, MPI_Offset *at)
+/* In the order of ranks. The last rank learns the total, and moves the pointer. */
+static bool take_turn(file *f, MPI_Offset mine, MPI_Offset *at)
 {
     const int last = f->all->size - 1;
-    const MPI_Offset mine = elements(f, count, type);
     MPI_Offset through = 0;
-    MPI_Offset answer[2] = {0, MPI_SUCCESS};
+    MPI_Offset answer[2] = {0, true};
     schedule *s = schedule_new(f->all);
 
     collective_scan(s, &mine, &through, 1, MPI_INT64_T, MPI_SUM, false);
     schedule_run(s);
-    if (f->all->rank == last && !advance(f, through, &answer[0])) {
-        answer[1] = MPI_ERR_IO;
+    if (f->all->rank == last) {
+        answer[1] = advance(f, through, &answer[0]);
     }
     collective_broadcast(s, answer, 2, MPI_OFFSET, last);
     (void)schedule_do(s, f->call);
     *at = answer[0] + through - mine;
-    return answer[1] == MPI_SUCCESS ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
+    return answer[1] != 0;
 }
 
-int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
+int file_shared_claim(file *f, bool is_ordered, file_access *access)
 {
-    ENTER;
-    file *f = file_of(handle, __func__);
-    MPI_Offset at = 0;
-    const int code = f == NULL ? MPI_ERR_FILE : take_turn(f, count, type, &at);
+    const MPI_Offset mine = elements(f, access);
+    const bool is_claimed = is_ordered ? take_turn(f, mine, &access->at) : advance(f, mine, &access->at);
 
-    return code == MPI_SUCCESS ? MPI_File_read_at_all(handle, at, buffer, count, type, status) : code;
-}
-
-int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
-{
-    ENTER;
-    file *f = file_of(handle, __func__);
-    MPI_Offset at = 0;
-    const int code = f == NULL ? MPI_ERR_FILE : take_turn(f, count, type, &at);
-
-    return code == MPI_SUCCESS ? MPI_File_write_at_all(handle, at, buffer, count, type, status) : code;
+    return is_claimed ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
 }
 
 /* ---------------------------------------------------------------- the pointer itself */
