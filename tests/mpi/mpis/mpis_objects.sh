@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# timeout: 300
+# The objects and files of the local half give what MPICH's give. MPI-IO programs that are built with
+# MPICH survive a kill.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
+. "$(dirname "$0")/../transparent/common.sh"
+# shellcheck source-path=SCRIPTDIR source=../transparent/kills.bash
+. "$(dirname "$0")/../transparent/kills.bash"
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+
+[ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
+mpi_compile mpich "$room/objects" "$top/tests/mpi/mpis/local_objects.c"
+mpi_compile mpich "$room/files" "$top/tests/mpi/transparent/plain_files.c"
+mpi_compile mpich "$room/two_phase" "$top/tests/mpi/transparent/plain_two_phase.c"
+mpi_launcher mpich
+
+program objects 1 "$room/objects"
+fresh_directories
+start "${mpiexec[@]}" -n "$ranks" "${command[@]}"
+collect mpiexec
+expect_text "$out" '^tools: ' "on MPICH alone"
+undisturbed
+same_results mpiexec undisturbed
+
+program views 3 "$room/two_phase" views
+undisturbed
+
+program files 3 "$room/files" 30
+undisturbed
+survives "${KILLS:-1}"
+report_kills
