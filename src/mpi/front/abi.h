@@ -23,8 +23,9 @@
 #include "mpi/front/mpich/interface.h"
 #endif
 
-/* In MPI_Init, when the front has set its error handlers. `end` ends the run after a fatal error. */
-void abi_begin(void (*end)(int code, const char *call));
+/* In MPI_Init, when the front has set its error handlers. `end` ends the run after a fatal error.
+ * `fallback` names the communicator whose handler gets the errors without an object. */
+void abi_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(void));
 
 /* These call an object's error handler, of any language. The caller has the handler from it. */
 void abi_invoke_on_comm(MPI_Errhandler handler, MPI_Comm comm, int code, const char *call);

@@ -58,6 +58,12 @@ static void handle_file(MPI_File *file, int *code, ...)
     end_in_handler(*code, more);
 }
 
+/* The communicator whose handler gets the errors without an object. */
+static MPI_Comm fallback(void)
+{
+    return ABI_ERRORS_FALL_BACK && !self_has_default ? MPI_COMM_SELF : MPI_COMM_WORLD;
+}
+
 void fault_begin(void)
 {
     MPI_Errhandler of_self;
@@ -75,7 +81,7 @@ void fault_begin(void)
         (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_default);
     }
     (void)PMPI_Errhandler_free(&of_self);
-    abi_begin(fault_end);
+    abi_begin(fault_end, fallback);
 }
 
 MPI_Comm fault_quiet(void)
@@ -140,12 +146,6 @@ static MPI_Errhandler prepare(MPI_Errhandler handler, int code, const char *call
     }
     (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
     return handler;
-}
-
-/* The communicator whose handler gets the errors without an object. */
-static MPI_Comm fallback(void)
-{
-    return ABI_ERRORS_FALL_BACK && !self_has_default ? MPI_COMM_SELF : MPI_COMM_WORLD;
 }
 
 int communicator_error(const communicator *comm, int code, const char *call)

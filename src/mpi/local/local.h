@@ -45,10 +45,9 @@ int local_error(int code, const char *call);
  * the call after the code, as it does from Open MPI. Returns the code as the handler leaves it. */
 int local_call_handler(MPI_Errhandler handler, void *object, int code, const char *call);
 
-/* For the end of MPI_Init. MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal` from then on. An
- * error without an object goes to MPI_COMM_SELF if the program sets a handler on it afterwards, and
- * else to MPI_COMM_WORLD: so MPICH serves programs of both MPI 3 and MPI 4. */
-void local_begin(void (*fatal)(int code, const char *call));
+/* For the end of MPI_Init. From then on MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal`, and an
+ * error without an object goes to the communicator that `fallback` returns. */
+void local_begin(void (*fatal)(int code, const char *call), MPI_Comm (*fallback)(void));
 
 /* Lets a language binding call the function of a handler. `kind` is 0 for a communicator, 1 for a
  * file and 2 for a window. */

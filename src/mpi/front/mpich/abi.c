@@ -5,7 +5,7 @@
 #include "mpi/front/memory.h"
 
 /* The local half has these (mpi/local/local.h). libcairnmpi has MPICH itself in its place. */
-extern void local_begin(void (*end)(int code, const char *call)) __attribute__((weak));
+extern void local_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(void)) __attribute__((weak));
 extern int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call) __attribute__((weak));
 
 handle_table abi_requests, abi_groups, abi_messages;
@@ -19,11 +19,11 @@ int abi_new_handle(handle_table *table, handle_kind kind, void *object)
     return handle;
 }
 
-void abi_begin(void (*end)(int code, const char *call))
+void abi_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(void))
 {
     end_run = end;
     if (local_begin != NULL) {
-        local_begin(end);
+        local_begin(end, fallback);
     }
 }
 

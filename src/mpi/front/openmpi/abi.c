@@ -6,9 +6,10 @@ extern int ompi_errhandler_invoke(MPI_Errhandler handler, void *object, int kind
 
 enum { INVOKE_COMMUNICATOR = 1, INVOKE_FILE = 3 }; /* Open MPI's ompi_errhandler_type_t */
 
-void abi_begin(void (*end)(int code, const char *call))
+void abi_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(void))
 {
     (void)end;
+    (void)fallback;
 }
 
 void abi_invoke_on_comm(MPI_Errhandler handler, MPI_Comm comm, int code, const char *call)

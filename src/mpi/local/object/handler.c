@@ -26,7 +26,7 @@ typedef struct error_handler {
 
 static handle_table handlers;
 static void (*end_run)(int code, const char *call);
-static bool self_has_handler;
+static MPI_Comm (*without_object)(void);
 
 static error_handler *handler_of(MPI_Errhandler handle)
 {
@@ -72,10 +72,10 @@ static void release(MPI_Errhandler handle)
 
 /* ---------------------------------------------------------------- calling */
 
-void local_begin(void (*fatal)(int code, const char *call))
+void local_begin(void (*fatal)(int code, const char *call), MPI_Comm (*fallback)(void))
 {
     end_run = fatal;
-    self_has_handler = false;
+    without_object = fallback;
 }
 
 _Noreturn static void end_fatally(int code, const char *call)
@@ -143,12 +143,7 @@ int object_error(const object *owner, void *handle, int code, const char *call)
 
 int local_error(int code, const char *call)
 {
-    return local_error_on(self_has_handler ? MPI_COMM_SELF : MPI_COMM_WORLD, code, call);
-}
-
-void handler_note_self(void)
-{
-    self_has_handler = true;
+    return local_error_on(without_object != NULL ? without_object() : MPI_COMM_SELF, code, call);
 }
 
 /* ---------------------------------------------------------------- the handler of an object */

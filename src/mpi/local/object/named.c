@@ -198,16 +198,6 @@ LOCAL(Win_get_info, MPI_Win handle, MPI_Info *out)
 
 /* ---------------------------------------------------------------- error handlers */
 
-static int set_handler(named *found, MPI_Errhandler handler)
-{
-    const int code = object_set_handler(&found->object, handler);
-
-    if (code == MPI_SUCCESS && found == &self) {
-        handler_note_self();
-    }
-    return code;
-}
-
 static int call_handler(const named *found, int handle, int code, const char *call)
 {
     (void)object_error(&found->object, &handle, code, call);
@@ -216,7 +206,7 @@ static int call_handler(const named *found, int handle, int code, const char *ca
 
 LOCAL(Comm_set_errhandler, MPI_Comm handle, MPI_Errhandler handler)
 {
-    ON_COMM(set_handler(found, handler));
+    ON_COMM(object_set_handler(&found->object, handler));
 }
 
 LOCAL(Comm_get_errhandler, MPI_Comm handle, MPI_Errhandler *out)
@@ -231,7 +221,7 @@ LOCAL(Comm_call_errhandler, MPI_Comm handle, int code)
 
 LOCAL(Win_set_errhandler, MPI_Win handle, MPI_Errhandler handler)
 {
-    ON_WINDOW(set_handler(found, handler));
+    ON_WINDOW(object_set_handler(&found->object, handler));
 }
 
 LOCAL(Win_get_errhandler, MPI_Win handle, MPI_Errhandler *out)

@@ -44,8 +44,6 @@ int object_error(const object *owner, void *handle, int code, const char *call);
 /* These two return an error code, and call no handler. */
 int object_set_handler(object *owner, MPI_Errhandler handler);
 int object_get_handler(const object *owner, MPI_Errhandler *out);
-/* A handler was set on MPI_COMM_SELF; see local_begin. */
-void handler_note_self(void);
 /* Releases the handler and the hints. */
 void object_clear(object *owner);
 
