@@ -53,7 +53,7 @@ cairn_tool(cairn_loader cairn-loader)
 set(recognising_mpi foundation/os/rank/mpi_family.c foundation/os/rank/symbols.c)
 
 # It is preloaded into scripts and interpreters, which were built without sanitizers.
-add_library(cairn_guard MODULE transparent/guard/guard.c)
+add_library(cairn_guard MODULE transparent/guard/guard.c ${recognising_mpi})
 cairn_without_sanitizers(cairn_guard)
 target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)

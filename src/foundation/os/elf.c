@@ -110,30 +110,18 @@ const char *cairn_elf_loader(const cairn_elf *file)
     return NULL;
 }
 
-static const char *next_name(const cairn_elf *file, int64_t tag, size_t *at)
+const char *cairn_elf_needed(const cairn_elf *file, size_t *at)
 {
     const elf_section *section = section_of(file, SHT_DYNAMIC);
 
     while (section != NULL && *at < section->sh_size / sizeof(elf_dynamic)) {
         const elf_dynamic *item = entry(file, section->sh_offset, sizeof *item, (*at)++);
 
-        if (item != NULL && item->d_tag == tag) {
+        if (item != NULL && item->d_tag == DT_NEEDED) {
             return text_at(file, section->sh_link, item->d_un.d_val);
         }
     }
     return NULL;
-}
-
-const char *cairn_elf_needed(const cairn_elf *file, size_t *at)
-{
-    return next_name(file, DT_NEEDED, at);
-}
-
-const char *cairn_elf_soname(const cairn_elf *file)
-{
-    const char *const name = next_name(file, DT_SONAME, &(size_t){0});
-
-    return name != NULL ? name : "";
 }
 
 bool cairn_elf_next(const cairn_elf *file, size_t *at, cairn_elf_symbol *symbol)

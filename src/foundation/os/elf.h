@@ -23,8 +23,6 @@ void cairn_elf_close(cairn_elf *file); /* safe on zeros */
 const char *cairn_elf_loader(const cairn_elf *file);
 /* The next library that it names, or NULL. Begin with *at = 0. */
 const char *cairn_elf_needed(const cairn_elf *file, size_t *at);
-/* The name by which others name it, or "". */
-const char *cairn_elf_soname(const cairn_elf *file);
 /* The next dynamic symbol; false: there are no more. Begin with *at = 0. */
 bool cairn_elf_next(const cairn_elf *file, size_t *at, cairn_elf_symbol *symbol);
 /* The name of the function that has this address, or NULL. */

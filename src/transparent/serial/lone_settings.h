@@ -31,7 +31,7 @@ static const char *const lone_settings[] = {
 /* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one
  * keeps it from starting without libcairn-remote.so (companion/relay/environment.c). */
 static const char *const lone_hidden[] = {
-    "SLURM_", "FLUX_", "JSM_", "ALPS_", "OMPI_COMM_WORLD_", "OMPI_MCA_osc=", "OMPI_MCA_allocator=", NULL};
+    "SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "OMPI_MCA_osc=", "OMPI_MCA_allocator=", NULL};
 
 static inline bool lone_is_in_the_way(const char *variable)
 {

@@ -200,21 +200,6 @@ static void show_cairn_lines(cairn_filter *filter, const char *block, size_t byt
     }
 }
 
-/* Open MPI names this component when a program under --transparent starts it without Cairn's library
- * (companion/relay/environment.c). */
-static void explain_bypass(cairn_filter *filter, const char *block, size_t bytes)
-{
-    static const char component[] = "LD_PRELOAD_must_keep_libcairn-remote.so";
-    static const char why[] = "cairn: MPI_Init has failed, because the program has bypassed Cairn's MPI library and "
-                              "each rank would run alone: keep libcairn-remote.so in LD_PRELOAD, and do not look up "
-                              "PMPI functions with dlsym\n";
-
-    if (!filter->has_explained_bypass && memmem(block, bytes, component, sizeof component - 1) != NULL) {
-        filter->has_explained_bypass = true;
-        (void)show(filter, why, sizeof why - 1);
-    }
-}
-
 /* `data` begins with a rule of `rule_bytes`. */
 static size_t consume_block(cairn_filter *filter, const char *data, size_t bytes, size_t rule_bytes, urgency urgent)
 {
@@ -230,7 +215,7 @@ static size_t consume_block(cairn_filter *filter, const char *data, size_t bytes
         if (!cairn_report_parse_block(filter->report, data, block_bytes)) {
             return show(filter, data, block_bytes);
         }
-        explain_bypass(filter, data, block_bytes);
+        cairn_report_parse_bypass(filter->report, data, block_bytes);
         show_cairn_lines(filter, data, block_bytes);
         filter->after_launcher = true;
         return block_bytes;
@@ -258,6 +243,7 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
     if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
         cairn_report_parse_line(filter->report, line); /* also after an incomplete line of the job */
     }
+    cairn_report_parse_bypass(filter->report, line, length);
     if (continues_line) {
         return 0;
     }

@@ -16,7 +16,6 @@ typedef struct cairn_filter {
     size_t pending_bytes;
     double pending_since;
     bool after_launcher; /* the last thing consumed was a message of the launcher itself */
-    bool has_explained_bypass;
 } cairn_filter;
 
 void cairn_filter_feed(cairn_filter *filter, const char *data, size_t bytes, double now);

@@ -33,25 +33,47 @@ static bool names_function(const char *symbol, const char *function)
 {
     const size_t length = strlen(function);
 
-    symbol += cairn_starts_with(symbol, "PMPI_") || cairn_starts_with(symbol, "pmpi_");
+    symbol += cairn_starts_with(symbol, "PMPI") || cairn_starts_with(symbol, "pmpi_");
     return strcmp(symbol, function) == 0 ||
            (cairn_starts_with(symbol, "mpi_") && strncasecmp(symbol, function, length) == 0 &&
             (strcmp(symbol + length, "_") == 0 || cairn_starts_with(symbol + length, "_f08")));
 }
 
+static bool defines(const void *library, const char *name)
+{
+    cairn_elf_symbol symbol;
+
+    for (size_t at = 0; cairn_elf_next(library, &at, &symbol);) {
+        if (symbol.section != NULL && strcmp(symbol.name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For a name that the front does not define. Under --transparent the chooser makes it fail. */
+static bool is_stubbed(const cairn_elf *front, const char *symbol, const cairn_inspection *found)
+{
+    cairn_elf libmpi = {0};
+    const bool is_stub = cairn_mpi_needs_front(found->family, symbol) && defines(front, "cairn_front_lacks") &&
+                         cairn_elf_open(&libmpi, found->mpi_path) && defines(&libmpi, symbol);
+
+    cairn_elf_close(&libmpi);
+    return is_stub;
+}
+
 /* libcairnmpi defines the functions that it lacks as stubs that end the job, in a section of their
- * own (mpi/front/missing.c). Those that it does not define at all are left to MPI. */
-static bool is_missing(const cairn_elf *cairnmpi, const char *symbol)
+ * own (mpi/front/missing.c). */
+static bool is_missing(const cairn_elf *cairnmpi, const char *symbol, const cairn_inspection *found)
 {
     cairn_elf_symbol defined;
 
     for (size_t at = 0; cairn_elf_next(cairnmpi, &at, &defined);) {
-        if (defined.section != NULL && cairn_starts_with(defined.name, "MPI_") &&
-            names_function(symbol, defined.name)) {
+        if (defined.section != NULL && cairn_starts_with(defined.name, "MPI") && names_function(symbol, defined.name)) {
             return strcmp(defined.section, "cairn_missing") == 0;
         }
     }
-    return false;
+    return is_stubbed(cairnmpi, symbol, found);
 }
 
 /* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods.
@@ -77,13 +99,14 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
     bool calls_mpi = false;
 
     for (size_t at = 0; cairn_elf_next(file, &at, &symbol);) {
-        if (symbol.section != NULL || strcasestr(symbol.name, "mpi_") == NULL) {
+        if (symbol.section != NULL ||
+            (strcasestr(symbol.name, "mpi_") == NULL && strstr(symbol.name, "MPIX_") == NULL)) {
             continue;
         }
         calls_mpi = true;
         if (is_from_cxx_bindings(file, symbol.name)) {
             found->may_spawn = true;
-        } else if (is_missing(cairnmpi, symbol.name) && found->missing++ < CAIRN_MISSING_NAMED) {
+        } else if (is_missing(cairnmpi, symbol.name, found) && found->missing++ < CAIRN_MISSING_NAMED) {
             (void)cairn_text_append(found->missing_names, sizeof found->missing_names, "%s%s",
                                     found->missing > 1 ? ", " : "", symbol.name);
         }
@@ -93,23 +116,16 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
     found->uses_gpu = found->uses_gpu || (calls_mpi && cairn_elf_holds(file, "libcuda.so.1"));
 }
 
-static bool defines(const void *library, const char *name)
+static void inspect_mpi(const char *path, cairn_inspection *found)
 {
-    cairn_elf_symbol symbol;
+    cairn_elf library = {0};
+    const cairn_mpi_family family =
+        cairn_elf_open(&library, path) ? cairn_mpi_family_by(defines, &library) : CAIRN_MPI_NONE;
 
-    for (size_t at = 0; cairn_elf_next(library, &at, &symbol);) {
-        if (symbol.section != NULL && strcmp(symbol.name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void note_mpi(const char *path, cairn_mpi_family family, cairn_inspection *found)
-{
-    if (found->uses_mpi) {
+    cairn_elf_close(&library);
+    if (family != CAIRN_MPI_NONE && found->uses_mpi) {
         (void)snprintf(found->second_mpi, sizeof found->second_mpi, "%s", cairn_path_base(path));
-    } else if (realpath(path, found->mpi_path) != NULL) {
+    } else if (family != CAIRN_MPI_NONE && realpath(path, found->mpi_path) != NULL) {
         found->uses_mpi = true;
         found->family = family;
         (void)snprintf(found->mpi_name, sizeof found->mpi_name, "%s", cairn_path_base(path));
@@ -125,17 +141,11 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
     found->uses_cairnmpi = found->uses_cairnmpi || cairn_starts_with(name, "libcairnmpi.");
     found->uses_gpu =
         found->uses_gpu || starts_with_any(name, CAIRN_ARGV("libcudart.", "libcuda.", "libamdhip64.", "libze_loader."));
-    if (!cairn_elf_open(&library, path)) {
-        return;
-    }
-    const cairn_mpi_family family = cairn_mpi_family_by(defines, &library, cairn_elf_soname(&library));
-
-    if (family != CAIRN_MPI_NONE) {
-        note_mpi(path, family, found);
-    } else if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_"))) { /* they refer to all of MPI */
+    /* MPI's own libraries refer to all of MPI. */
+    if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_")) && cairn_elf_open(&library, path)) {
         inspect_symbols(&library, cairnmpi, found);
+        cairn_elf_close(&library);
     }
-    cairn_elf_close(&library);
 }
 
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
@@ -146,6 +156,7 @@ static bool inspect_libraries(const char *loader, const char *program, const cha
     const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program), .env = environment};
     char *output = NULL;
     const bool is_listed = cairn_child_run(&list, false, 0, &output, NULL) == 0;
+    cairn_pack paths = {0};
 
     for (char *rest = output, *line; is_listed && (line = strsep(&rest, "\n")) != NULL;) {
         const char *const path = strchr(line, '/');
@@ -153,9 +164,14 @@ static bool inspect_libraries(const char *loader, const char *program, const cha
 
         if (path != NULL && address != NULL && address > path + 1) {
             address[-1] = '\0';
-            inspect_library(path, cairnmpi, found);
+            inspect_mpi(path, found);
+            cairn_pack_bytes(&paths, path, strlen(path) + 1);
         }
     }
+    for (size_t at = 0; at < paths.bytes; at += strlen((char *)paths.data + at) + 1) {
+        inspect_library((char *)paths.data + at, cairnmpi, found);
+    }
+    free(paths.data);
     free(output);
     return is_listed;
 }

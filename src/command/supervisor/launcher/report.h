@@ -76,6 +76,8 @@ int cairn_report_crash(const cairn_report *report);
 
 /* Parses a line, without its newline. */
 void cairn_report_parse_line(cairn_report *report, const char *line);
+/* Looks in any output of the job for a program that has started its own MPI under --transparent. */
+void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t bytes);
 /* Parses a message between two rules of dashes. Returns false if it should be shown to the user,
  * because it is the job's own or concerns the options of the launch. */
 bool cairn_report_parse_block(cairn_report *report, const char *block, size_t bytes);

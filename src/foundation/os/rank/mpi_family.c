@@ -5,17 +5,15 @@
 
 #include <fnmatch.h>
 
-#define OPEN_MPI_SONAME "libmpi.so.40" /* of releases 3 to 5; the front is linked with it */
-
 /* Profilers and serial stubs define MPI_Init, and some of them PMPI_Init too. MPIR_Dup_fn is a part
  * of MPICH's binary interface: it is MPI_COMM_DUP_FN. That interface is as old as MPI 3. */
-cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library, const char *soname)
+cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library)
 {
     if (!defines(library, "PMPI_Type_commit") || !defines(library, "PMPI_Init")) {
         return CAIRN_MPI_NONE;
     }
     if (defines(library, "ompi_mpi_comm_world")) {
-        return strcmp(soname, OPEN_MPI_SONAME) == 0 ? CAIRN_MPI_OPEN_MPI : CAIRN_MPI_UNKNOWN;
+        return CAIRN_MPI_OPEN_MPI;
     }
     if (defines(library, "MPIR_Dup_fn") && defines(library, "PMPI_Aint_add")) {
         return CAIRN_MPI_MPICH;
@@ -30,7 +28,7 @@ static bool is_defined(const void *loaded, const char *name)
 
 cairn_mpi_family cairn_mpi_family_of(const cairn_symbols *loaded)
 {
-    return cairn_mpi_family_by(is_defined, loaded, loaded->soname);
+    return cairn_mpi_family_by(is_defined, loaded);
 }
 
 cairn_mpi_family cairn_own_mpi_family(void)

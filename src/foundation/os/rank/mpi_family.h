@@ -20,10 +20,14 @@ typedef enum cairn_mpi_family {
 /* That of one about another MPI without --transparent; `%s` is cairn_other_mpi_advice. */
 #define CAIRN_OTHER_MPI_CURE "which is not the MPI that Cairn was built with: %s"
 
+/* Under --transparent, a variable of each family has this value, which its own MPI_Init rejects. */
+#define CAIRN_BYPASS_VALUE      "LD_PRELOAD_must_keep_libcairn-remote.so"
+#define CAIRN_BYPASS_MPICH_NAME "MPIR_CVAR_BCAST_MIN_PROCS"
+
 typedef bool cairn_symbol_test(const void *library, const char *name);
 
 /* The family of a library, loaded or in a file. `defines` tells whether it defines a symbol. */
-cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library, const char *soname);
+cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library);
 cairn_mpi_family cairn_mpi_family_of(const cairn_symbols *loaded);
 /* That of the MPI which Cairn was built with, and which carries the messages. */
 cairn_mpi_family cairn_own_mpi_family(void);

@@ -4,21 +4,27 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/config.h"
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
-/* A program that has lost the library would start Open MPI without a launcher, and each rank would
- * do the whole job alone. With this its MPI_Init fails, and prints the value. No script sets that
- * variable. */
-#define GUARD_NAME "OMPI_MCA_allocator="
-#define GUARD      GUARD_NAME "LD_PRELOAD_must_keep_" LIBRARY
-#define NO_DAEMON  "OMPI_MCA_ess_singleton_isolated=1" /* one would swallow that message */
 
-/* The lone Open MPI would connect to the launcher by these. */
+/* A program that has lost the library would start its MPI without a launcher, and each rank would
+ * do the whole job alone. With these its MPI_Init fails, and prints what `cairn run` recognises. */
+static const char *const guards[] = {
+    "OMPI_MCA_allocator=" CAIRN_BYPASS_VALUE,
+    "OMPI_MCA_ess_singleton_isolated=1",            /* a daemon would swallow that message */
+    CAIRN_BYPASS_MPICH_NAME "=" CAIRN_BYPASS_VALUE, /* it must be a number */
+    "PMI_FD=2147483647",                            /* MPICH 3 ignores that error, but not this one */
+};
+
+/* These describe the connection to the companion's launcher. */
 static const char *const hidden[] = {
     "PMIX_",
     "PMI_",
+    "HYDI_",
+    "MPIR_CVAR_CH3_INTERFACE_HOSTNAME=",
     "PRTE_",
     "ORTE_",
     "OMPI_MCA_ess",
@@ -39,7 +45,8 @@ static const char *const hidden[] = {
 
 typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
 
-/* Some are always set, the others are corrected. A step has only those of the script's launcher. */
+/* Those of mpirun and of Hydra are always set, since the program's MPI is not known yet. The others
+ * are corrected. A step has only those of the script's own launcher. */
 static const struct {
     const char *prefix;
     number value;
@@ -50,13 +57,13 @@ static const struct {
     {"OMPI_COMM_WORLD_LOCAL_RANK=", LOCAL_RANK, true},
     {"OMPI_COMM_WORLD_LOCAL_SIZE=", LOCAL_SIZE, true},
     {"OMPI_COMM_WORLD_NODE_RANK=", LOCAL_RANK, true},
+    {"PMI_RANK=", RANK, true},
+    {"PMI_SIZE=", SIZE, true},
+    {"MPI_LOCALRANKID=", LOCAL_RANK, true},
+    {"MPI_LOCALNRANKS=", LOCAL_SIZE, true},
     {"OMPI_UNIVERSE_SIZE=", SIZE, false},
     {"OMPI_WORLD_SIZE=", SIZE, false},
     {"OMPI_WORLD_LOCAL_SIZE=", LOCAL_SIZE, false},
-    {"PMI_RANK=", RANK, false},
-    {"PMI_SIZE=", SIZE, false},
-    {"MPI_LOCALRANKID=", LOCAL_RANK, false},
-    {"MPI_LOCALNRANKS=", LOCAL_SIZE, false},
     {"SLURM_PROCID=", RANK, false},
     {"SLURM_LOCALID=", LOCAL_RANK, false},
     {"SLURM_NTASKS=", SIZE, false},
@@ -100,7 +107,12 @@ static bool is_kept(const char *variable)
             return false;
         }
     }
-    return !cairn_starts_with(variable, PRELOAD) && !cairn_starts_with(variable, GUARD_NAME) && !is_of_cairn(variable);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(guards); i++) {
+        if (strncmp(variable, guards[i], strcspn(guards[i], "=") + 1) == 0) {
+            return false;
+        }
+    }
+    return !cairn_starts_with(variable, PRELOAD) && !is_of_cairn(variable);
 }
 
 /* Returns the list and its strings, each of which ends with a NUL in `text`, as one block. */
@@ -133,6 +145,7 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
                                [LOCAL_RANK] = relay->local_rank,
                                [LOCAL_SIZE] = relay->local_count};
     const char *preloaded = find(original, PRELOAD);
+    const bool is_step = cairn_config_is_set(CONFIG_STEP);
     cairn_pack text = {0};
 
     for (const char *const *at = original; *at != NULL; at++) {
@@ -141,14 +154,14 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
         }
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {
-        if ((numbered[i].is_always_set && !cairn_config_is_set(CONFIG_STEP)) ||
-            find(original, numbered[i].prefix) != NULL) {
+        if ((numbered[i].is_always_set && !is_step) || find(original, numbered[i].prefix) != NULL) {
             cairn_pack_printf(&text, "%s%u", numbered[i].prefix, values[numbered[i].value]);
             cairn_pack_u8(&text, 0);
         }
     }
-    cairn_pack_bytes(&text, GUARD, sizeof GUARD);
-    cairn_pack_bytes(&text, NO_DAEMON, sizeof NO_DAEMON);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(guards); i++) {
+        cairn_pack_bytes(&text, guards[i], strlen(guards[i]) + 1);
+    }
     /* The user's libraries come first, so that a profiler of MPI calls stays in front. */
     const bool has_own = preloaded != NULL && preloaded[0] != '\0';
 

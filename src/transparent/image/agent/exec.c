@@ -49,8 +49,7 @@ static bool has_bad_pointer(char *const environment[])
     return false;
 }
 
-#define WITH_LIBRARIES(path, environment)                                                                              \
-    (has_bad_pointer(environment) ? (environment) : CAIRN_WITH_LIBRARIES(path, environment))
+#define WITH_LIBRARIES(environment) (has_bad_pointer(environment) ? (environment) : CAIRN_WITH_LIBRARIES(environment))
 
 static int execute(const char *path, char *const argv[], char *const environment[], bool searches)
 {
@@ -58,7 +57,7 @@ static int execute(const char *path, char *const argv[], char *const environment
     uint64_t mask = 0;
 
     path = cairn_paths_translate(path, buffer);
-    environment = WITH_LIBRARIES(path, environment);
+    environment = WITH_LIBRARIES(environment);
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &mask, 8);
     (void)cairn_agent_set_mask(cairn_shield_mask(mask, path, searches));
     if (searches) {
@@ -102,7 +101,7 @@ CAIRN_WRAPPER int execveat(int directory, const char *path, char *const argv[], 
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = cairn_paths_translate(path, buffer);
-    environment = WITH_LIBRARIES(path, environment);
+    environment = WITH_LIBRARIES(environment);
     return cairn_exec(SYS_execveat, (const long[6]){directory, (long)path, (long)argv, (long)environment, flags});
 }
 

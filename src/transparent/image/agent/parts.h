@@ -15,8 +15,7 @@
  *
  *     forks.c      _Fork and clone                  exec.c      keeps the signal from a new program
  *     shell.c      system and popen                 preload.c   keeps LD_PRELOAD complete
- *     plain.c      programs that need no MPI        launchers.c mpirun and srun
- *     shield.c     signals during an exec
+ *     shield.c     signals during an exec           launchers.c mpirun and srun
  *
  * System V objects:
  *
@@ -272,13 +271,10 @@ void cairn_robust_restore(void);
 
 /* preload.c: the environment for a new program, with Cairn's libraries at the end of
  * LD_PRELOAD. It is on the caller's stack, because a child of vfork can allocate nothing else. */
-#define CAIRN_WITH_LIBRARIES(path, environment)                                                                        \
-    cairn_preload_add(path, environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
+#define CAIRN_WITH_LIBRARIES(environment)                                                                              \
+    cairn_preload_add(environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
 size_t cairn_preload_bytes(char *const *environment);
-char *const *cairn_preload_add(const char *path, char *const *environment, void *space);
-
-/* plain.c: whether the program cannot call MPI. False if that is not known, or the path is NULL. */
-bool cairn_is_plain_program(const char *path);
+char *const *cairn_preload_add(char *const *environment, void *space);
 
 /* shield.c: the signal mask with which to execute a program instead of `mask`. With `searches`, a
  * name without a slash is looked up in PATH. The new program's agent lowers the shield. */

@@ -89,7 +89,7 @@ static _Noreturn void run_child(const shell_start *start, char *const *environme
  * Returns an errno, or 0. */
 static int start_shell(pid_t *pid, const shell_start *start)
 {
-    char *const *environment = CAIRN_WITH_LIBRARIES(SHELL, environ);
+    char *const *environment = CAIRN_WITH_LIBRARIES(environ);
     const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
     volatile int failure = 0;
     const pid_t child = vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork): as posix_spawn does

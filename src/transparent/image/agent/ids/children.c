@@ -109,7 +109,7 @@ static int spawn(bool searches, pid_t *pid, const char *path, const posix_spawn_
     pid_t real = 0;
 
     attributes = shield(attributes, path, searches, &shielded);
-    environment = CAIRN_WITH_LIBRARIES(path, environment);
+    environment = CAIRN_WITH_LIBRARIES(environment);
     cairn_before_child();
     const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
     const pid_t stable = after_child(failure == 0 ? real : 0);
