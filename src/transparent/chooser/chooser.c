@@ -64,7 +64,7 @@ __attribute__((format(printf, 2, 3))) static void block(const cairn_symbols *lib
 }
 
 /* After a restore Cairn may be in another directory than when this library was loaded. */
-static void find_front(const char *name, char path[PATH_MAX])
+static const char *find_front(const char *name, char path[PATH_MAX])
 {
     cairn_symbols self;
 
@@ -76,6 +76,7 @@ static void find_front(const char *name, char path[PATH_MAX])
         (void)snprintf(path, PATH_MAX, "%.*s%s", slash != NULL ? (int)(slash + 1 - self.object.dlpi_name) : 0,
                        self.object.dlpi_name, name);
     }
+    return path;
 }
 
 /* libmpi must stay loaded, and the front must see its variables, such as MPI_UNWEIGHTED. */
@@ -106,18 +107,17 @@ static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
         }
         return;
     }
-    if (front == NULL) {
+    if (front != NULL && access(find_front(front, path), F_OK) == 0) {
+        binding.family = family;
+        binding.libmpi = *libmpi;
+        load_front(libmpi, path);
+    } else if (cairn_agent_script_dir() != NULL) {
+        return; /* a command of a job script is a job of one process, which its own MPI can run */
+    } else if (front == NULL) {
         block(libmpi, "which is %s: " CAIRN_MPI_FAMILIES_CURE, cairn_mpi_family_name(family));
-        return;
-    }
-    find_front(front, path);
-    if (access(path, F_OK) != 0) {
+    } else {
         block(libmpi, "which is %s: " CAIRN_MPI_NO_FRONT_CURE, cairn_mpi_family_name(family), front);
-        return;
     }
-    binding.family = family;
-    binding.libmpi = *libmpi;
-    load_front(libmpi, path);
 }
 
 /* This may run before the C library's constructor, so it calls little until it sees an MPI. */
@@ -172,30 +172,37 @@ __attribute__((constructor)) static void start(void)
     errno = error_number;
 }
 
-/* Returns the function that the caller would have got without this library: that of a profiler, of
- * a serial stub, or of the front. RTLD_NEXT does not see the libraries of a Python module. */
-static void *admit(const char *name, const void *caller)
+/* Returns the function that the caller would have got without this library, or NULL. RTLD_NEXT does
+ * not see the libraries of a Python module, such as its profiler or its serial stub. */
+static void *find_next(const char *name, const void *caller)
 {
+    void *const global = dlsym(RTLD_NEXT, name);
     cairn_symbols object;
 
+    if ((global != NULL && global != cairn_symbols_address(&binding.front, name)) ||
+        !cairn_symbols_at(caller, &object) || object.object.dlpi_name[0] == '\0') {
+        return global;
+    }
+    void *const handle = dlopen(object.object.dlpi_name, RTLD_LAZY | RTLD_NOLOAD);
+    void *const own = handle != NULL ? dlsym(handle, name) : NULL;
+
+    return own != NULL ? own : global;
+}
+
+static void *admit(const char *name, const void *caller)
+{
     choose_among_loaded();
     if (refusal[0] != '\0') {
         refuse();
     }
-    void *const of_front = is_bound ? cairn_symbols_address(&binding.front, name + (name[0] == 'P')) : NULL;
-
-    if (is_bound && !binding.sees_loads) {
+    if (!is_bound && cairn_agent_script_dir() != NULL) {
+        cairn_agent_note_lone_mpi();
+    } else if (is_bound && !binding.sees_loads) {
         chooser_bind_objects(&binding, NULL);
     }
-    void *function = name[0] == 'P' && is_bound ? of_front : dlsym(RTLD_NEXT, name);
+    void *const function =
+        is_bound && name[0] == 'P' ? cairn_symbols_address(&binding.front, name + 1) : find_next(name, caller);
 
-    if (name[0] != 'P' && (function == NULL || function == of_front) && cairn_symbols_at(caller, &object) &&
-        object.object.dlpi_name[0] != '\0' && cairn_symbols_find(&object, name) == NULL) {
-        void *const handle = dlopen(object.object.dlpi_name, RTLD_LAZY | RTLD_NOLOAD);
-        void *const own = handle != NULL ? dlsym(handle, name) : NULL;
-
-        function = own != NULL ? own : function;
-    }
     if (function == NULL) {
         (void)snprintf(refusal, sizeof refusal, "%.40s calls %s, but has loaded no MPI", program_invocation_short_name,
                        name);

@@ -40,7 +40,8 @@ MINE='a b' OMPI_MCA_io=ompio SLURM_PROCID=9 LD_PRELOAD=libm.so.6 run_transparent
 expect_code 0 "the environment"
 for rank in 0 1; do
     for line in "MINE=a b" OMPI_MCA_io=ompio "SLURM_PROCID=$rank" OMPI_COMM_WORLD_SIZE=2 OMPI_COMM_WORLD_LOCAL_SIZE=2 \
-        "OMPI_COMM_WORLD_LOCAL_RANK=$rank" 'LD_PRELOAD=.*libm.so.6:.*/libcairn-remote.so.*'; do
+        "OMPI_COMM_WORLD_LOCAL_RANK=$rank" "PMI_RANK=$rank" PMI_SIZE=2 "MPI_LOCALRANKID=$rank" MPI_LOCALNRANKS=2 \
+        'LD_PRELOAD=.*libm.so.6:.*/libcairn-remote.so.*'; do
         expect_text "$work/env.$rank" "^$line\$" "the environment of rank $rank"
     done
     expect_no_text "$work/env.$rank" '^(PMIX_|OMPI_MCA_orte_|OMPI_MCA_ess=|CAIRN_RUN=|CAIRN_DIR=)' \
@@ -56,7 +57,7 @@ else
     expect_text "$err" "has bypassed Cairn's MPI library" "a replaced LD_PRELOAD"
 fi
 
-# Commands that cannot call MPI start without it, and pass it on to those that can.
+# Commands that have no MPI get none.
 fresh
 run_transparent -n 2 --interval off -- \
     sh -c "/bin/cat /proc/self/maps >maps && /bin/sh -c '/usr/bin/env >env && /usr/bin/env $messages clean'"

@@ -1,59 +1,102 @@
 #!/usr/bin/env bash
-# A program of another MPI is refused by name, wherever it hides, with and without --transparent.
-# Companions get their own mpirun, and their failures are not the program's.
+# An MPI that Cairn cannot serve is refused by name, wherever it hides: without --transparent any
+# but Cairn's own, and with it one that has no front. Companions get their own mpirun, and their
+# failures are not the program's.
 in_memory=yes
-# shellcheck source=tests/mpi/transparent/common.sh
-. "$(dirname "$0")/common.sh"
+# shellcheck source=tests/mpi/mpis/ways.bash
+. "$(dirname "$0")/../mpis/ways.bash"
 
-# A stand-in with the soname of Intel MPI and MPICH, and a program that leaves a file if it runs.
-# `host` loads the program as Python loads a module, or calls the library as Julia does.
-cd "$room" || exit 1
-echo 'static int on; int MPI_Init(void *c, void *v) { on = 1; return 0; }
-    int MPI_Initialized(int *flag) { *flag = on; return 0; }' |
-    gcc -x c -shared -fPIC -Wl,-soname,libmpi.so.12 -o libmpi.so.12 - || give_up "the stand-in"
+# stand_in NAME SYMBOL...: a library NAME.so that looks like an MPI, a program NAME that leaves a
+# file if it runs, and the same as a module.
+stand_in() {
+    echo "static int on; int ${2}, ${3}, PMPI_Type_commit;
+        int MPI_Init(void *c, void *v) { on = 1; return 0; } int PMPI_Init(void *c, void *v) { return 0; }
+        int MPI_Initialized(int *flag) { *flag = on; return 0; }" |
+        gcc -x c -shared -fPIC -o "lib$1.so" - || give_up "the stand-in"
+    gcc run.c "$room/lib$1.so" -o "$1"
+    gcc -shared -fPIC run.c "$room/lib$1.so" -o "$1.so"
+}
 echo 'int MPI_Init(void *, void *), creat(const char *, int);
-    int main(void) { return MPI_Init(0, 0) || creat("ran", 0600) < 0; }' >sum.c
-gcc sum.c "$room/libmpi.so.12" -Wl,-rpath,"$room" -o sum
-gcc -shared -fPIC sum.c "$room/libmpi.so.12" -Wl,-rpath,"$room" -o module.so
-echo '#include <dlfcn.h>
-    int main(int n, char **a) { return ((int (*)(void *, void *))dlsym(dlopen(a[1], RTLD_NOW), a[2]))(0, 0); }' |
-    gcc -x c - -ldl -o host
+    int main(void) { return MPI_Init(0, 0) || creat("ran", 0600) < 0; }' >run.c
+stand_in sibling MPIR_Dup_fn PMPI_Aint_add
+stand_in standard PMPI_Abi_get_version unused
+stand_in strange unused unused
 
 # refuses PATTERN ARGUMENT...
 refuses() {
     fresh
     run "${as_user[@]}" "$cairn" run --dir "$dir" -n 2 "${@:2}"
     expect_code 2 "${*:2}"
-    expect_text "$err" "^cairn: run: $1, which is not the Open MPI that Cairn was built with" "${*:2}"
+    expect_text "$err" "^cairn: run: $1" "${*:2}"
     expect_no_text "$err" "own failure|; restart " "${*:2}"
     [ ! -e "$work/ran" ] || fail "${*:2}: the program has run"
 }
 
-for mode in --restarts=1 --transparent; do
-    echo "- $mode"
-    refuses 'sum is linked with libmpi.so.12' $mode -- "$room/sum"
-    refuses 'sum has loaded .*/libmpi.so.12' $mode -- sh -c "$room/sum 2>/dev/null; true"
-    refuses 'sum has loaded .*/libmpi.so.12' $mode -- sh -c "$room/sum; sleep 1000"
-    refuses 'host has loaded .*/libmpi.so.12' $mode -- "$room/host" "$room/module.so" main
-    refuses 'host has loaded .*/libmpi.so.12' $mode -- "$room/host" "$room/libmpi.so.12" MPI_Init
+# refuses_everywhere NAME REASON OPTION
+refuses_everywhere() {
+    echo "- $1, $3"
+    refuses "$1 is linked with lib$1.so, $2" "$3" -- "$room/$1"
+    refuses "$1 has loaded .*/lib$1.so, $2" "$3" -- sh -c "$room/$1 2>/dev/null; true"
+    refuses "$1 has loaded .*/lib$1.so, $2" "$3" -- sh -c "$room/$1; sleep 1000"
+    refuses "host has loaded .*/lib$1.so, $2" "$3" -- "$room/host" local "$room/$1.so"
+    echo 'int work(void) { return 0; }' | gcc -x c -shared -fPIC - -o idle.so
+    refuses "host has loaded .*/lib$1.so, $2" "$3" -- "$room/host" MPI_ "$room/lib$1.so" "$room/idle.so" lookup
+}
+
+refuses_everywhere sibling 'which is not the MPI that Cairn was built with: add --transparent' --restarts=1
+refuses_everywhere standard 'which is an MPI with the standard ABI' --transparent
+refuses 'strange is linked with libstrange.so, which is an MPI that Cairn does not know' --transparent -- "$room/strange"
+
+echo "- two MPIs in one process"
+build_with own own.so "$ways/job.c" -shared -fPIC
+gcc -Wl,--no-as-needed "$room/own.so" "$room/libsibling.so" -o both
+refuses 'both is linked with lib.*, and also lib.*: a process can use only one MPI' --transparent -- "$room/both"
+refuses 'both has loaded .*, and also .*: a process can use only one MPI' --transparent -- sh -c "$room/both; true"
+
+echo "- an MPI that is loaded but not started, and one in a job script's command"
+echo 'int main(void) { return 0; }' | gcc -x c - -x none -Wl,--no-as-needed "$room/libstandard.so" -o tool
+fresh
+run_transparent -n 1 -- sh -c "$room/tool"
+expect_code 0 "an MPI that is not started"
+fresh
+run_transparent --script -- sh -c "$room/standard"
+expect_code 0 "a job script"
+[ -e "$work/ran" ] || fail "a job script's command has not run"
+
+echo "- Cairn's own MPI passes the guard, also in a module"
+run "${as_user[@]}" "$cairn" run --dir "$dir.own" -n 1 -- "$room/host" local "$room/own.so"
+expect_code 0 "Cairn's MPI in a module"
+
+echo "- a program that has lost LD_PRELOAD"
+echo '#include <unistd.h>
+    #include <stdlib.h>
+    int main(int n, char **a) { unsetenv("LD_PRELOAD"); return execv(a[1], a + 1); }' | gcc -x c -static - -o bare
+for mpi in own mpich; do
+    build_with "$mpi" job "$ways/job.c"
+    refuses "MPI_Init has failed, because the program has bypassed Cairn's MPI library" \
+        --transparent --interval off -- sh -c "$room/bare $room/job; true"
+    expect_no_text "$out" ranks "$mpi without LD_PRELOAD"
 done
 
-echo "- Open MPI passes the guard, also in a module"
-echo '#include <mpi.h>
-    int main(void) { return MPI_Init(0, 0) || MPI_Finalize(); }' | mpicc -x c -shared -fPIC - -o own.so
-run "${as_user[@]}" "$cairn" run --dir "$dir" -n 1 -- "$room/host" "$room/own.so" main
-expect_code 0 "Open MPI in a module"
+echo "- a function that the front does not know"
+echo 'int MPI_Init(void *, void *), MPIX_Novelty(void);
+    int main(void) { return MPI_Init(0, 0) || MPIX_Novelty(); }' >novel.c
+echo 'int MPIR_Dup_fn, PMPI_Aint_add, PMPI_Type_commit;
+    int MPI_Init(void) { return 1; } int PMPI_Init(void) { return 1; } int MPIX_Novelty(void) { return 0; }' |
+    gcc -x c -shared -fPIC - -o libnovel.so
+gcc novel.c "$room/libnovel.so" -o novel
+fresh
+run_transparent -n 1 -- "$room/novel"
+expect_code 3 "an unknown function"
+expect_text "$err" 'libcairnmpi does not have MPIX_Novelty; such a call ends the job' "an unknown function"
+expect_text "$err" '^cairn: rank 0: MPIX_Novelty: libcairnmpi does not have this function' "an unknown function"
 
-echo "- bindings of another release of Open MPI, which has the same soname"
-mkdir newer
-echo 'int ompi_mpi_comm_world; void PMPIX_Newer(void) {}' |
-    gcc -x c -shared -fPIC -Wl,-soname,libmpi.so.40 -o newer/libmpi.so.40.99.0 -
-ln -s libmpi.so.40.99.0 newer/libmpi.so.40
-echo 'void PMPIX_Newer(void); void mpi_init_(void) { PMPIX_Newer(); }' |
-    gcc -x c -shared -fPIC - -x none newer/libmpi.so.40 -Wl,-rpath,"$room/newer" -o newer/libmpi_mpifh.so
-echo 'void mpi_init_(void); int main(void) { mpi_init_(); }' | gcc -x c - -x none "$room/newer/libmpi_mpifh.so" -o bound
-refuses 'bound is linked with .*/libmpi.so.40.99.0' --transparent -- "$room/bound"
-refuses 'the program has loaded .*/libmpi_mpifh.so' --transparent -- sh -c "$room/bound; true"
+echo "- an installation without the front"
+mkdir -p partial/bin partial/libexec && cp "$cairn" partial/bin/ && cp -R "$build/libexec/cairn" partial/libexec/
+rm partial/libexec/cairn/libcairn-front-mpich.so
+absent="which is an MPI of MPICH's family: this Cairn has no libcairn-front-mpich.so"
+cairn=$room/partial/bin/cairn refuses "job is linked with libmpich.*, $absent" --transparent -- "$room/job"
+cairn=$room/partial/bin/cairn refuses "job has loaded .*, $absent" --transparent -- sh -c "$room/job; true"
 
 echo "- another mpirun is first in PATH, and stays first for the program"
 mkdir bin

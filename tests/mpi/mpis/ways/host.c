@@ -1,0 +1,62 @@
+/* host WAY LIBRARY [ARGUMENT]... NAME: loads MPI late, and is not linked with it.
+ *
+ *   local, deep   runs the main of a module, as Python does; the second with RTLD_DEEPBIND
+ *   late          the same, once the file ARGUMENT exists
+ *   MPI_, PMPI_   looks up functions with this prefix in libmpi, as Julia and ctypes do; with an
+ *                 ARGUMENT it then loads that module, whose function `work` finishes the job */
+#include <dlfcn.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MPICH_COMM_WORLD 0x44000000
+
+typedef int any_function(void *, void *);
+
+static any_function *find(void *library, const char *prefix, const char *name)
+{
+    any_function *function = NULL;
+    char symbol[100];
+
+    (void)snprintf(symbol, sizeof symbol, "%s%s", prefix, name);
+    *(void **)&function = library != NULL ? dlsym(library, symbol) : NULL;
+    if (function == NULL) {
+        (void)fprintf(stderr, "%s: %s\n", symbol, dlerror());
+        exit(9);
+    }
+    return function;
+}
+
+static int look_up(int argc, char **argv)
+{
+    void *const library = dlopen(argv[2], RTLD_LAZY);
+    void *const world = dlsym(library, "ompi_mpi_comm_world");
+    int size = 0;
+
+    (void)find(library, argv[1], "Init")(NULL, NULL);
+    if (argc > 4) {
+        return find(dlopen(argv[3], RTLD_NOW), "", "work")(NULL, NULL);
+    }
+    (void)find(library, argv[1], "Comm_size")(world != NULL ? world : (void *)MPICH_COMM_WORLD, &size);
+    printf("%s: %d ranks, sum %d\n", argv[argc - 1], size, size * (size + 1) / 2);
+    return find(library, argv[1], "Finalize")(NULL, NULL);
+}
+
+int main(int argc, char **argv)
+{
+    if (strstr(argv[1], "MPI_") != NULL) {
+        return look_up(argc, argv);
+    }
+    if (strcmp(argv[1], "late") == 0) {
+        puts("waiting");
+        (void)fflush(stdout);
+        while (access(argv[3], F_OK) != 0) {
+            (void)usleep(10000);
+        }
+    }
+    void *const module = dlopen(argv[2], RTLD_NOW | (strcmp(argv[1], "deep") == 0 ? RTLD_DEEPBIND : 0));
+
+    return find(module, "", "main")((void *)(intptr_t)argc, (void *)argv);
+}
