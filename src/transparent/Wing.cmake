@@ -94,12 +94,12 @@ if(CAIRN_MPI)
                 $<TARGET_OBJECTS:cairn_transparent_remote> $<TARGET_OBJECTS:cairn_transparent_remote_${abi}>)
     target_link_libraries(cairn_front_${abi} PRIVATE cairn_serial cairn_agent rt)
     target_link_options(cairn_front_${abi} PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL
-                        LINKER:-Bsymbolic-functions)
+                        LINKER:-Bsymbolic-functions LINKER:-z,defs)
     cairn_tool(cairn_front_${abi} cairn-front-${abi})
   endforeach()
   if(TARGET cairn_front_openmpi)
     target_link_libraries(cairn_front_openmpi PRIVATE ${cairn_openmpi_library})
-    target_link_options(cairn_front_openmpi PRIVATE LINKER:-z,defs LINKER:-z,lazy) # an older release lacks some
+    target_link_options(cairn_front_openmpi PRIVATE LINKER:-z,lazy) # an older release lacks some
   endif()
   if(TARGET cairn_front_mpich)
     target_sources(cairn_front_mpich PRIVATE $<TARGET_OBJECTS:cairn_mpi_local>)

@@ -10,9 +10,9 @@
 /* Without their MPI_. */
 // clang-format off
 #define MISSING(X) \
-    X(Close_port) X(Comm_accept) X(Comm_connect) X(Comm_create_from_group) X(Comm_join) \
+    X(Close_port) X(Comm_accept) X(Comm_connect) X(Comm_join) \
     X(Comm_spawn) X(Comm_spawn_multiple) X(Group_from_session_pset) \
-    X(Intercomm_create_from_groups) X(Lookup_name) X(Open_port) \
+    X(Lookup_name) X(Open_port) \
     X(Parrived) X(Pready) X(Pready_list) X(Pready_range) X(Precv_init) X(Psend_init) \
     X(Publish_name) X(Session_c2f) X(Session_call_errhandler) X(Session_create_errhandler) \
     X(Session_f2c) X(Session_finalize) X(Session_get_errhandler) X(Session_get_info) \

@@ -49,8 +49,8 @@ int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, M
 bool types_reducible(MPI_Datatype type, MPI_Op op);
 /* Has types_reducible seen an operation that the program has created? */
 bool types_have_program_ops(void);
-/* Its result must not depend on the order: rounding aside, a built-in one's does not. */
 bool types_is_predefined_op(MPI_Op op);
+/* Its result must not depend on the order: rounding aside, a built-in one's does not. */
 bool types_commutes(MPI_Op op);
 
 #endif

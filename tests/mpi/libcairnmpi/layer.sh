@@ -25,7 +25,7 @@ comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]
 # With the check above: whatever a program imports is there, unless the manual names its family.
 families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port'
     'MPI_(Lookup|Publish|Unpublish)_name'
-    'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)'
+    'MPI_Session_.*' MPI_Group_from_session_pset 'MPI_P(arrived|ready.*|(send|recv)_init)'
     'MPIX_Comm_.*'
     'MPIX_(Stream|Threadcomm|Async|Grequest|Request|Session)_.*' 'MPIX_.*_(enqueue|notify|progress_thread).*')
 objdump -T "$library" | awk '$4 == "cairn_missing" && $NF ~ /^MPI/ { print $NF }' >"$room/refused"

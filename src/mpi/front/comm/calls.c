@@ -2,6 +2,7 @@
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/large.h"
 
+#include <stdio.h>
 #include <string.h>
 
 int MPI_Comm_rank(MPI_Comm handle, int *rank)
@@ -138,6 +139,11 @@ int MPI_Comm_set_name(MPI_Comm handle, const char *name)
 int MPI_Comm_get_name(MPI_Comm handle, char *name, int *length)
 {
     ENTER;
+
+    if (handle == MPI_COMM_NULL && name != NULL && length != NULL) { /* MPI 4.1 */
+        *length = sprintf(name, "MPI_COMM_NULL");
+        return MPI_SUCCESS;
+    }
     const communicator *c = communicator_of(handle, "MPI_Comm_get_name");
 
     return c == NULL ? MPI_ERR_COMM : PMPI_Comm_get_name(c->own, name, length);

@@ -42,6 +42,12 @@ _Noreturn void fault_end(int code, const char *call);
 #define AMONG_NEW        (AMONG_GROUP_TAGS + 2) /* and as many more as MPI_Intercomm_create has tags */
 #define AMONG_NEW_TAGS   512
 
+/* group.c: the processes of a group, or NULL if the handle is none. */
+roster *group_roster(MPI_Group handle);
+
+/* intercommunicator.c: the processes of two sides, as communicator_among has them. *first: the rank
+ * of the first one of `mine` there. */
+communicator *inter_among(const communicator *parent, const side *mine, const side *theirs, uint32_t tag, int *first);
 /* intercommunicator.c: both sides of one, in an order that they agree on. *first: the rank that the
  * first one of this side has there. */
 communicator *inter_both(const communicator *c, int *first);

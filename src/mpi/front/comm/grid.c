@@ -204,10 +204,10 @@ int MPI_Cart_sub(MPI_Comm comm, const int *stays, MPI_Comm *out)
             size *= c->grid->dimensions[i].size;
         }
     }
-    slice = slice_of(c, stays, size);
+    slice = slice_of(c, stays, ABI_EMPTY_GRID_IS_ONE_RANK && kept->count == 0 && c->rank != 0 ? 0 : size);
     code = communicator_create("MPI_Cart_sub", c, slice->size, slice->members, out);
     roster_drop(slice);
-    if (code != MPI_SUCCESS) {
+    if (*out == MPI_COMM_NULL) {
         free(kept);
         return code;
     }

@@ -19,6 +19,11 @@ static bool is_group(MPI_Group handle)
     return handle != MPI_GROUP_NULL && of(handle) != NULL && of(handle)->magic == ROSTER_MAGIC;
 }
 
+roster *group_roster(MPI_Group handle)
+{
+    return is_group(handle) ? of(handle) : NULL;
+}
+
 static MPI_Group hand_out(group *g)
 {
     if (g->size == 0) {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Both groups in the order of their first members, so that all agree. */
-static communicator *both(const communicator *parent, const side *mine, const side *theirs, uint32_t tag, int *first)
+communicator *inter_among(const communicator *parent, const side *mine, const side *theirs, uint32_t tag, int *first)
 {
     const bool before = mine->members[0] < theirs->members[0];
     const side *one = before ? mine : theirs;
@@ -25,7 +25,7 @@ static communicator *both(const communicator *parent, const side *mine, const si
 
 communicator *inter_both(const communicator *c, int *first)
 {
-    return both(c, &(side){c->size, c->local->members}, &(side){c->peers, c->members}, AMONG_BOTH_SIDES, first);
+    return inter_among(c, &(side){c->size, c->local->members}, &(side){c->peers, c->members}, AMONG_BOTH_SIDES, first);
 }
 
 /* ---------------------------------------------------------------- making one */
@@ -102,8 +102,8 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
             return communicator_error(c, MPI_ERR_COMM, call); /* a process is on both sides */
         }
     }
-    among = both(communicator_of(MPI_COMM_WORLD, call), &(side){c->size, c->members}, &theirs,
-                 AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
+    among = inter_among(communicator_of(MPI_COMM_WORLD, call), &(side){c->size, c->members}, &theirs,
+                        AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
     code = communicator_create_inter(call, among, c, &(side){c->size, c->members}, &theirs, out);
     communicator_forget(among);
     free(remote);

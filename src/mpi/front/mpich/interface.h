@@ -28,6 +28,8 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_ERRORS_FALL_BACK true
 /* An origin may accumulate, say, MPI_LONG into MPI_INT64_T. */
 #define ABI_COMPARES_ACCUMULATED_TYPES false
+/* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. */
+#define ABI_EMPTY_GRID_IS_ONE_RANK true
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

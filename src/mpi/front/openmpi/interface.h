@@ -16,6 +16,7 @@
 #define ABI_ABSENT_ATTRIBUTE           MPI_ERR_KEYVAL /* the result of deleting one that is not set */
 #define ABI_ERRORS_FALL_BACK           false
 #define ABI_COMPARES_ACCUMULATED_TYPES true
+#define ABI_EMPTY_GRID_IS_ONE_RANK     false
 
 static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
 {
