@@ -52,10 +52,10 @@ static bool measure(type_node *node)
         const wide low = block->offset + (span < 0 ? span : 0);
         const wide high = block->offset + (span < 0 ? 0 : span);
 
-        node->alignment = part->alignment > node->alignment ? part->alignment : node->alignment;
         if (block->count == 0) {
             continue;
         }
+        node->alignment = part->alignment > node->alignment ? part->alignment : node->alignment;
         extend(&lb, -1, low + part->head.lb, part->has_marked_lb);
         extend(&ub, 1, high + part->head.lb + part->head.extent, part->has_marked_ub);
         if (part->head.size > 0) {

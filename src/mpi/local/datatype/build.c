@@ -254,6 +254,11 @@ type_node *node_build(const type_arguments *arguments, int *code)
         (void)node_release(node);
         return NULL;
     }
+    /* An empty part has no bounds to repeat. All releases of MPICH count it in a struct, though. */
+    if (node->head.size == 0 && !node->is_resized && !node->has_marked_lb && !node->has_marked_ub &&
+        arguments->combiner != MPI_COMBINER_STRUCT && arguments->combiner != MPI_COMBINER_DUP) {
+        node->head.lb = node->head.extent = 0;
+    }
     node->head.is_dense = node->steps.count <= 1 && node->steps.loops == NULL && node->head.size == node->head.extent;
     return node;
 }

@@ -110,8 +110,9 @@ LOCAL(Type_match_size, int type_class, int size, MPI_Datatype *out)
 
 LOCAL(Type_get_value_index, MPI_Datatype value, MPI_Datatype index, MPI_Datatype *out)
 {
-    static const MPI_Datatype PAIRS[] = {MPI_2INT,       MPI_SHORT_INT,       MPI_LONG_INT, MPI_FLOAT_INT, MPI_DOUBLE_INT,
-                                         MPI_LONG_DOUBLE_INT, 0x4c000820, 0x4c000821, 0x4c001023};
+    static const MPI_Datatype PAIRS[] = {MPI_2INT,      MPI_SHORT_INT,  MPI_LONG_INT,
+                                         MPI_FLOAT_INT, MPI_DOUBLE_INT, MPI_LONG_DOUBLE_INT,
+                                         0x4c000820,    0x4c000821,     0x4c001023};
 
     if (node_of(value) == NULL || node_of(index) == NULL || out == NULL) {
         return local_error(out == NULL ? MPI_ERR_ARG : MPI_ERR_TYPE, LOCAL_CALL);

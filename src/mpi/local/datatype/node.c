@@ -16,12 +16,9 @@ datatype *datatype_of(MPI_Datatype handle)
     return (datatype *)(node != NULL ? node : handle_object(&handles, HANDLE_DATATYPE, handle));
 }
 
-/* The first handles of the table are those of the C pairs, such as MPI_FLOAT_INT. They stay taken. */
 bool node_publish(type_node *node)
 {
-    do {
-        node->head.handle = handle_new(&handles, HANDLE_DATATYPE, node);
-    } while (node_named(node->head.handle) != NULL);
+    node->head.handle = handle_new(&handles, HANDLE_DATATYPE, node);
     return node->head.handle != 0;
 }
 

@@ -65,7 +65,7 @@ struct type_node {
     int64_t alignment;
     bool has_marked_lb, has_marked_ub; /* by MPI_LB or MPI_UB */
     bool is_resized;                   /* it has given bounds, or a part that has */
-    bool is_permanent; /* predefined, and so without a count of references */
+    bool is_permanent;                 /* predefined, and so without a count of references */
     number_kind number;
     _Atomic size_t references;
     _Atomic int64_t program_references; /* the part of them that MPI_Type_free may release */

@@ -137,4 +137,4 @@ LOCAL(Pack_external_size, const char *representation, int count, MPI_Datatype ty
     SIZE(EXTERNAL, INT64_MAX)
 LOCAL(Pack_external_size_c, const char *representation, MPI_Count count, MPI_Datatype type, MPI_Count *size)
     SIZE(EXTERNAL, INT64_MAX)
-    /* clang-format on */
+/* clang-format on */

@@ -13,7 +13,8 @@ _Static_assert(sizeof(long) == 8 && sizeof(long double) == 16, "the handles hold
  * the others. A type of Intel MPI has the last byte of MPI_LOGICAL1, and gets the unused row 0. */
 #define PAIR_ROWS      0x50
 #define INTEL_BFLOAT16 0x4c000247
-#define ROW(handle) ((handle) == INTEL_BFLOAT16 ? 0 : ((uint32_t)(handle)&0xffU) + ((uint32_t)(handle) >> 31) * PAIR_ROWS)
+#define ROW(handle)                                                                                                    \
+    ((handle) == INTEL_BFLOAT16 ? 0 : ((uint32_t)(handle)&0xffU) + ((uint32_t)(handle) >> 31) * PAIR_ROWS)
 #define SIZE(handle) ((handle) >> 8 & 0xff)
 
 #define NAMED(text, number_, handle_, size_, extent_, true_extent_, external)                                          \
@@ -38,16 +39,16 @@ _Static_assert(sizeof(long) == 8 && sizeof(long double) == 16, "the handles hold
 
 /* A value and an index, which begins at offset `second`. Only MPI_SHORT_INT has a gap there. */
 #define PAIR(text, handle, kind, value, index, second, extent, alignment_, external)                                   \
-    [ROW(handle)] = {NAMED(text, NUMBER_##kind, handle, SIZE(value) + SIZE(index), extent, (second) + SIZE(index),     \
-                           external),                                                                                  \
-                     .steps = {(second) == SIZE(value) ? 1 : 2,                                                        \
-                               (type_place[]){{0, 0},                                                                  \
-                                              {second, SIZE(value) + ((second) == SIZE(value)) * SIZE(index)},         \
-                                              {0, SIZE(value) + SIZE(index)}}},                                        \
-                     .blocks = (type_block[]){{0, 1, 0, &named[ROW(value)]}, {second, 1, 0, &named[ROW(index)]}},      \
-                     .block_count = 2,                                                                                 \
-                     .basic_count = 2,                                                                                 \
-                     .alignment = (alignment_)}
+    [ROW(handle)] = {                                                                                                  \
+        NAMED(text, NUMBER_##kind, handle, SIZE(value) + SIZE(index), extent, (second) + SIZE(index), external),       \
+        .steps = {(second) == SIZE(value) ? 1 : 2,                                                                     \
+                  (type_place[]){{0, 0},                                                                               \
+                                 {second, SIZE(value) + ((second) == SIZE(value)) * SIZE(index)},                      \
+                                 {0, SIZE(value) + SIZE(index)}}},                                                     \
+        .blocks = (type_block[]){{0, 1, 0, &named[ROW(value)]}, {second, 1, 0, &named[ROW(index)]}},                   \
+        .block_count = 2,                                                                                              \
+        .basic_count = 2,                                                                                              \
+        .alignment = (alignment_)}
 #define TWICE(text, handle, kind, part, alignment)                                                                     \
     PAIR(text, handle, kind, part, part, SIZE(part), SIZE(handle), alignment, SIZE(handle))
 

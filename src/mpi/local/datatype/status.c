@@ -46,7 +46,7 @@ static int64_t count_basic(const type_node *node, int64_t bytes)
         if (node == NULL || status == NULL || status == MPI_STATUS_IGNORE || out == NULL) {                            \
             return local_error(node == NULL ? MPI_ERR_TYPE : MPI_ERR_ARG, LOCAL_CALL);                                 \
         }                                                                                                              \
-        const int64_t count = counter(node, (int64_t)status_bytes(status));                                                         \
+        const int64_t count = counter(node, (int64_t)status_bytes(status));                                            \
                                                                                                                        \
         *out = (type)(count > (max) ? MPI_UNDEFINED : count);                                                          \
         return MPI_SUCCESS;                                                                                            \
@@ -68,10 +68,9 @@ static void read_version(void)
     static char version[MPI_MAX_LIBRARY_VERSION_STRING];
     int length;
 
-    sets_basic_elements = PMPI_Get_library_version != NULL &&
-                          PMPI_Get_library_version(version, &length) == MPI_SUCCESS &&
-                          strncmp(version, PREFIX, sizeof PREFIX - 1) == 0 &&
-                          cairn_leading_u64(version + sizeof PREFIX - 1, 0) >= 5;
+    sets_basic_elements =
+        PMPI_Get_library_version != NULL && PMPI_Get_library_version(version, &length) == MPI_SUCCESS &&
+        strncmp(version, PREFIX, sizeof PREFIX - 1) == 0 && cairn_leading_u64(version + sizeof PREFIX - 1, 0) >= 5;
 }
 
 /* The bytes of the first `count` basic elements of the stream. */

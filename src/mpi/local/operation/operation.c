@@ -55,7 +55,7 @@ LOCAL(Op_create_c, operation_function_c *function, int commutes, MPI_Op *out)
 }
 
 LOCAL_EXTENSION(Op_create_x, operation_function_x *function, void (*destructor)(void *state), int commutes, void *state,
-                      MPI_Op *out)
+                MPI_Op *out)
 {
     const operation model = {.function_x = function, .destructor = destructor, .state = state, .commutes = commutes};
 
