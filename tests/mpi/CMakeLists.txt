@@ -73,6 +73,16 @@ if(NOT CAIRN_SANITIZE) # clang leaves the sanitizers' functions to the program
 endif()
 set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
+# The local half without a front, for mpis_types.sh. It loads the MPI that it is compared with.
+if(TARGET cairn_mpi_local)
+  file(GLOB sources CONFIGURE_DEPENDS mpis/types/*.c)
+  add_executable(local_types ${sources} $<TARGET_OBJECTS:cairn_mpi_local> $<TARGET_OBJECTS:cairn_mpi_handles>
+                 $<TARGET_OBJECTS:cairn_mpi_attribute>)
+  target_include_directories(local_types SYSTEM PRIVATE ${cairn_mpich_include})
+  target_link_libraries(local_types PRIVATE ground_floor cairn_flags Threads::Threads m ${CMAKE_DL_LIBS})
+  set_target_properties(local_types PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()
+
 # The job bank with a bug in the snapshot core, for guard.sh.
 set(core ${PROJECT_SOURCE_DIR}/src/protocols/snapshot/chandy_lamport.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})
