@@ -63,7 +63,7 @@ contents contents_of(MPI_Datatype type)
     const MPI_Count leading = leading_integers(&e);
     int *integers = memory_alloc((size_t)e.integers * sizeof *integers);
     MPI_Aint *addresses = memory_alloc((size_t)e.addresses * sizeof *addresses);
-    MPI_Count *counts = memory_alloc((size_t)e.counts * sizeof *counts);
+    MPI_Count *counts = memory_zeroed((size_t)e.counts * sizeof *counts);
 
     c.type_count = e.types;
     c.types = memory_alloc((size_t)e.types * sizeof(MPI_Datatype));
@@ -110,7 +110,7 @@ bool contents_is_array(MPI_Datatype type)
         return types_flat(type) != 0;
     }
     const contents c = contents_of(type);
-    const bool is_array = contents_is_array(c.types[0]);
+    const bool is_array = c.type_count == 1 && contents_is_array(c.types[0]);
 
     contents_free(&c);
     return is_array;

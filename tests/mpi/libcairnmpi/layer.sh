@@ -18,8 +18,9 @@ left=('T_.*' 'Type_.*' '.*_FN' '.*_F90' CONVERSION_FN_NULL Address Get_address A
     'Errhandler_(create|free|c2f|f2c)' 'Error_.*' 'Add_error_.*' 'Remove_error_.*' Comm_create_errhandler 'Comm_(c2f|f2c)'
     'File_(c2f|f2c|(create|call)_errhandler|delete|seek|get_(byte_offset|info|position|size|type_extent|view)|set_info)' Register_datarep
     'Win_(c2f|f2c|.*errhandler|.*keyval|(set|delete)_attr|[gs]et_(info|name))'
-    'Status_.*' Test_cancelled 'Get_(count|elements|elements_x|library_version|processor_name|version)')
-comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]}"))" >"$room/forgotten"
+    'Status_.*' Test_cancelled 'Get_(count|elements|elements_x|library_version|processor_name|version)'
+    'Abi_.*' 'Aint_.*' '.*_(to|from)int')
+comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]}"))(_c)?" >"$room/forgotten"
 [ ! -s "$room/forgotten" ] || show=$room/forgotten fail "libcairnmpi leaves these to MPI, which sees one process"
 
 # With the check above: whatever a program imports is there, unless the manual names its family.
@@ -58,6 +59,8 @@ expect_code 0 "MPI 4.1"
 expect_text "$out" '^ok$' "MPI 4.1"
 run "$cairn" run --quiet --dir "$room/requests" -n 2 --interval off --watch mpi -- "$tools/layer_requests"
 expect_code 0 "MPI 4.1 under --watch mpi"
+run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_requests" unset
+expect_text "$err" '^cairn: rank 0: MPI_Wait: .*[Rr]equest' "a request that was never set"
 
 echo "- what is missing stops the program"
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" missing

@@ -1,4 +1,5 @@
-/* MPI_Isendrecv, and what MPI 4.1 adds for requests and buffers, on 2 ranks. Rank 0 prints "ok". */
+/* MPI_Isendrecv, and what MPI 4.1 adds for requests and buffers, on 2 ranks. Rank 0 prints "ok".
+ * With an argument, it waits for a request that was never set. */
 #include <mpi.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,6 +172,9 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(WORLD, &rank);
     other = 1 - rank;
+    if (argc > 1) {
+        MPI_Wait(&(MPI_Request){0}, MPI_STATUS_IGNORE);
+    }
     exchange(3);
     exchange(100000);
     exchange(LONG);

@@ -21,14 +21,14 @@ static uint8_t value(int64_t index, int seed)
     return (uint8_t)((index / STRIDE % 101) + seed);
 }
 
-/* The last byte is among those with a value. */
-#define EACH(i, first, end)                                                                                            \
+/* Goes with `i` through the bytes that have a value. The last byte is among them. */
+#define EACH(first, end)                                                                                               \
     for (int64_t i = COUNT - 1; i >= (first); i -= STRIDE)                                                             \
         if (i < (end))
 
 static void fill(int seed)
 {
-    EACH(i, 0, COUNT)
+    EACH(0, COUNT)
     {
         data[i] = value(i, seed);
     }
@@ -44,7 +44,7 @@ static void check(const char *call, int holds)
 
 static void expect(const char *call, int seed)
 {
-    EACH(i, 0, COUNT)
+    EACH(0, COUNT)
     {
         check(call, data[i] == value(i, seed));
     }
@@ -80,7 +80,7 @@ static void send_one_element(void)
         expect("a receive of one element", 4);
     } else {
         MPI_Recv_c(data, COUNT, BYTE, 0, 0, WORLD, MPI_STATUS_IGNORE);
-        EACH(i, 0, COUNT)
+        EACH(0, COUNT)
         {
             check("a send of one element", data[(i + HALF) % COUNT]++ == value(i, 3));
         }
@@ -95,19 +95,19 @@ static void collectives(void)
 
     fill(rank + 5);
     MPI_Allgatherv_c(MPI_IN_PLACE, 0, BYTE, data, counts, (MPI_Aint[]){0, FAR}, BYTE, WORLD);
-    EACH(i, 0, COUNT)
+    EACH(0, COUNT)
     {
         check("MPI_Allgatherv_c", data[i] == value(i, i < FAR ? 5 : 6));
     }
     fill(rank + 7);
     MPI_Allreduce_c(MPI_IN_PLACE, data, COUNT, BYTE, MPI_SUM, WORLD);
-    EACH(i, 0, COUNT)
+    EACH(0, COUNT)
     {
         check("MPI_Allreduce_c", data[i] == value(i, 7) + value(i, 8));
     }
     fill(rank + 9);
     MPI_Reduce_scatter(MPI_IN_PLACE, data, (int[]){HALF, HALF}, BYTE, MPI_MAX, WORLD);
-    EACH(i, rank * HALF, (rank + 1) * HALF)
+    EACH(rank * HALF, (rank + 1) * HALF)
     {
         check("MPI_Reduce_scatter", data[i - (rank * HALF)] == value(i, 10));
     }

@@ -147,6 +147,19 @@ static void collectives(void)
     record("MPI_Bcast with MPI_Bcast_c");
 }
 
+/* One buffer for data and result is an error. In a gather only the root has it, and repeats its call. */
+static void aliases(void)
+{
+    MPI_Comm_set_errhandler(WORLD, MPI_ERRORS_RETURN);
+    MPI_Error_class(MPI_Allreduce_c(in, in, 1, MPI_INT, MPI_SUM, WORLD), &out[10]);
+    MPI_Error_class(MPI_Allgather_c(in + rank, 1, MPI_INT, in, 1, MPI_INT, WORLD), &out[11]);
+    if (rank == 0) {
+        MPI_Error_class(MPI_Gather_c(in, 1, MPI_INT, in, 1, MPI_INT, 0, WORLD), &out[12]);
+    }
+    NOW(MPI_Gather_c, in, 1, MPI_INT, out, 1, MPI_INT, 0, WORLD);
+    MPI_Comm_set_errhandler(WORLD, MPI_ERRORS_ARE_FATAL);
+}
+
 static void neighbourhood_collectives(void)
 {
     const MPI_Count theirs[2] = {previous + 1, next + 1};
@@ -253,6 +266,7 @@ int main(int argc, char **argv)
     send_messages();
     receive_messages();
     collectives();
+    aliases();
     neighbourhood_collectives();
     windows();
     MPI_Gather(digests, LINES, MPI_UINT64_T, all, LINES, MPI_UINT64_T, 0, WORLD);

@@ -56,7 +56,7 @@ static int flush_later(communicator *c, MPI_Request *handle)
 }
 
 #define ATTACH(COUNT, PLACE) void *address, COUNT size
-#define DETACH(COUNT, PLACE) void *address, COUNT *size
+#define DETACH(COUNT, PLACE) void *address, COUNT *size // NOLINT(bugprone-macro-parentheses): a type
 BOTH_COUNTS(MPI_Buffer_attach, ATTACH, attach(__func__, NULL, address, size))
 BOTH_COUNTS(MPI_Buffer_detach, DETACH, detach(__func__, NULL, address, size, sizeof *size))
 ONE_FORM(MPI_Buffer_flush, MPI_SUCCESS, void)

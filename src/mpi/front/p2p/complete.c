@@ -1,4 +1,5 @@
 /* MPI's waits and tests. */
+#include "mpi/front/comm/communicator.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/waits.h"
 
@@ -11,10 +12,17 @@
     int name##_of_front(__VA_ARGS__)
 
 /* MPI's word for what no call waits for: no request, or a persistent one that is not under way. */
-static bool is_idle(MPI_Request handle)
+static inline bool is_idle(MPI_Request handle)
 {
-    return handle == MPI_REQUEST_NULL || !request_of(handle)->active ||
-           (request_of(handle)->persistent && request_is_void(request_of(handle)));
+    if (handle == MPI_REQUEST_NULL) {
+        return true;
+    }
+    const request *r = request_of(handle);
+
+    if (r == NULL) { /* such as a variable that was never set */
+        fault_end(MPI_ERR_REQUEST, threads_call);
+    }
+    return !r->active || (r->persistent && request_is_void(r));
 }
 
 static void set_empty(MPI_Status *status)
@@ -405,7 +413,7 @@ int MPI_Request_free(MPI_Request *handle)
     ENTER;
     request *r = request_of(*handle);
 
-    if (*handle == MPI_REQUEST_NULL) {
+    if (*handle == MPI_REQUEST_NULL || r == NULL) {
         return no_request("MPI_Request_free");
     }
     if (r->kind == REQUEST_GENERAL) {

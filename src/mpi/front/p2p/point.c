@@ -214,7 +214,7 @@ int MPI_Start(MPI_Request *handle)
 {
     ENTER;
 
-    if (*handle == MPI_REQUEST_NULL || !request_of(*handle)->persistent) {
+    if (*handle == MPI_REQUEST_NULL || request_of(*handle) == NULL || !request_of(*handle)->persistent) {
         return fault_without_object(MPI_ERR_REQUEST, "MPI_Start");
     }
     if (finding_checks_mpi()) {
