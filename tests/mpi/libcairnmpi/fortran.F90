@@ -68,7 +68,7 @@ end subroutine
 ! MPI_Finalize calls this one.
 subroutine add_up(comm, key, given, extra, e)
     use user_functions
-    use mpi, only: MPI_Allreduce, MPI_INTEGER, MPI_SUM, MPI_COMM_WORLD
+    use mpi
     integer :: comm, key, e, sum
     integer(c_intptr_t) :: given, extra
     call MPI_Allreduce(int(given), sum, 1, MPI_INTEGER, MPI_SUM, MPI_COMM_WORLD, e)
@@ -77,9 +77,10 @@ end subroutine
 
 subroutine query(extra, status, e)
     use user_functions
+    use mpi, only: MPI_SOURCE, MPI_STATUS_SIZE
     integer(c_intptr_t) :: extra
-    integer :: status(2), e
-    status(1) = int(extra) ! MPI_SOURCE
+    integer :: status(MPI_STATUS_SIZE), e
+    status(MPI_SOURCE) = int(extra)
     e = 0
 end subroutine
 

@@ -9,7 +9,8 @@ declare -A conda_packages=(
     [mvapich]='mvapich=4.1'
     [impi]='impi_rt=2021'
     [ompi5]='openmpi=5.0'
-    [apps]='mpich pymeep=*=mpi_mpich_* h5py=*=mpi_mpich_* petsc4py mpi4py'
+    [h5py]='mpich=4.3 h5py=*=mpi_mpich_* mpi4py'
+    [apps]='mpich=4.3 pymeep=*=mpi_mpich_* petsc4py'
 )
 
 # conda_install NAME: installs it from conda-forge into build/mpis/NAME, once, and sets $mpi_prefix.
@@ -46,13 +47,13 @@ conda_mpi() {
 # Intel MPI's package has no headers, so it gets those of MPICH 3.3, whose interface it shares. Only
 # the Fortran modules of mpich, mpich43, mvapich and ompi5 are in the format of gfortran 8 to 14.
 mpi_compile() {
-    local mpi=$1 output=$2 argument compiler=gcc wrapper=mpicc libraries=(-lmpi) headers command
+    local mpi=$1 output=$2 argument compiler=gcc wrapper=mpicc libraries=(mpi) headers command
     shift 2
     for argument; do
         case $argument in
         *.c) break ;;
-        *.cpp) compiler=g++ wrapper=mpicxx libraries=(-lmpicxx -lmpi) && break ;;
-        *.[fF] | *.[fF]90) compiler=gfortran wrapper=mpif90 libraries=(-lmpifort -lmpi) && break ;;
+        *.cpp) compiler=g++ wrapper=mpicxx libraries=(mpicxx mpi) && break ;;
+        *.[fF] | *.[fF]90) compiler=gfortran wrapper=mpif90 libraries=(mpifort mpi) && break ;;
         esac
     done
     [ "$compiler" != gfortran ] || set -- -fallow-argument-mismatch -J "$room" "$@"
@@ -64,10 +65,11 @@ mpi_compile() {
         headers=$mpi_prefix/include
         conda_mpi "$mpi"
         case $mpi:$compiler in
-        ompi5:g++) libraries=(-lmpi) ;;
-        ompi5:gfortran) libraries=("-I$mpi_prefix/lib" -lmpi_usempif08 -lmpi_usempi_ignore_tkr -lmpi_mpifh -lmpi) ;;
+        ompi5:g++) libraries=(mpi) ;;
+        ompi5:gfortran) libraries=(mpi_usempif08 mpi_usempi_ignore_tkr mpi_mpifh mpi) ;;
         esac
-        command=("$compiler" "-I$headers" "$@" "-L$mpi_prefix/lib" "-Wl,-rpath,$mpi_prefix/lib" "${libraries[@]}")
+        libraries=("${libraries[@]/#/$mpi_prefix/lib/lib}") # -L would also find conda's libgfortran
+        command=("$compiler" "-I$headers" "-I$mpi_prefix/lib" "$@" "${libraries[@]/%/.so}" "-Wl,-rpath,$mpi_prefix/lib")
     fi
     run "${command[@]}" -o "$output"
     [ "$code" -eq 0 ] || give_up "$mpi: ${output##*/} cannot be built"
@@ -82,4 +84,14 @@ mpi_launcher() {
     ompi5) mpiexec=("$mpi_prefix/bin/mpiexec" --oversubscribe) ;;
     *) mpiexec=("$mpi_prefix/bin/mpiexec") ;;
     esac
+}
+
+# under_mpiexec MPI: as under_mpirun of ../transparent/kills.bash, with that MPI alone.
+under_mpiexec() {
+    mpi_launcher "$1"
+    fresh_directories
+    cp "$tools/preload_yielding.so" "$room/"
+    start LD_PRELOAD="$room/preload_yielding.so" "${mpiexec[@]}" -n "$ranks" "${command[@]}"
+    collect mpiexec
+    expected=mpiexec
 }

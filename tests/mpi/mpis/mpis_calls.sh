@@ -12,13 +12,9 @@ in_memory=yes
 
 [ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
 mpi_compile mpich "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c}
-mpi_launcher mpich
-cp "$tools/preload_yielding.so" "$room/"
 
 program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=3 "$room/calls"
-fresh_directories
-start "${mpiexec[@]}" -genv LD_PRELOAD "$room/preload_yielding.so" -n "$ranks" "${command[@]}"
-collect mpiexec
+under_mpiexec mpich
 expect_text "$out" '^3 the profiling interface' "on MPICH alone"
 undisturbed
 same_results mpiexec undisturbed

@@ -23,6 +23,7 @@ without_undo() {
     ways=("${ways[@]/#in_undo/in_snapshot}")
 }
 declare -A kills_by_way=()
+run_options=() # further ones of each `cairn run`
 
 # program NAME RANKS COMMAND...: the subject of the checks that follow. It runs in a copy of
 # $room/inputs/NAME. A function mask_NAME, if there is one, removes the times from its results.
@@ -49,7 +50,7 @@ start() {
 # start_transparent OPTION...
 start_transparent() {
     start LD_PRELOAD="$room/preload_trip.so" TRIP="$trip" "$cairn" run --transparent --dir "$dir" -n "$ranks" \
-        --interval "${interval:-0.1}" --restarts 1000 "$@" -- "${command[@]}"
+        --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
 }
 
 # collect KIND: awaits the end, and moves the masked results to $room/KIND.
