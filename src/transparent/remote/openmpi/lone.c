@@ -1,19 +1,95 @@
-/* The program's own Open MPI, for datatypes, attributes and files. */
+/* The program's own Open MPI, for datatypes, attributes and files. It must have nothing that an
+ * image cannot hold: no daemon, socket, device, shared memory or session directory. The environment
+ * tells it so, and only while it starts, so that neither a wrapper script's settings change that nor
+ * the program's children inherit it. */
 #include "transparent/remote/remote.h"
 
-#include "transparent/serial/lone_settings.h"
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
 
 #include <mpi.h>
+#include <unistd.h>
+
+static const char *const settings[] = {
+    "OMPI_MCA_ess_singleton_isolated=1",
+    "OMPI_MCA_orte_create_session_dirs=0",
+    "OMPI_MCA_pml=ob1",
+    "OMPI_MCA_btl=self",
+    "OMPI_MCA_coll=self,basic,libnbc",
+    "OMPI_MCA_osc=sm",
+    "OMPI_MCA_shmem=mmap",
+    "OMPI_MCA_sharedfp=^sm",
+    "OMPI_MCA_accelerator=null",
+    "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io"};
+
+/* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one
+ * keeps it from starting without libcairn-remote.so (companion/relay/environment.c). */
+static const char *const hidden[] = {
+    "SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "OMPI_MCA_allocator="};
+
+static bool is_in_the_way(const char *variable)
+{
+    bool is_found = false;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++) {
+        is_found = is_found || strncmp(variable, settings[i], strcspn(settings[i], "=") + 1) == 0;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(hidden); i++) {
+        is_found = is_found || cairn_starts_with(variable, hidden[i]);
+    }
+    return is_found;
+}
+
+static void remove_variable(const char *variable)
+{
+    char *const name = strndup(variable, strcspn(variable, "="));
+
+    memory_require(name != NULL && unsetenv(name) == 0);
+    free(name);
+}
+
+/* Returns the variables that it has removed, with a NULL at their end. */
+static char **apply_settings(void)
+{
+    size_t count = 0;
+
+    while (environ != NULL && environ[count] != NULL) {
+        count++;
+    }
+    char **const removed = (char **)memory_zeroed((count + 1) * sizeof *removed);
+
+    for (size_t i = 0, found = 0; i < count; i++) {
+        if (is_in_the_way(environ[i])) {
+            removed[found++] = environ[i];
+        }
+    }
+    for (size_t i = 0; removed[i] != NULL; i++) {
+        remove_variable(removed[i]);
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++) {
+        memory_require(putenv((char *)(uintptr_t)settings[i]) == 0);
+    }
+    return removed;
+}
+
+static void undo_settings(char **removed)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++) {
+        remove_variable(settings[i]);
+    }
+    for (size_t i = 0; removed[i] != NULL; i++) {
+        memory_require(putenv(removed[i]) == 0);
+    }
+    free((void *)removed);
+}
 
 void lone_begin(int *argc, char ***argv, bool threads)
 {
-    char **const removed = lone_settings_apply(LONE_SHARED_WINDOWS);
+    char **const removed = apply_settings();
     int provided = MPI_THREAD_SINGLE;
-
-    memory_require(removed != NULL);
     const int code = PMPI_Init_thread(argc, argv, threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED, &provided);
 
-    memory_require(lone_settings_undo(removed));
+    undo_settings(removed);
     if (code != MPI_SUCCESS) {
         remote_fail("MPI_Init: Open MPI does not start as a lone rank", 0);
     }
