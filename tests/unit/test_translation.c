@@ -178,6 +178,8 @@ static void refusals_name_the_option(void)
         {"", "mpiexec.hydra -genv A", "-genv: a value is missing"},
         {"", "mpiexec.hydra -perhost 1 p", "-perhost is no option"},
         {"HYDRA_MEMBIND=numa", "mpiexec.hydra p", "HYDRA_MEMBIND is not supported"},
+        {"HYDRA_MEMBIND=none", "mpiexec.hydra -genv HYDRA_MEMBIND=numa -dac p", "HYDRA_MEMBIND is not supported"},
+        {"HYDRA_MEMBIND=none", "mpiexec.hydra -genv HYDRA_MEMBIND none -dac p", "-dac is not supported"},
         {"SLURM_BCAST=/tmp/p", "srun p", "SLURM_BCAST is not supported"},
     };
 

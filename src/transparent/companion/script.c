@@ -17,21 +17,25 @@
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
+/* UCX would open a socket and watch a directory as soon as it is loaded, which no image can hold. */
+#define UCX_VFS "UCX_VFS_ENABLE="
 
 #define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */
 #define FILTER_SECONDS   30.0 /* for the rest of its input */
 
 /* ---------------------------------------------------------------- the start */
 
-/* `words` has a place for every string of `text`, and three more. It gets the arguments, NULL, the
+/* `words` has a place for every string of `text`, and four more. It gets the arguments, NULL, the
  * environment and NULL. Returns the environment. */
 static const char **split(const char *text, size_t bytes, const char *tools, const char **words, cairn_pack *preload)
 {
     const size_t arguments = cairn_leading_u64(text, 0);
     size_t count = 0;
+    bool has_vfs = false;
 
     cairn_pack_printf(preload, PRELOAD);
     for (const char *at = text + strlen(text) + 1; at < text + bytes; at += strlen(at) + 1) {
+        has_vfs = has_vfs || (count >= arguments && cairn_starts_with(at, UCX_VFS));
         if (count < arguments || !cairn_starts_with(at, PRELOAD)) {
             words[count + (count >= arguments)] = at;
             count++;
@@ -41,6 +45,7 @@ static const char **split(const char *text, size_t bytes, const char *tools, con
     }
     cairn_pack_printf(preload, "%s/" LIBRARY, tools);
     words[count + 1] = cairn_pack_string(preload);
+    words[count + 2] = has_vfs ? NULL : UCX_VFS "n";
     return count >= arguments && arguments > 0 && cairn_pack_ok(preload) ? words + arguments + 1 : NULL;
 }
 
@@ -58,7 +63,7 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
     for (size_t i = 0; i < bytes; i++) {
         count += text[i] == '\0';
     }
-    const char **const words = (const char **)calloc(count + 3, sizeof *words);
+    const char **const words = (const char **)calloc(count + 4, sizeof *words);
     const char **const environment = words != NULL ? split(text, bytes, c->tools, words, &preload) : NULL;
 
     status = environment != NULL ? cairn_tree_start(&c->program.tree, options, words, environment, error)

@@ -14,7 +14,7 @@ allocation=(SLURM_JOB_ID=7 SLURM_JOBID=7 'SLURM_JOB_NODELIST=far[1-2]' 'SLURM_NO
     'SLURM_TASKS_PER_NODE=4(x2)' SLURM_PROCID=0 CAIRN_TEST_ODD=$'a\nb' OMPI_MCA_hwloc_base_binding_policy=core)
 write view <<'SCRIPT'
 #!/bin/bash
-env -0 | grep -zv '^LD_PRELOAD=' | sort -z >environment
+env -0 | grep -zv -e '^LD_PRELOAD=' -e '^UCX_VFS_ENABLE=' | sort -z >environment
 grep -E '^(Cpus_allowed|SigBlk|Umask):' /proc/self/status
 [ ! -t 1 ] || echo terminal
 SCRIPT

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/child.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
@@ -160,19 +161,35 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     return CAIRN_OK;
 }
 
-/* A parameter is the same as its variable, and that may stand for an option. */
-static cairn_call_option resolve_parameter(const cairn_call *call, cairn_call_option option)
+/* Whether a variable's value leaves its option unset. */
+static bool is_off(const cairn_call *call, const char *value)
 {
+    const char *const *word = CAIRN_ARGV("0", "-1", "no", "off", "false", "disable", "none");
+
+    while (*word != NULL && strcmp(*word, value) != 0) {
+        word++;
+    }
+    return call->dialect->is_hydra ? *word != NULL : strcmp(value, "0") == 0;
+}
+
+/* A parameter is the same as its variable, and that may stand for an option. A variable that Hydra
+ * sets for the ranks does not, but what is refused is so there too. */
+static cairn_call_option resolve_parameter(cairn_call *call, cairn_call_option option)
+{
+    const cairn_option_role role = option.row->role;
     char name[2 * NAME_BYTES];
 
-    if (option.row->role != OPTION_PARAMETER || option.values[1] == NULL) {
+    if ((role != OPTION_PARAMETER && role != OPTION_VARIABLE) || option.values[count_values(&option) - 1] == NULL) {
         return option;
     }
-    (void)snprintf(name, sizeof name, "%s%s", option.row->note, option.values[0]);
+    const size_t length = strcspn(option.values[0], "=");
+    const char *const value = option.values[1] != NULL ? option.values[1] : option.values[0] + length + 1;
+
+    (void)snprintf(name, sizeof name, "%s%.*s", option.row->note, (int)length, option.values[0]);
     const cairn_option_row *const row = row_of_variable(call->dialect, name);
 
-    return row != NULL && strcmp(option.values[1], "0") != 0
-               ? (cairn_call_option){.row = row, .name = option.values[0], .values = {option.values[1]}}
+    return row != NULL && !is_off(call, value) && (role == OPTION_PARAMETER || row->role == OPTION_REFUSED)
+               ? (cairn_call_option){.row = row, .name = keep(call, option.values[0], length), .values = {value}}
                : option;
 }
 
@@ -241,7 +258,7 @@ static cairn_status take_variables(cairn_call *call, const cairn_strings *enviro
 
         if (option.row == NULL || option.values[0] == NULL ||
             (option.row->role != fallback && (is_fallback(option.row->role) || is_fallback(fallback))) ||
-            (option.row->values == 0 && strcmp(option.values[0], "0") == 0)) {
+            ((option.row->values == 0 || call->dialect->is_hydra) && is_off(call, option.values[0]))) {
             continue;
         }
         if (option.row->role == OPTION_HOSTS) { /* the variable always names a file */
@@ -298,7 +315,11 @@ static const char *split_line(const cairn_dialect *dialect, const char *at, cair
         if (dialect->is_hydra && cairn_take_text(&at, "\\\n")) {
             continue;
         }
-        for (bool is_quoted = false; strchr(is_quoted ? "\n" : SPACES "#\n", *at) == NULL; at++) {
+        for (bool is_quoted = false; strchr(is_quoted           ? "\n"
+                                            : dialect->is_hydra ? SPACES "\n"
+                                                                : SPACES "#\n",
+                                            *at) == NULL;
+             at++) {
             const bool is_quote = *at == '"' && dialect == &cairn_dialect_intel;
 
             is_quoted ^= is_quote;
