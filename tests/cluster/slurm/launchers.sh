@@ -69,6 +69,39 @@ JOB
         show=$work/differences fail "the steps differ from plain ones"
 }
 
+# Hydra takes its hosts from the allocation, and starts its proxies with srun.
+with_mpich() {
+    local what="MPICH's programs under Hydra and srun"
+    script_in mpich <<'JOB'
+try() {
+    echo "== $*"
+    "$@" 2>errors | sort
+    echo "status ${PIPESTATUS[0]}"
+}
+tell='echo "$PMI_RANK of $PMI_SIZE, $MPI_LOCALRANKID on $(uname -n)"'
+try mpiexec.mpich sh -c "$tell"
+try mpiexec.mpich -ppn 1 -n 3 -l sh -c "$tell"
+try srun --mpi=pmi2 sh -c "$tell"
+[ "$1" != plain ] || exit 0
+try srun --mpi=pmi2 ./where
+try srun --mpi=none -n 2 ./where
+try mpiexec.mpich -ppn 1 ./where --until open
+JOB
+    mpicc.mpich -D_GNU_SOURCE "$top/tests/mpi/transparent/plain_whereabouts.c" -o "$work/where" || fail "$what: mpicc"
+    launch '--nodes=2 --ntasks-per-node=2' "./job.sh plain >plain && $checkpointed -- ./job.sh"
+    await 120 "$what" grep -qs waiting "$dir/steps/000006/stdout"
+    as_cluster_user "$work" cairn stop run >/dev/null || fail "$what: cairn stop"
+    await 60 "$what" is_over
+    touch "$work/open"
+    launch '--nodes=2 --ntasks-per-node=2' "cairn resume run"
+    completes "$what"
+    expect_text "$work/plain" '^3 of 4, 1 on ' "the script without Cairn"
+    grep -v '^cairn: ' "$log" | head -n "$(wc -l <"$work/plain")" | diff "$work/plain" - >"$work/differences" ||
+        show=$work/differences fail "$what: the steps differ from plain ones"
+    has_said 4 '^rank [0-3] of 4 ' "$what"
+    has_said 4 '^rank [01] of 2 ' "$what"
+}
+
 # One step runs and one waits for its core when the job stops. Then "stone" and "cairn" become
 # "moss" and "cairn", in which the first has the other's position.
 on_other_hosts() {
@@ -169,6 +202,7 @@ JOB
 }
 
 beside as_without_cairn
+if command -v mpicc.mpich >/dev/null; then beside with_mpich; else left_out "Debian's MPICH is not installed"; fi
 beside on_other_hosts
 beside requeued_while_queued
 beside refused_once

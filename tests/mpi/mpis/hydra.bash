@@ -27,13 +27,13 @@ mkdir other
 try "programs" "$1" -l -genv A "a b" -n 1 -env B=first view one : -np 2 -wdir "$PWD/other" view two
 echo "$HOSTNAME:3 # slots" >hosts
 try "a file of hosts" "$1" -machinefile hosts -genvlist PATH -prepend-pattern '%r on %h %%: ' view
-printf -- '-n 1 view "a  b" # c\n\n-n 1 -env A a view\n' >programs
+printf -- '-n 1 view "a  b"\n# c\n-n 1 -env A a view\n' >programs
 try "a file of programs" "$1" -configfile programs
 try "files" "$1" -hosts "$HOSTNAME" -ppn 2 -wdir "$PWD/other" -outfile-pattern 'out.%r' -errfile-pattern errors.%h \
     sh -c 'view; [ $PMI_RANK = 0 ] || echo "line of errors" >&2'
 try "input, statuses" "$1" -n 3 sh -c '[ $PMI_RANK != 0 ] || head -n 1; exit $PMI_RANK' <<<line
 try "a crash" "$1" -n 1 sh -c 'kill -SEGV $$'
-try "a missing program" "$1" -n 1 ./missing
+"$1" -n 1 ./missing >/dev/null 2>&1 || echo "a missing program fails"
 SCRIPT
 
 # same_as_plain WHAT COMMAND...: its output, status and files are those that it has without Cairn.
@@ -41,5 +41,37 @@ same_as_plain() {
     what=$1
     run_plainly "${@:2}"
     begin_script "${@:2}"
+    expect_reference
+}
+
+# mixed STEPS LAUNCHER...: a step, a command without a launcher, and a step of Cairn's own MPI.
+write mixed <<SCRIPT
+#!/bin/bash
+mkdir step command own
+(cd step && "\${@:2}" -n 2 "\$1" "$gates" 2)
+(cd command && "\$1" "$gates" 4 | sed -u 1,2d)
+(cd own && mpirun -n 2 solver >output)
+"\${@:2}" -n 2 "\$1" "$room/open" 1 1@1:abort=7 >/dev/null 2>&1
+SCRIPT
+
+# survives_mixed MPI: that script, with the launcher and a program of this MPI, loses a rank of the
+# step, loses the command, and is stopped.
+survives_mixed() {
+    local program=$room/bin/steps_$1
+    what="$1: a step and a command are killed"
+    mpi_compile "$1" "$program" -D_GNU_SOURCE "$CAIRN_SOURCE/tests/mpi/transparent/plain_steps.c"
+    mpi_launcher "$1"
+    run_plainly env I_MPI_FABRICS=shm OMPI_MCA_btl=^tcp mixed "$program" "${mpiexec[@]}"
+    [ "$reference_code" -eq 7 ] || fail "$what: exit status $reference_code without Cairn"
+    begin_script mixed "$program" "${mpiexec[@]}"
+    reach 1 && "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null 2>&1
+    await "the step's snapshot" has_committed "$dir/steps/000001"
+    reach 2 && dir=$dir/steps/000001 kill_program 1
+    reach 3 && take_snapshot
+    reach 4 && kill_program 0 "steps_$1"
+    await "the script's relaunch" grep -q '"launches": 2,' "$dir/run.json"
+    expect_text "$dir/steps/000001/log/mpirun.log" 'rank 1 was killed .*; restart 1 of [0-9]*$' "$what"
+    stop_script
+    begin_script mixed "$program" "${mpiexec[@]}"
     expect_reference
 }

@@ -14,6 +14,8 @@ SCRIPT
 same_as_plain "the options of Hydra" more
 expect_text "$room/reference.out" '^\[2\] rank 2 of 3, .*/other, .* A=a b B= KEPT=kept: two$' "$what, without Cairn"
 
+survives_mixed mpich
+
 afresh "what cannot be honoured is refused, and a time limit ends a step"
 run_transparent -- bash -c 'for option in -disable-auto-cleanup -no-such-option "-prepend-pattern %t"; do
         mpiexec.mpich $option -n 1 touch started; echo $?

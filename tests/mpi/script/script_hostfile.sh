@@ -43,6 +43,28 @@ expect_code 0 "a lost host"
 [ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] || show=$out fail "not all ranks are on the host that is left"
 expect_text "$err" 'warning: host moss was lost' "a lost host"
 
+if command -v mpiexec.mpich >/dev/null; then
+    echo "- Hydra has the hosts of the run, and loses one"
+    fresh
+    write_job <<'JOB'
+export HYDRA_LAUNCHER=rsh HYDRA_LAUNCHER_EXEC=$OMPI_MCA_plm_rsh_agent
+mpiexec.mpich -ppn 1 -outfile-pattern out.%h "$where"
+mpiexec.mpich "$where" --until open
+mpiexec.mpich -hosts moss,stone -n 2 "$where"
+JOB
+    printf 'stone slots=2\nmoss slots=1\n' >"$room/hosts"
+    begin_transparent --hostfile "$room/hosts" -- "$job"
+    await_step 2
+    companion=$(in_step 2 companion_of 2)
+    must_kill "$(ps -o ppid= -p "$companion" | tr -d ' ')" "$companion"
+    await_text "$(step_dir 2)/log/mpirun.log" 'placement relaxed: 1 rank of lost hosts'
+    touch "$work/open"
+    finish
+    expect_code 0 "Hydra"
+    expect_text "$work/out.moss" '^rank 1 of 2 .* on moss ' "Hydra"
+    [ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] || show=$out fail "Hydra: not all ranks are on the host that is left"
+fi
+
 echo "- a host with temporary files is lost"
 fresh
 write_job <<'JOB'
