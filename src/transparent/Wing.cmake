@@ -103,6 +103,7 @@ if(CAIRN_MPI)
   endif()
   if(TARGET cairn_front_mpich)
     target_sources(cairn_front_mpich PRIVATE $<TARGET_OBJECTS:cairn_mpi_local>)
+    target_link_options(cairn_front_mpich PRIVATE LINKER:-z,defs)
   endif()
   add_executable(cairn_companion_tool $<TARGET_OBJECTS:cairn_transparent_companion>
                  $<TARGET_OBJECTS:cairn_transparent_companion_relay>)

@@ -234,6 +234,7 @@ static void use_sizes_and_external32(void)
 
 static void misuse_files(void)
 {
+    MPI_Datatype falling;
     MPI_File file;
     int value = 0;
 
@@ -247,6 +248,10 @@ static void misuse_files(void)
     SHOW(MPI_File_read_at(file, -1, &value, 1, MPI_INT, MPI_STATUS_IGNORE));
     SHOW(MPI_File_seek(file, -1, MPI_SEEK_CUR));
     SHOW(MPI_File_set_view(file, 0, MPI_INT, MPI_INT, "unknown", MPI_INFO_NULL));
+    MPI_Type_vector(2, 1, -1, MPI_INT, &falling);
+    MPI_Type_commit(&falling);
+    SHOW(MPI_File_set_view(file, 8, MPI_INT, falling, "native", MPI_INFO_NULL));
+    MPI_Type_free(&falling);
     MPI_File_set_view(file, 0, MPI_INT, MPI_INT, "native", MPI_INFO_NULL);
     SHOW(MPI_File_read(file, &value, 1, MPI_SHORT, MPI_STATUS_IGNORE));
     MPI_File_close(&file);

@@ -26,6 +26,10 @@ LOCAL_AS(MPI_File, File_f2c, MPI_Fint number)
     return (MPI_File)(uintptr_t)(uint32_t)number; // NOLINT(performance-no-int-to-ptr): never dereferenced
 }
 
+/* MPI 5's names for the same conversions. */
+LOCAL_ALIAS(File_toint, PMPI_File_c2f);
+LOCAL_ALIAS(File_fromint, PMPI_File_f2c);
+
 open_file *open_file_of(MPI_File handle)
 {
     return handle_object(&files, HANDLE_FILE, PMPI_File_c2f(handle));

@@ -52,7 +52,29 @@ static const char *find_representation(const char *name)
     return NULL;
 }
 
-static int check_view(const file_view *view)
+typedef struct order {
+    bool may_overlap;
+    int64_t least; /* where the next piece may begin */
+} order;
+
+static bool follows(void *context, int64_t offset, int64_t length)
+{
+    order *so_far = context;
+    const bool is_in_order = offset >= so_far->least;
+
+    so_far->least = so_far->may_overlap ? offset : offset + length;
+    return is_in_order;
+}
+
+/* The offsets of a view's type must not be negative or fall, nor overlap in a file that is written. */
+static bool is_ordered(const datatype *type, int mode)
+{
+    order so_far = {.may_overlap = (mode & MPI_MODE_RDONLY) != 0};
+
+    return type->size == 0 || datatype_walk(type, 0, type->size, follows, &so_far);
+}
+
+static int check_view(const file_view *view, int mode)
 {
     if (view->etype == NULL || view->filetype == NULL || !view->etype->is_committed || !view->filetype->is_committed) {
         return MPI_ERR_TYPE;
@@ -63,12 +85,15 @@ static int check_view(const file_view *view)
     if (view->filetype->size != 0 && (view->etype->size == 0 || view->filetype->size % view->etype->size != 0)) {
         return MPI_ERR_ARG;
     }
+    if (!is_ordered(view->etype, mode) || !is_ordered(view->filetype, mode)) {
+        return MPI_ERR_IO; /* as with ROMIO */
+    }
     return view->representation == NULL ? MPI_ERR_UNSUPPORTED_DATAREP : MPI_SUCCESS;
 }
 
 static int set_view(open_file *file, file_view view, MPI_Info info)
 {
-    int code = check_view(&view);
+    int code = check_view(&view, file->mode);
 
     if (code == MPI_SUCCESS) {
         code = object_set_hints(&file->object, info);

@@ -108,7 +108,7 @@ int PMPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
 
 int PMPI_Comm_free(MPI_Comm *handle)
 {
-    return destroy(comm_of(*handle), handle);
+    return destroy(handle_object(&communicators, HANDLE_COMMUNICATOR, *handle), handle);
 }
 
 int PMPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm handle, void *base, MPI_Win *out)
