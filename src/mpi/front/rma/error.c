@@ -31,6 +31,9 @@ void window_errors_are_fatal(MPI_Win handle)
 
 int window_error(const window *w, int code, const char *call)
 {
+    if (ABI_ERRORS_FALL_BACK && !w->has_handler) {
+        return fault_without_object(code, call);
+    }
     failing_call = call;
     (void)PMPI_Win_call_errhandler(w->handle, code);
     failing_call = NULL;
@@ -40,11 +43,15 @@ int window_error(const window *w, int code, const char *call)
 int MPI_Win_set_errhandler(MPI_Win handle, MPI_Errhandler handler)
 {
     ENTER;
+    window *w = window_of(handle, __func__);
 
-    if (window_of(handle, __func__) == NULL) {
+    if (w == NULL) {
         return MPI_ERR_WIN;
     }
-    return PMPI_Win_set_errhandler(handle, handler == MPI_ERRORS_ARE_FATAL ? fatal : handler);
+    const int code = PMPI_Win_set_errhandler(handle, handler == MPI_ERRORS_ARE_FATAL ? fatal : handler);
+
+    w->has_handler = w->has_handler || code == MPI_SUCCESS;
+    return code;
 }
 
 int MPI_Win_get_errhandler(MPI_Win handle, MPI_Errhandler *handler)

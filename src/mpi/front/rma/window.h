@@ -74,6 +74,7 @@ typedef struct window_epochs {
 struct window {
     struct window *next;
     MPI_Win handle;
+    bool has_handler; /* the program has set one */
     communicator *all;
     char *base;    /* NULL in a dynamic window, whose displacements are addresses */
     MPI_Aint size; /* these three are attributes */
