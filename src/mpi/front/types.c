@@ -1,5 +1,6 @@
 #include "mpi/front/types.h"
 
+#include "foundation/os/rank/mpi_family.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/contents.h"
 #include "mpi/front/layout.h"
@@ -123,6 +124,27 @@ static void copy_long(const void *buffer, const void *packed, size_t bytes, MPI_
     }
 }
 
+/* Packs or unpacks. MPICH 4.0 takes MPI_BOTTOM for a null pointer, so the elements are then described
+ * from another address. */
+static void convert(bool packs, void *elements, int count, MPI_Datatype type, void *packed, int bytes)
+{
+    static char origin;
+    const bool is_shifted = elements == NULL && cairn_own_mpi_family() == CAIRN_MPI_MPICH;
+    int at = 0;
+
+    if (is_shifted) {
+        need(PMPI_Type_create_hindexed(1, &count, &(MPI_Aint){-(MPI_Aint)&origin}, type, &type));
+        need(PMPI_Type_commit(&type));
+        elements = &origin;
+        count = 1;
+    }
+    need(packs ? PMPI_Pack(elements, count, type, packed, bytes, &at, MPI_COMM_SELF)
+               : PMPI_Unpack(packed, bytes, &at, elements, count, type, MPI_COMM_SELF));
+    if (is_shifted) {
+        need(PMPI_Type_free(&type));
+    }
+}
+
 void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed)
 {
     const size_t size = types_size(type);
@@ -138,10 +160,9 @@ void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *
     }
     for (size_t i = 0; i < count && size > 0; i += most) {
         int elements = (int)(count - i < most ? count - i : most);
-        int at = 0;
 
-        need(PMPI_Pack(types_at(buffer, (ptrdiff_t)i, type), elements, type, (char *)packed + i * size,
-                       elements * (int)size, &at, MPI_COMM_SELF));
+        convert(true, types_at(buffer, (ptrdiff_t)i, type), elements, type, (char *)packed + i * size,
+                elements * (int)size);
     }
 }
 
@@ -160,10 +181,9 @@ static void unpack_begun(const char *data, size_t bytes, void *element, MPI_Data
 {
     size_t size;
     char *whole = types_pack(element, 1, type, &size);
-    int at = 0;
 
     memcpy(whole, data, bytes);
-    need(PMPI_Unpack(whole, (int)size, &at, element, 1, type, MPI_COMM_SELF));
+    convert(false, element, 1, type, whole, (int)size);
     free(whole);
 }
 
@@ -181,10 +201,8 @@ void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MP
     for (size_t i = 0; i < whole && i < count; i += most) {
         int elements = (int)(whole - i < most ? whole - i : most);
         int length = elements * (int)size;
-        int at = 0;
 
-        need(PMPI_Unpack(from + i * size, length, &at, types_at(buffer, (ptrdiff_t)i, type), elements, type,
-                         MPI_COMM_SELF));
+        convert(false, types_at(buffer, (ptrdiff_t)i, type), elements, type, (char *)from + i * size, length);
     }
     if (whole < count && size != 0 && bytes % size != 0) {
         unpack_begun(from + whole * size, bytes % size, types_at(buffer, (ptrdiff_t)whole, type), type);
