@@ -10,6 +10,8 @@ packages:
   jansson: {buildable: false, externals: [{spec: jansson@2.14, prefix: /usr}]}
   libmicrohttpd: {buildable: false, externals: [{spec: libmicrohttpd@0.9.75, prefix: /usr}]}
   liburing: {buildable: false, externals: [{spec: liburing@2.3, prefix: /usr}]}
+  mpi: {buildable: false, require: openmpi}
+  mpich: {buildable: false, externals: [{spec: mpich@4.0.2, prefix: /usr}]}
   openmpi: {buildable: false, externals: [{spec: openmpi@4.1.4, prefix: /usr}]}
   otf2: {buildable: false, externals: [{spec: otf2@3.0.2, prefix: /usr}]}
   pkgconf: {buildable: false, externals: [{spec: pkgconf@1.8.1, prefix: /usr}]}

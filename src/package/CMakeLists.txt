@@ -67,6 +67,19 @@ if(type STREQUAL "STATIC_LIBRARY")
 endif()
 set(modules libxxhash jansson libzstd)
 
+# What a user's build needs to choose the same MPI.
+set(mpi_name ${${cairn_mpi_family}_name})
+set(mpi_mark OPEN_MPI)
+if(cairn_mpi_family STREQUAL mpich)
+  set(mpi_mark MPICH_NUMVERSION)
+endif()
+set(mpi_wrappers none none none)
+if(MPI_C_COMPILER MATCHES "^(.*/)mpicc([^/]*)$")
+  set(mpi_wrappers mpicc mpicxx mpif90)
+  list(TRANSFORM mpi_wrappers PREPEND "${CMAKE_MATCH_1}")
+  list(TRANSFORM mpi_wrappers APPEND "${CMAKE_MATCH_2}")
+endif()
+
 configure_package_config_file(CairnConfig.cmake.in CairnConfig.cmake INSTALL_DESTINATION ${package_dir})
 # A project that asks for an earlier release works with this one.
 write_basic_package_version_file(CairnConfigVersion.cmake COMPATIBILITY SameMajorVersion)

@@ -42,6 +42,7 @@ function(cairn_module directory)
   if(arg_ABI)
     target_compile_definitions(${name} PRIVATE HAVE_VISIBILITY) # or MPICH's mpi.h exports nothing
     target_include_directories(${name} SYSTEM PRIVATE ${cairn_${arg_ABI}_include})
+    target_include_directories(${name} PRIVATE ${cairn_${arg_ABI}_first})
   elseif(arg_MPI)
     target_include_directories(${name} SYSTEM PRIVATE ${MPI_C_INCLUDE_DIRS})
   else()

@@ -22,12 +22,18 @@ endif()
 string(CONCAT what_cairn_does "Cairn takes snapshots of a whole MPI job while it runs. When a process, a node or the whole job dies, "
        "the job goes on from the newest snapshot, with the same answer.\n")
 
+set(mpi_runtime openmpi-bin) # mpirun
+set(mpi_development libopenmpi-dev)
+if(cairn_mpi_family STREQUAL mpich)
+  set(mpi_runtime mpich)
+  set(mpi_development libmpich-dev)
+endif()
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME cairn)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION science)
-set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS openmpi-bin) # mpirun
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS ${mpi_runtime})
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SUGGESTS "libcairn-dev, slurm-client")
 set(CPACK_COMPONENT_RUNTIME_DESCRIPTION "${what_cairn_does}
 This package has the command cairn, which runs jobs, and on x86-64 checkpoints unmodified programs; \
@@ -35,7 +41,7 @@ the jobs scan (groups, sums and filters over CSV and HDF5 files), heat, bank and
 batch scripts for Slurm, and examples.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libcairn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "cairn (= ${PROJECT_VERSION}), libopenmpi-dev, libhdf5-dev, libjansson-dev, libxxhash-dev, libzstd-dev, pkg-config")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "cairn (= ${PROJECT_VERSION}), ${mpi_development}, libhdf5-dev, libjansson-dev, libxxhash-dev, libzstd-dev, pkg-config")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION "${what_cairn_does}
 This package has the library and the headers that jobs of one's own are built with, \
 in C, C++ or Fortran, by CMake (find_package) or pkg-config.")

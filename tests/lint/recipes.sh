@@ -16,7 +16,10 @@ fail() {
 }
 
 version=$(sed -n 's/^#define CAIRN_VERSION_[MP][A-Z]* //p' include/cairn/version.h | paste -s -d .)
-[ "$easybuild" = "packaging/easybuild/Cairn-$version.eb" ] || fail "$easybuild is not named after version $version"
+toolchain=$(sed -n "s/^toolchain = {'name': '\(.*\)', 'version': '\(.*\)'}$/\1-\2/p" "$easybuild")
+[ "$easybuild" = "packaging/easybuild/Cairn-$version-$toolchain.eb" ] ||
+    fail "$easybuild is not named after version $version and toolchain $toolchain"
+grep -qF "eb $easybuild" "$manual" || fail "$manual does not name $easybuild"
 grep -qx "version = '$version'" "$easybuild" || fail "$easybuild: not version $version"
 grep -qx "    version(\"$version\")" "$spack" || fail "$spack: not version $version"
 grep -q "cairn-$version.tar.gz" "$manual" || fail "$manual: no archive of version $version"
@@ -30,7 +33,9 @@ for option in $options; do
 done
 options=$(sed -n 's/^| `\(CAIRN_[A-Z0-9_]*\)`.*/\1/p' "$manual")
 for option in $options; do
-    grep -q "^$option:" "$cache" || fail "$manual: CMake has no option $option"
+    # Some exist only with one family of MPI.
+    grep -q "^$option:" "$cache" || grep -q "find_program($option " src/package/*.cmake ||
+        { [ "$option" != "${option%_INCLUDE}" ] && grep -q '^CAIRN_[A-Z]*_INCLUDE:' "$cache"; } || fail "$manual: CMake has no option $option"
 done
 
 # needs_row NAME: the manual's row about NAME, as Spack writes it
@@ -38,7 +43,7 @@ needs_row() {
     sed -n '/^## What it needs/,/^## Building/p' "$manual" | awk -F '|' -v name="$1" '
         { first = tolower($2); gsub(/ /, "", first) } index(first, name) == 1 || index(first, "lib" name) == 1'
 }
-needs_of_spack=$(sed -n 's/^    depends_on("\([a-z0-9]*@[0-9.:]*\)".*/\1/p' "$spack")
+needs_of_spack=$(sed -n 's/^  *depends_on("\([a-z0-9]*@[0-9.:]*\)".*/\1/p' "$spack" | grep -v '^mpi@')
 for need in $needs_of_spack; do
     row=$(needs_row "${need%@*}")
     for number in $(echo "${need#*@}" | tr : ' '); do
@@ -57,16 +62,18 @@ needs_row cmake | grep -qF "| $least |" || fail "$manual: not CMake $least"
 {
     echo gmake
     echo zlib
-    sed -n 's/^    depends_on("\([a-z0-9-]*\).*/\1/p' "$spack" | sed '/^c$/d; /^fortran$/d; s/^pkgconfig$/pkgconf/'
+    sed -n 's/^  *depends_on("\([a-z0-9-]*\).*/\1/p' "$spack" | sed '/^c$/d; /^fortran$/d; s/^pkgconfig$/pkgconf/'
 } | sort >"$2/recipes.txt"
 sed -n 's/^  \([a-z0-9-]*\): {buildable: false.*}$/\1/p' packaging/spack/debian12.yaml | sort | diff "$2/recipes.txt" - ||
     fail "packaging/spack/debian12.yaml does not name what $spack needs"
 
-# Debian's packages: what the manual does not call optional, EasyBuild asks for.
-sed -n '/^## What it needs/,/^## Building/p' "$manual" | grep -vE 'optional|tests only' | grep -oE 'lib[a-z0-9]+-dev|zlib1g-dev' |
-    sort >"$2/recipes.txt"
-grep -oE "'(lib[a-z0-9]+|zlib1g)-dev'" "$easybuild" | tr -d "'" | sort | diff "$2/recipes.txt" - ||
-    fail "$easybuild does not ask for the packages of $manual"
+# What the manual does not call optional, EasyBuild has as a dependency. MPI is its toolchain's.
+needs_of_manual=$(sed -n '/^## What it needs/,/^## Building/p' "$manual" | grep -vE 'optional|tests only|MPI' |
+    sed -n 's/^| \([A-Za-z0-9]*\) .*-dev |$/\1/p')
+[ "$(echo "$needs_of_manual" | wc -l)" -ge 5 ] || fail "no libraries were found in $manual"
+for need in $needs_of_manual; do
+    grep -qi "^    ('$need', " "$easybuild" || fail "$easybuild does not depend on $need"
+done
 
 # What installed programs load: libmicrohttpd.so.12 is in a package libmicrohttpd12 or libmicrohttpd-12.
 for library in $(readelf -d "$2/bin/cairn" | sed -n 's/.*NEEDED.*\[\(lib.*\)\.so.*/\1/p'); do
