@@ -237,7 +237,7 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         (void)show(filter, line, (size_t)(interruption - line));
         return length + 1;
     }
-    if (filter->report->is_mpich && cairn_hydra_parse_line(filter->report, line) && !continues_line) {
+    if (filter->report->is_mpich && cairn_hydra_parse_line(filter->report, line)) {
         return length + 1;
     }
     if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {

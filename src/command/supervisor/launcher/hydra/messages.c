@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 
 #define SIGNAL_STATUS 128 /* as in a shell, plus the signal's number */
+#define ABORT_CALL    "application called MPI_Abort("
 
 /* The first failure counts; the others follow from it. */
 static bool knows_cause(const cairn_report *report)
@@ -55,16 +56,20 @@ static bool parse_end(cairn_report *report, const char *line)
  * 1", which MPICH 3.3 begins at "application". After an error of MPI its text follows instead. */
 static bool parse_abort(cairn_report *report, const char *line)
 {
-    const char *const call = strstr(line, "application called MPI_Abort(");
-    const char *const comma = call != NULL ? strchr(call, ',') : NULL;
-    const char *at = comma != NULL ? comma + 1 : line;
+    const char *at = line;
     int64_t code;
     uint32_t rank;
 
-    if ((comma != NULL ? cairn_take_spaces(&at) : cairn_take_text(&at, "Abort(")) && cairn_take_i64(&at, &code) &&
-        cairn_take_text(&at, comma != NULL ? ") - process " : ") on node ") && cairn_take_u32(&at, &rank)) {
+    if (cairn_take_text(&at, "Abort(") && cairn_take_i64(&at, &code) && cairn_take_text(&at, ") on node ") &&
+        cairn_take_u32(&at, &rank)) {
         note_failure(report, rank, -1, (uint8_t)code);
-        return comma != NULL && (call == line || cairn_starts_with(line, "Abort("));
+        return strstr(at, ABORT_CALL) != NULL;
+    }
+    at = cairn_starts_with(line, ABORT_CALL) ? strchr(line, ',') : NULL;
+    if (at != NULL && cairn_take_text(&at, ", ") && cairn_take_i64(&at, &code) &&
+        cairn_take_text(&at, ") - process ") && cairn_take_u32(&at, &rank)) {
+        note_failure(report, rank, -1, (uint8_t)code);
+        return true;
     }
     return false;
 }
