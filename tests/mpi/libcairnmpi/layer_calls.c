@@ -716,6 +716,7 @@ int main(int argc, char **argv)
                 windows();
                 releases();
             }
+            newer_calls();
             profiling();
             MPI_Comm_free(&on);
         }

@@ -13,6 +13,12 @@ in_memory=yes
 [ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
 mpi_compile mpich "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c}
 
+# If a rank is another's neighbour twice, MPICH 4.0 and 4.3 pair the blocks in different ways. Cairn
+# does as the standard says, which layer.sh compares with Open MPI.
+mask_calls() {
+    sed -Ei '/^(. neighbours in grids|. distributed graphs|2 graphs) /d' stdout
+}
+
 program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=3 "$room/calls"
 under_mpiexec mpich
 expect_text "$out" '^3 the profiling interface' "on MPICH alone"

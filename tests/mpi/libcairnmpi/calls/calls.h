@@ -24,6 +24,7 @@ void intercommunicators(void);
 void files(void);
 void windows(void);
 void releases(void);
+void newer_calls(void);
 void profiling(void);
 
 #endif

@@ -130,7 +130,9 @@ static void locks(void)
     MPI_Barrier(on);
     MPI_Win_lock(MPI_LOCK_SHARED, next, 0, window);
     MPI_Get(&old, 1, MPI_INT, next, 20, 1, MPI_INT, window);
+#ifdef OPEN_MPI
     add_int(old); /* too early by the standard, but OpenCoarrays does it */
+#endif
     MPI_Win_unlock(next, window);
     MPI_Win_lock(MPI_LOCK_SHARED, rank, 0, window);
     add(mine, COUNT * sizeof *mine);
@@ -331,16 +333,20 @@ static void errors(void)
 
     MPI_Type_contiguous(2, MPI_INT, &uncommitted);
     MPI_Win_set_errhandler(window, MPI_ERRORS_RETURN);
+#ifdef OPEN_MPI /* MPICH calls these MPI_ERR_ARG */
     add_class(MPI_Win_fence(MPI_MODE_NOCHECK, window));
     add_class(MPI_Win_lock(-1, next, 0, window));
     add_class(MPI_Win_lock(MPI_LOCK_SHARED, next, MPI_MODE_NOPUT, window));
+#endif
     add_class(MPI_Win_wait(window));
     MPI_Win_fence(0, window);
     add_class(MPI_Put(mine, 1, uncommitted, next, 0, 2, MPI_INT, window));
     add_class(MPI_Get(mine, 1, MPI_INT, next, 0, 1, MPI_DATATYPE_NULL, window));
     add_class(MPI_Put(mine, 1, MPI_INT, next, -1, 1, MPI_INT, window));
     add_class(MPI_Put(mine, 1, MPI_INT, size, 0, 1, MPI_INT, window));
+#ifdef OPEN_MPI /* MPICH does not check this */
     add_class(MPI_Accumulate(mine, 1, MPI_FLOAT, next, 0, 1, MPI_FLOAT, MPI_BXOR, window));
+#endif
     add_class(MPI_Accumulate(mine, 1, MPI_INT, next, 0, 1, MPI_INT, MPI_NO_OP, window));
     MPI_Win_fence(0, window);
     MPI_Type_free(&uncommitted);
