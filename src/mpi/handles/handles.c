@@ -13,7 +13,7 @@ static handle_slot *slot_at(const handle_table *table, uint32_t index)
 /* Puts a new slot on the list of free ones, if it can. */
 static void grow(handle_table *table)
 {
-    const uint32_t index = atomic_load_explicit(&table->count, memory_order_relaxed);
+    const uint32_t index = table->count;
 
     if (index == 1U << HANDLE_INDEX_BITS) {
         return;
@@ -25,7 +25,7 @@ static void grow(handle_table *table)
     }
     if (*chunk != NULL) {
         table->first_free = index + 1;
-        atomic_store_explicit(&table->count, index + 1, memory_order_release);
+        table->count = index + 1;
     }
 }
 

@@ -1,9 +1,9 @@
 /* Handles of MPICH's family are ints, which are also their numbers in Fortran. A table maps those
- * of one kind to Cairn's objects. Any thread may use it, and a lookup takes no lock. */
+ * of one kind to Cairn's objects. Any thread may use it. A lookup takes no lock, since the thread that
+ * has a handle has seen its slot being set. */
 #ifndef CAIRN_MPI_HANDLES_H
 #define CAIRN_MPI_HANDLES_H
 
-#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -34,7 +34,7 @@ typedef struct handle_slot {
 /* A static table that is all zeros is empty. */
 typedef struct handle_table {
     handle_slot *chunks[1U << (HANDLE_INDEX_BITS - HANDLE_CHUNK_BITS)]; /* never moved or freed */
-    _Atomic uint32_t count;
+    uint32_t count;
     uint32_t first_free;
 } handle_table;
 
@@ -49,9 +49,12 @@ static inline void *handle_object(const handle_table *table, handle_kind kind, i
 {
     const uint32_t index = (uint32_t)handle - handle_first(kind);
 
-    return index < atomic_load_explicit(&table->count, memory_order_acquire)
-               ? table->chunks[index >> HANDLE_CHUNK_BITS][index % HANDLE_CHUNK].object
-               : NULL;
+    if (index >> HANDLE_INDEX_BITS != 0) {
+        return NULL;
+    }
+    const handle_slot *chunk = table->chunks[index >> HANDLE_CHUNK_BITS];
+
+    return chunk != NULL ? chunk[index % HANDLE_CHUNK].object : NULL;
 }
 
 /* Returns 0 without memory, or if the table is full. */
