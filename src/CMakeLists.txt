@@ -106,7 +106,8 @@ set_source_files_properties(command/supervisor/translation/carrier.c PROPERTIES 
 cairn_module(command/cli USES ${hdf5} ${jansson})
 set_source_files_properties(command/cli/snapshots/verify.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
-set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS CAIRN_FRONTS="${cairn_fronts_text}")
+set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS
+                            CAIRN_FRONTS="${cairn_fronts_text}")
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)

@@ -10,7 +10,8 @@
 
 front=$build/libexec/cairn/libcairn-front-mpich.so
 [ -e "$front" ] || skip "this build has no front for MPICH"
-mapfile -t sources < <(find "$top"/src/mpi/{front,local} "$top/src/transparent/remote/mpich" -name '*.c' ! -path '*/openmpi/*')
+mapfile -t sources < <(find "$top"/src/mpi/{front,local} "$top/src/transparent/remote/mpich" \
+    -name '*.c' ! -path '*/openmpi/*')
 
 exported() {
     nm -D --defined-only "$1" | awk '$3 ~ /^MPI/ { print $3 }' | sort

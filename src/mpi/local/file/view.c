@@ -167,7 +167,13 @@ LOCAL(File_get_type_extent, MPI_File handle, MPI_Datatype type, MPI_Aint *extent
 
 LOCAL(File_get_type_extent_c, MPI_File handle, MPI_Datatype type, MPI_Count *extent)
 {
-    ON_FILE(get_type_extent(&file->view, datatype_of(type), extent));
+    MPI_Aint result = 0;
+    const int code = PMPI_File_get_type_extent(handle, type, extent != NULL ? &result : NULL);
+
+    if (code == MPI_SUCCESS && extent != NULL) {
+        *extent = result;
+    }
+    return code;
 }
 
 /* ---------------------------------------------------------------- the pointer */
