@@ -11,7 +11,7 @@ unsigned ucp_worker_progress(void *worker)
     static unsigned (*real)(void *);
 
     if (real == NULL) {
-        *(void **)&real = dlsym(RTLD_NEXT, "ucp_worker_progress");
+        *(void **)&real = dlsym(dlopen("libucp.so.0", RTLD_LAZY), "ucp_worker_progress"); /* Python hides it */
     }
     const unsigned events = real(worker);
 
