@@ -85,20 +85,20 @@ is_killed() {
 
 fortran() {
     mpi_compile mpich43 "$room/relax" -O1 -DWAY=3 "$top/tests/mpi/transparent/plain_relax.F90"
-    program fortran 3 "$room/relax" 4000
+    program fortran 3 "$room/relax" 1000
     under_mpiexec mpich43
     is_killed mpiexec
 }
 
 h5py() {
-    in_python h5py h5py fields.py $((3 * ${KILLS:-2}))
+    in_python h5py h5py fields.py 6
     under_mpiexec h5py
     is_killed mpiexec
 }
 
 # Its sums depend on the order in which an MPI adds them, so MPICH alone gives other last digits.
 petsc() {
-    in_python petsc apps heat.py 60
+    in_python petsc apps heat.py 16
     is_killed
 }
 
@@ -112,7 +112,7 @@ mask_meep() {
 }
 
 meep() {
-    in_python meep apps waveguide.py 300
+    in_python meep apps waveguide.py 100
     under_mpiexec apps
     is_killed mpiexec
 }

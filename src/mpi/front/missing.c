@@ -14,8 +14,8 @@
     X(Comm_spawn) X(Comm_spawn_multiple) X(Group_from_session_pset) \
     X(Lookup_name) X(Open_port) \
     X(Parrived) X(Pready) X(Pready_list) X(Pready_range) X(Precv_init) X(Psend_init) \
-    X(Publish_name) X(Session_c2f) X(Session_call_errhandler) X(Session_create_errhandler) \
-    X(Session_f2c) X(Session_finalize) X(Session_get_errhandler) X(Session_get_info) \
+    X(Publish_name) X(Session_call_errhandler) X(Session_create_errhandler) \
+    X(Session_finalize) X(Session_get_errhandler) X(Session_get_info) \
     X(Session_get_nth_pset) X(Session_get_num_psets) X(Session_get_pset_info) X(Session_init) \
     X(Session_set_errhandler) X(Session_set_info) X(Unpublish_name) \
     X(Session_attach_buffer) X(Session_attach_buffer_c) X(Session_detach_buffer) X(Session_detach_buffer_c) \

@@ -30,6 +30,7 @@ HANDLE_CONVERSIONS(Info);
 HANDLE_CONVERSIONS(Message);
 HANDLE_CONVERSIONS(Op);
 HANDLE_CONVERSIONS(Request);
+HANDLE_CONVERSIONS(Session); /* there is only MPI_SESSION_NULL */
 HANDLE_CONVERSIONS(Type);
 HANDLE_CONVERSIONS(Win);
 
@@ -68,60 +69,40 @@ LOCAL(Abi_get_version, int *major, int *minor)
     return MPI_SUCCESS;
 }
 
-/* A row for mpi_NAME_size or mpi_NAME_supported. */
-typedef struct type_row {
-    const char *key;
-    MPI_Datatype type;
-} type_row;
-
-static int describe_types(const type_row *rows, size_t count, MPI_Info *info)
+/* Sets mpi_NAME_SUFFIX for each of the names, which are separated by spaces. */
+static int set_keys(MPI_Info info, const char *names, const char *suffix, const char *value)
 {
-    int code = PMPI_Info_create(info);
+    int code = MPI_SUCCESS;
 
-    for (size_t i = 0; i < count && code == MPI_SUCCESS; i++) {
-        char value[16] = "false";
-        int size = 0;
+    while (*names != '\0' && code == MPI_SUCCESS) {
+        const size_t length = strcspn(names, " ");
+        char key[MPI_MAX_INFO_KEY];
 
-        if (strstr(rows[i].key, "_size") != NULL) {
-            (void)PMPI_Type_size(rows[i].type, &size);
-            (void)snprintf(value, sizeof value, "%d", size);
-        } else if (rows[i].type != MPI_DATATYPE_NULL) {
-            (void)snprintf(value, sizeof value, "true");
-        }
-        code = PMPI_Info_set(*info, rows[i].key, value);
+        (void)snprintf(key, sizeof key, "mpi_%.*s_%s", (int)length, names, suffix);
+        code = PMPI_Info_set(info, key, value);
+        names += length + (names[length] == ' ');
     }
     return code;
 }
 
 LOCAL(Abi_get_info, MPI_Info *info)
 {
-    static const type_row rows[] = {
-        {"mpi_aint_size", MPI_AINT}, {"mpi_count_size", MPI_COUNT}, {"mpi_offset_size", MPI_OFFSET}};
+    const int code = PMPI_Info_create(info);
 
-    return describe_types(rows, sizeof rows / sizeof rows[0], info);
+    _Static_assert(sizeof(MPI_Aint) == 8, "as are MPI_Count and MPI_Offset");
+    return code != MPI_SUCCESS ? code : set_keys(*info, "aint count offset", "size", "8");
 }
 
 LOCAL(Abi_get_fortran_info, MPI_Info *info)
 {
-    static const type_row rows[] = {
-        {"mpi_logical_size", MPI_LOGICAL},
-        {"mpi_integer_size", MPI_INTEGER},
-        {"mpi_real_size", MPI_REAL},
-        {"mpi_double_precision_size", MPI_DOUBLE_PRECISION},
-        {"mpi_integer1_supported", MPI_INTEGER1},
-        {"mpi_integer2_supported", MPI_INTEGER2},
-        {"mpi_integer4_supported", MPI_INTEGER4},
-        {"mpi_integer8_supported", MPI_INTEGER8},
-        {"mpi_real4_supported", MPI_REAL4},
-        {"mpi_real8_supported", MPI_REAL8},
-        {"mpi_real16_supported", MPI_REAL16},
-        {"mpi_complex8_supported", MPI_COMPLEX8},
-        {"mpi_complex16_supported", MPI_COMPLEX16},
-        {"mpi_complex32_supported", MPI_COMPLEX32},
-        {"mpi_double_complex_supported", MPI_DOUBLE_COMPLEX},
-    };
+    static const char optional_types[] = "logical1 logical2 logical4 logical8 logical16 integer1 integer2 integer4 "
+                                         "integer8 integer16 real2 real4 real8 real16 complex4 complex8 complex16 "
+                                         "complex32 double_complex";
+    int code = PMPI_Info_create(info);
 
-    return describe_types(rows, sizeof rows / sizeof rows[0], info);
+    code = code != MPI_SUCCESS ? code : set_keys(*info, "logical integer real", "size", "4");
+    code = code != MPI_SUCCESS ? code : set_keys(*info, "double_precision", "size", "8");
+    return code != MPI_SUCCESS ? code : set_keys(*info, optional_types, "supported", "true");
 }
 
 LOCAL(Abi_get_fortran_booleans, int size, void *true_value, void *false_value, int *is_set)
