@@ -225,6 +225,8 @@ int communicator_error(const communicator *comm, int code, const char *call);
 int fault_without_object(int code, const char *call);
 /* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
 bool fault_is_bad_type(MPI_Datatype type);
+/* The datatype with which to treat a buffer. Some MPIs accept any handle if the buffer is empty. */
+#define TYPE_OF_BUFFER(count, type) (!ABI_CHECKS_UNUSED_TYPE && (count) == 0 ? MPI_BYTE : (type))
 /* The one that has this context, or NULL. */
 const communicator *communicator_with(uint32_t context);
 /* A request that used it is gone. */

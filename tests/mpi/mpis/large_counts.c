@@ -107,6 +107,10 @@ static void receive_messages(void)
 
     NOW(MPI_Sendrecv_c, in, 3, MPI_INT, next, 3, out, 4, MPI_INT, previous, 3, WORLD, MPI_STATUS_IGNORE);
     NOW(MPI_Sendrecv_replace_c, out, 3, MPI_INT, next, 3, previous, 3, WORLD, MPI_STATUS_IGNORE);
+    /* MPICH does not look at the datatype of an empty buffer. */
+    NOW(MPI_Sendrecv_c, NULL, 0, MPI_DATATYPE_NULL, next, 3, NULL, 0, MPI_DATATYPE_NULL, previous, 3, WORLD,
+        MPI_STATUS_IGNORE);
+    NOW(MPI_Recv_c, NULL, 0, MPI_DATATYPE_NULL, MPI_PROC_NULL, 3, WORLD, MPI_STATUS_IGNORE);
     LATER(MPI_Isendrecv_c, in, 3, MPI_INT, next, 3, out, 4, MPI_INT, previous, 3, WORLD);
     LATER(MPI_Isendrecv_replace_c, out, 3, MPI_INT, next, 3, previous, 3, WORLD);
 }

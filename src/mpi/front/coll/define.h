@@ -70,10 +70,10 @@
         const COUNT *out_counts, const PLACE *out_places, const MPI_Datatype *out_types, MPI_Comm comm
 
 /* Their pieces. */
-#define SENT_SAME       SAME(in, in_count, in_type)
+#define SENT_SAME       SAME(in, in_count, TYPE_OF_BUFFER(in_count, in_type))
 #define SENT_VARIED     VARIED(in, in_counts, in_places, in_type)
 #define SENT_TYPED      TYPED(in, in_counts, in_places, in_types)
-#define RECEIVED_SAME   SAME(out, out_count, out_type)
+#define RECEIVED_SAME   SAME(out, out_count, TYPE_OF_BUFFER(out_count, out_type))
 #define RECEIVED_VARIED VARIED(out, out_counts, out_places, out_type)
 #define RECEIVED_TYPED  TYPED(out, out_counts, out_places, out_types)
 

@@ -22,6 +22,7 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 
 #define ABI_HAS_NULL_CALLBACKS true        /* MPI_COMM_NULL_COPY_FN and the like are NULL */
 #define ABI_REFUSES_ALIASES    true        /* in collective calls; see pieces_check_apart */
+#define ABI_CHECKS_UNUSED_TYPE false       /* the datatype of a buffer with the count 0 */
 #define ABI_ABSENT_ATTRIBUTE   MPI_SUCCESS /* the result of deleting one that is not set */
 /* An error on a communicator whose handler the program has not set, or on no object, goes to the
  * handler that it has set on MPI_COMM_SELF, or else to that of MPI_COMM_WORLD. */

@@ -108,7 +108,7 @@ static inline __attribute__((always_inline)) int receive_now(const char *call, v
 #define MESSAGE(COUNT)     void *buffer, COUNT count, MPI_Datatype type, int peer, int tag, MPI_Comm comm
 #define SEND(COUNT, PLACE) const MESSAGE(COUNT)
 #define RECV(COUNT, PLACE) MESSAGE(COUNT), MPI_Status *status
-#define ARGUMENTS          buffer, count, type, peer, tag, comm
+#define ARGUMENTS          buffer, count, TYPE_OF_BUFFER(count, type), peer, tag, comm
 BOTH_COUNTS(MPI_Recv, RECV, receive_now(__func__, ARGUMENTS, status))
 BOTH_COUNTS(MPI_Send, SEND, send_now(__func__, PLAIN, ARGUMENTS))
 BOTH_COUNTS(MPI_Ssend, SEND, send_now(__func__, SYNCHRONOUS, ARGUMENTS))
@@ -162,8 +162,10 @@ static inline __attribute__((always_inline)) int exchange(const char *call, bool
 #define SENDRECV_LATER(COUNT, PLACE) SENDRECV(COUNT), MPI_Request *handle
 #define REPLACE_NOW(COUNT, PLACE)    REPLACE(COUNT), MPI_Status *status
 #define REPLACE_LATER(COUNT, PLACE)  REPLACE(COUNT), MPI_Request *handle
-#define TWO_BUFFERS                  false, out, out_count, out_type, to, out_tag, in, in_count, in_type, from, in_tag, comm
-#define ONE_BUFFER                   true, buffer, count, type, to, out_tag, buffer, count, type, from, in_tag, comm
+#define BUFFER(at, count, type)      at, count, TYPE_OF_BUFFER(count, type)
+#define TWO_BUFFERS                                                                                                    \
+    false, BUFFER(out, out_count, out_type), to, out_tag, BUFFER(in, in_count, in_type), from, in_tag, comm
+#define ONE_BUFFER true, BUFFER(buffer, count, type), to, out_tag, BUFFER(buffer, count, type), from, in_tag, comm
 BOTH_COUNTS(MPI_Sendrecv, SENDRECV_NOW, exchange(__func__, TWO_BUFFERS, status, NULL))
 BOTH_COUNTS(MPI_Sendrecv_replace, REPLACE_NOW, exchange(__func__, ONE_BUFFER, status, NULL))
 BOTH_COUNTS(MPI_Isendrecv, SENDRECV_LATER, exchange(__func__, TWO_BUFFERS, MPI_STATUS_IGNORE, handle))

@@ -185,5 +185,6 @@ static int receive(const char *call, void *buffer, int64_t count, MPI_Datatype t
 
 #define MRECV(COUNT, PLACE)  void *buffer, COUNT count, MPI_Datatype type, MPI_Message *from, MPI_Status *status
 #define IMRECV(COUNT, PLACE) void *buffer, COUNT count, MPI_Datatype type, MPI_Message *from, MPI_Request *out
-BOTH_COUNTS(MPI_Mrecv, MRECV, receive(__func__, buffer, count, type, from, status, NULL))
-BOTH_COUNTS(MPI_Imrecv, IMRECV, receive(__func__, buffer, count, type, from, MPI_STATUS_IGNORE, out))
+BOTH_COUNTS(MPI_Mrecv, MRECV, receive(__func__, buffer, count, TYPE_OF_BUFFER(count, type), from, status, NULL))
+BOTH_COUNTS(MPI_Imrecv, IMRECV,
+            receive(__func__, buffer, count, TYPE_OF_BUFFER(count, type), from, MPI_STATUS_IGNORE, out))
