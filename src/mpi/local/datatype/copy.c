@@ -45,35 +45,36 @@ INLINE void copy_fixed(uintptr_t address, char *packed, size_t length, bool is_p
     memcpy(is_packing ? packed : (char *)address, is_packing ? (char *)address : packed, length);
 }
 
-/* Runs the loop with `copy` for pieces of `length` bytes, as a single move for the common lengths. */
-#define FOR_LENGTH(length, loop, address)                                                                              \
-    switch (length) {                                                                                                  \
-    case 4:                                                                                                            \
-        _Pragma("GCC unroll 4") loop copy_fixed(address, packed + i * 4, 4, is_packing);                               \
-        break;                                                                                                         \
-    case 8:                                                                                                            \
-        _Pragma("GCC unroll 4") loop copy_fixed(address, packed + i * 8, 8, is_packing);                               \
-        break;                                                                                                         \
-    case 16:                                                                                                           \
-        loop copy_fixed(address, packed + i * 16, 16, is_packing);                                                     \
-        break;                                                                                                         \
-    default:                                                                                                           \
-        loop copy_piece(address, packed + i * (length), length, is_packing);                                           \
+/* Copies `count` pieces of one length, of which piece `i` is at `address`. For the lengths of the
+ * basic types, that takes a single move each. */
+/* clang-format off */
+#define FOR_PIECES _Pragma("GCC unroll 4") for (size_t i = 0; i < count; i++)
+#define FIXED_CASE(length, address) \
+    case length: FOR_PIECES copy_fixed(address, packed + i * (length), length, is_packing); break;
+#define COPY_EQUAL(address) \
+    switch (length) { \
+    FIXED_CASE(1, address) \
+    FIXED_CASE(2, address) \
+    FIXED_CASE(4, address) \
+    FIXED_CASE(8, address) \
+    FIXED_CASE(16, address) \
+    default: for (size_t i = 0; i < count; i++) copy_piece(address, packed + i * length, length, is_packing); \
     }
+/* clang-format on */
 
 INLINE void copy_strided(uintptr_t origin, type_loop loop, char *packed, bool is_packing)
 {
     const size_t count = (size_t)loop.count;
     const size_t length = (size_t)loop.length;
 
-    FOR_LENGTH(length, for (size_t i = 0; i < count; i++), origin + i * (uintptr_t)loop.stride)
+    COPY_EQUAL(origin + i * (uintptr_t)loop.stride)
 }
 
 INLINE void copy_listed(uintptr_t origin, const type_place *places, size_t count, size_t length, char *packed,
                         bool is_packing)
 {
     if (length > 0) {
-        FOR_LENGTH(length, for (size_t i = 0; i < count; i++), origin + (uintptr_t)places[i].offset)
+        COPY_EQUAL(origin + (uintptr_t)places[i].offset)
         return;
     }
     for (const type_place *place = places; place < places + count; place++) {
