@@ -60,8 +60,7 @@ cairn_module(mpi/attribute EXCEPTIONS)
 file(GLOB_RECURSE local_files CONFIGURE_DEPENDS mpi/local/*.c)
 if(cairn_mpich_include AND local_files)
   cairn_module(mpi/local MPI ABI mpich EXCEPTIONS)
-  set_source_files_properties(mpi/local/operation/loops.c PROPERTIES COMPILE_OPTIONS
-                              "-ftree-vectorize;-funroll-loops;$<$<C_COMPILER_ID:GNU>:-fvect-cost-model=dynamic>")
+  set_source_files_properties(mpi/local/operation/loops.c PROPERTIES COMPILE_OPTIONS "-O3;-funroll-loops") # to vectorise
 endif()
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)

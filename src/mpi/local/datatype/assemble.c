@@ -27,12 +27,12 @@ static bool fits(wide value)
 
 /* `direction` is -1 for a lower bound and 1 for an upper one. One that is marked by MPI_LB or
  * MPI_UB overrides all others. The standard wants that for resized types too, but no MPICH does it. */
-static void extend(bound *bound_, int direction, wide value, bool is_marked)
+static void extend(bound *known, int direction, wide value, bool is_marked)
 {
-    const bool is_beyond = direction < 0 ? value < bound_->value : value > bound_->value;
+    const bool is_beyond = direction < 0 ? value < known->value : value > known->value;
 
-    if (!bound_->is_set || (is_marked == bound_->is_marked ? is_beyond : is_marked)) {
-        *bound_ = (bound){value, true, is_marked};
+    if (!known->is_set || (is_marked == known->is_marked ? is_beyond : is_marked)) {
+        *known = (bound){value, true, is_marked};
     }
 }
 

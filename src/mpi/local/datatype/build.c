@@ -269,15 +269,15 @@ datatype *datatype_in_external32(datatype *type)
     type_arguments arguments = node->arguments;
     int code = MPI_SUCCESS;
 
-    if (node->is_permanent && type->size == 0) { /* MPI_LB or MPI_UB */
-        return type;
+    if (type->size == 0 && arguments.type_count == 0) { /* MPI_LB, MPI_UB or an empty struct */
+        return &node_hold(node)->head;
     }
-    if (node->is_permanent) {
+    if (node->is_permanent || arguments.type_count == 0) {
         arguments = (type_arguments){.combiner = MPI_COMBINER_CONTIGUOUS, .values = &type->external_size};
         arguments.types = (type_node *[]){node_named(MPI_BYTE)};
         return (datatype *)node_build(&arguments, &code);
     }
-    arguments.types = (type_node **)calloc(arguments.type_count + 1, sizeof(type_node *));
+    arguments.types = (type_node **)calloc(arguments.type_count, sizeof(type_node *));
     if (arguments.types == NULL) {
         return NULL;
     }

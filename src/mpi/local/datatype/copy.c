@@ -279,10 +279,17 @@ bool datatype_walk(const datatype *type, int64_t position, int64_t bytes, dataty
     return split(type, position, bytes, walk_run, &w) && (w.length == 0 || visit(context, w.offset, w.length));
 }
 
+static bool keep_offset(void *context, int64_t offset, int64_t length)
+{
+    (void)length;
+    *(int64_t *)context = offset;
+    return true;
+}
+
 int64_t datatype_offset_at(const datatype *type, int64_t position)
 {
-    walker w = {0}; /* a single byte stays pending, and so needs no visitor */
+    int64_t offset = 0;
 
-    (void)split(type, position, 1, walk_run, &w);
-    return w.offset;
+    (void)datatype_walk(type, position, 1, keep_offset, &offset);
+    return offset;
 }

@@ -44,7 +44,8 @@ _Static_assert(sizeof(long) == 8 && sizeof(long double) == 16, "the handles hold
         .steps = {(second) == SIZE(value) ? 1 : 2,                                                                     \
                   (type_place[]){{0, 0},                                                                               \
                                  {second, SIZE(value) + ((second) == SIZE(value)) * SIZE(index)},                      \
-                                 {0, SIZE(value) + SIZE(index)}}},                                                     \
+                                 {0, SIZE(value) + SIZE(index)}},                                                      \
+                  NULL, 0},                                                                                            \
         .blocks = (type_block[]){{0, 1, 0, &named[ROW(value)]}, {second, 1, 0, &named[ROW(index)]}},                   \
         .block_count = 2,                                                                                              \
         .basic_count = 2,                                                                                              \

@@ -7,6 +7,7 @@
 /* MPICH's extension, from release 4.3 on: a function with a state of its own. The destructor, which
  * may be NULL, gets the state when the operation is freed. */
 typedef void operation_function_x(void *in, void *inout, MPI_Count count, MPI_Datatype type, void *state);
+// NOLINTNEXTLINE(readability-identifier-naming): MPICH's name
 int PMPIX_Op_create_x(operation_function_x *function, void (*destructor)(void *state), int commutes, void *state,
                       MPI_Op *out);
 
