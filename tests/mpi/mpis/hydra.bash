@@ -18,7 +18,8 @@ echo "== $1"
 echo "status ${PIPESTATUS[0]}"
 SCRIPT
 
-# lines LAUNCHER: what all versions of Hydra have in common.
+# lines LAUNCHER [:]: what all versions of Hydra have in common. That of MVAPICH 4.1 needs a colon
+# between the lines of a file of programs, and Intel's refuses one.
 write lines <<'SCRIPT'
 #!/bin/bash
 ulimit -c 0
@@ -27,7 +28,7 @@ mkdir other
 try "programs" "$1" -l -genv A "a b" -n 1 -env B=first view one : -np 2 -wdir "$PWD/other" view two
 echo "$HOSTNAME:3 # slots" >hosts
 try "a file of hosts" "$1" -machinefile hosts -genvlist PATH -prepend-pattern '%r on %h %%: ' view
-printf -- '-n 1 view "a  b"\n# c\n-n 1 -env A a view\n' >programs
+printf -- '-n 1 view "a  b" %s\n# c\n-n 1 -env A a view\n' "$2" >programs
 try "a file of programs" "$1" -configfile programs
 try "files" "$1" -hosts "$HOSTNAME" -ppn 2 -wdir "$PWD/other" -outfile-pattern 'out.%r' -errfile-pattern errors.%h \
     sh -c 'view; [ $PMI_RANK = 0 ] || echo "line of errors" >&2'

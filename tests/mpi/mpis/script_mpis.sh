@@ -9,7 +9,7 @@ in_memory=yes
 
 for mpi in mpich3 mpich5 mvapich; do
     conda_mpi $mpi
-    same_as_plain "$mpi: the options of Hydra" lines "$mpi_prefix/bin/mpirun"
+    same_as_plain "$mpi: the options of Hydra" lines "$mpi_prefix/bin/mpirun" :
 done
 
 # Its mpirun is a shell script, and its ranks are pinned by default.

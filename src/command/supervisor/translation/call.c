@@ -141,7 +141,8 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     if (role == OPTION_REFUSED) {
         return refuse(option.name, option.row->note, error);
     }
-    if (count_values(&option) >= 1 && option.values[count_values(&option) - 1] == NULL) {
+    if ((option.row->values >= 1 && option.values[0] == NULL) ||
+        (count_values(&option) == 2 && option.values[1] == NULL)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: a value is missing", option.name);
     }
     if (role == OPTION_WAIT && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
@@ -179,7 +180,8 @@ static cairn_call_option resolve_parameter(cairn_call *call, cairn_call_option o
     const cairn_option_role role = option.row->role;
     char name[2 * NAME_BYTES];
 
-    if ((role != OPTION_PARAMETER && role != OPTION_VARIABLE) || option.values[count_values(&option) - 1] == NULL) {
+    if ((role != OPTION_PARAMETER && role != OPTION_VARIABLE) || option.values[0] == NULL ||
+        (option.values[1] == NULL && count_values(&option) == 2)) {
         return option;
     }
     const size_t length = strcspn(option.values[0], "=");
