@@ -19,7 +19,7 @@
     X(Session_get_nth_pset) X(Session_get_num_psets) X(Session_get_pset_info) X(Session_init) \
     X(Session_set_errhandler) X(Session_set_info) X(Unpublish_name) \
     X(Session_attach_buffer) X(Session_attach_buffer_c) X(Session_detach_buffer) X(Session_detach_buffer_c) \
-    X(Session_flush_buffer) X(Session_iflush_buffer) X(Session_fromint) X(Session_toint)
+    X(Session_flush_buffer) X(Session_iflush_buffer)
 
 /* Open MPI 5 and MPICH let a program recover by itself, without Cairn. */
 #define MISSING_RECOVERY(X) \
