@@ -41,7 +41,11 @@ function(cairn_module directory)
   target_compile_options(${name} PRIVATE $<$<BOOL:${arg_EXCEPTIONS}>:-fexceptions>)
   if(arg_ABI)
     target_compile_definitions(${name} PRIVATE HAVE_VISIBILITY) # or MPICH's mpi.h exports nothing
-    target_include_directories(${name} SYSTEM PRIVATE ${cairn_${arg_ABI}_include})
+    if(MPI_C_INCLUDE_DIRS)
+      target_include_directories(${name} SYSTEM PRIVATE ${cairn_${arg_ABI}_include})
+    else() # the compiler is MPI's wrapper, whose -I would come before -isystem
+      target_include_directories(${name} PRIVATE ${cairn_${arg_ABI}_include})
+    endif()
     target_include_directories(${name} PRIVATE ${cairn_${arg_ABI}_first})
   elseif(arg_MPI)
     target_include_directories(${name} SYSTEM PRIVATE ${MPI_C_INCLUDE_DIRS})

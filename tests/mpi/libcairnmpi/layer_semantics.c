@@ -434,15 +434,32 @@ static void probes_do_not_yield(void)
     CHECK(yields < 10);
 }
 
-static int size_of_split(int type)
+/* Open MPI 5's MPI_COMM_TYPE_HW_UNGUIDED and MPI_COMM_TYPE_HW_GUIDED. */
+enum { UNGUIDED = OMPI_COMM_TYPE_CLUSTER + 1, GUIDED };
+
+/* 0: this rank gets no communicator. */
+static int size_of_guided_split(int type, const char *resource)
 {
     MPI_Comm part;
-    int size;
+    MPI_Info info;
+    int size = 0;
 
-    MPI_Comm_split_type(MPI_COMM_WORLD, type, 0, MPI_INFO_NULL, &part);
-    MPI_Comm_size(part, &size);
-    MPI_Comm_free(&part);
+    MPI_Info_create(&info);
+    if (resource != NULL) {
+        MPI_Info_set(info, "mpi_hw_resource_type", resource);
+    }
+    MPI_Comm_split_type(MPI_COMM_WORLD, type, 0, info, &part);
+    if (part != MPI_COMM_NULL) {
+        MPI_Comm_size(part, &size);
+        MPI_Comm_free(&part);
+    }
+    MPI_Info_free(&info);
     return size;
+}
+
+static int size_of_split(int type)
+{
+    return size_of_guided_split(type, NULL);
 }
 
 /* Ranks 0 and 1 move to the first CPU that rank 0 may use, and rank 2 to the last one. */
@@ -467,7 +484,10 @@ static void split_types(void)
     CHECK(size_of_split(OMPI_COMM_TYPE_NUMA) >= 2 - rank / 2);
     CHECK(size_of_split(OMPI_COMM_TYPE_SOCKET) >= 2 - rank / 2);
     CHECK(size_of_split(OMPI_COMM_TYPE_HOST) == RANKS && size_of_split(OMPI_COMM_TYPE_CLUSTER) == RANKS);
+    CHECK(size_of_guided_split(GUIDED, "hwloc://PU") == (ends[0] == ends[1] ? RANKS : 2 - rank / 2));
+    CHECK(size_of_split(UNGUIDED) == (ends[0] == ends[1] ? 0 : 2 - rank / 2));
     sched_setaffinity(0, sizeof allowed, &allowed);
+    CHECK(ends[0] == ends[1] || size_of_guided_split(GUIDED, "hwthread") == 0);
 }
 
 static void read_only_directory(const char *directory, int mode)
