@@ -148,7 +148,8 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     if (role == OPTION_WAIT && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
         return refuse(option.name, "a step waits for all its tasks; -K ends them when one fails", error);
     }
-    call->informs |= role == OPTION_INFORMS || (role == OPTION_MPI && strcmp(option.values[0], "list") == 0);
+    call->informs |= role == OPTION_INFORMS ||
+                     (role == OPTION_MPI && option.values[0] != NULL && strcmp(option.values[0], "list") == 0);
     option.program = option.name[0] != '-' && is_fallback(role) ? 0 : call->program_count - 1;
     const cairn_status status = read_named_file(call, &option, error);
 
