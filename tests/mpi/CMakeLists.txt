@@ -46,9 +46,9 @@ endforeach()
 # stacks.sh compiles these itself, with its own flags. The target gives the linters a compile command.
 add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/exchange.c)
 target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)
-# The same for the programs with large counts, which need the mpi.h of MPICH 4.
+# The same for the programs that are built with MPICH.
 if(cairn_mpich_include)
-  add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c)
+  add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c mpis/local_objects.c)
   target_include_directories(count_sources SYSTEM PRIVATE ${cairn_mpich_include})
   target_link_libraries(count_sources PRIVATE cairn_flags)
 endif()

@@ -169,6 +169,21 @@ static void show_place(const char *what, MPI_File file, const MPI_Status *status
            (long long)size);
 }
 
+/* 0 if the kernel does not count them. */
+static long read_calls(void)
+{
+    char text[256] = "";
+    FILE *counters = fopen("/proc/thread-self/io", "re");
+
+    if (counters != NULL) {
+        text[fread(text, 1, sizeof text - 1, counters)] = '\0';
+        (void)fclose(counters);
+    }
+    const char *line = strstr(text, "syscr:");
+
+    return line == NULL ? 0 : strtol(line + strlen("syscr:"), NULL, 10);
+}
+
 /* More data than the local half packs or sieves at once, in a file whose holes are not zero. */
 static void use_view(void)
 {
@@ -197,7 +212,10 @@ static void use_view(void)
     MPI_File_seek(file, 5, MPI_SEEK_SET);
     MPI_File_write(file, values, INTS, every_other, &status);
     show_place("written", file, &status);
+    const long before = read_calls();
+
     MPI_File_read_at(file, 2, values + 1, INTS, every_other, &status);
+    printf("few read calls: %d\n", read_calls() - before < 100);
     MPI_File_seek(file, -3, MPI_SEEK_END);
     show_place("read", file, &status);
     for (int i = 0; i < 2 * INTS; i++) {

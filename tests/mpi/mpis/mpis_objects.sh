@@ -20,7 +20,7 @@ program objects 1 "$room/objects"
 fresh_directories
 start "${mpiexec[@]}" -n "$ranks" "${command[@]}"
 collect mpiexec
-expect_text "$out" '^tools: ' "on MPICH alone"
+expect_text "$out" '^few read calls: 1$' "on MPICH alone"
 undisturbed
 same_results mpiexec undisturbed
 

@@ -10,9 +10,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define STAGE_BYTES (4 << 20) /* of a buffer that has to be packed or converted */
-#define SIEVE_BYTES (1 << 20) /* read at once for small pieces */
-#define SMALL_BYTES 8192      /* to copy a longer piece or hole costs more than a system call */
+#define SLICE_BYTES (64 << 20) /* of a system call: a snapshot cannot stop a thread during one */
+#define STAGE_BYTES (4 << 20)  /* of a buffer that has to be packed or converted */
+#define SIEVE_BYTES (1 << 20)  /* read at once for small pieces */
+#define SMALL_BYTES 8192       /* to copy a longer piece or hole costs more than a system call */
 
 typedef struct piece {
     int64_t offset, length;
@@ -129,10 +130,15 @@ static bool read_piece(void *context, int64_t offset, int64_t length)
 /* Returns the number of bytes that were moved. */
 static int64_t move(transfer *job, char *data, int64_t position, int64_t bytes)
 {
+    datatype_visitor *visit = job->writes ? write_piece : read_piece;
+    bool is_whole = true;
+
     job->data = data;
     job->done = 0;
-    if (datatype_walk(job->file->view.layout, position, bytes, job->writes ? write_piece : read_piece, job)) {
-        (void)read_waiting(job);
+    while (is_whole && job->done < bytes) {
+        const int64_t slice = bytes - job->done < SLICE_BYTES ? bytes - job->done : SLICE_BYTES;
+
+        is_whole = datatype_walk(job->file->view.layout, position + job->done, slice, visit, job) && read_waiting(job);
     }
     return job->done;
 }
