@@ -119,14 +119,12 @@ static int flags_of(int mode)
 static int open_descriptor(open_file *file, const char *name)
 {
     const int flags = flags_of(file->mode);
-    const char *hint = info_find(&file->object.hints, "file_perm");
-    const mode_t permissions = hint == NULL ? 0666 : (mode_t)strtoul(hint, NULL, 8) & 0777;
     struct stat status;
 
     if (flags < 0) {
         return MPI_ERR_AMODE;
     }
-    file->descriptor = (int)TEMP_FAILURE_RETRY(open(path_of(name), flags | O_CLOEXEC, permissions));
+    file->descriptor = (int)TEMP_FAILURE_RETRY(open(path_of(name), flags | O_CLOEXEC, 0666));
     if (file->descriptor < 0 || fstat(file->descriptor, &status) != 0) {
         return open_file_class(errno);
     }

@@ -1,5 +1,6 @@
 /* Beginning and ending, the clock, the host, and memory. */
 #include "foundation/base/parse.h"
+#include "foundation/os/host.h"
 #include "foundation/os/time.h"
 #include "mpi/local/object/object.h"
 
@@ -7,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_t main_thread;
@@ -86,10 +86,7 @@ LOCAL(Get_processor_name, char *name, int *length)
     if (name == NULL || length == NULL) {
         return local_error(MPI_ERR_ARG, LOCAL_CALL);
     }
-    if (gethostname(name, MPI_MAX_PROCESSOR_NAME) != 0) {
-        return local_error(MPI_ERR_OTHER, LOCAL_CALL);
-    }
-    *length = (int)strlen(name);
+    *length = (int)strlen(cairn_host_name(name));
     return MPI_SUCCESS;
 }
 

@@ -31,7 +31,6 @@ static const known_hint known[] = {
     {OBJECT_FILE, BOOLEAN, "collective_buffering", NULL},
     {OBJECT_FILE, NUMBER, "cb_buffer_size", NULL},
     {OBJECT_FILE, NUMBER, "cb_nodes", NULL},
-    {OBJECT_FILE, ANY_TEXT, "file_perm", NULL},
 };
 
 static bool is_valid(hint_form form, const char *value)
