@@ -125,7 +125,6 @@ void object_loaded(void)
 {
     cairn_symbols object;
 
-    binding.sees_loads = true;
     if (!cairn_symbols_at(__builtin_return_address(0), &object)) {
         return;
     }
@@ -133,6 +132,7 @@ void object_loaded(void)
     const int error_number = errno;
 
     if (family != CAIRN_MPI_NONE) {
+        binding.sees_loads = true;
         choose(&object, family);
     } else if (is_bound) {
         chooser_bind_objects(&binding, &object);

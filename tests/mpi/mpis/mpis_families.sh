@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# timeout: 900
 # wide
 # One Cairn binds the programs of each MPI that conda-forge has, and refuses the standard ABI.
 in_memory=yes
@@ -7,6 +8,7 @@ in_memory=yes
 
 for mpi in mpich3 mpich43 mpich5 mvapich impi ompi5; do
     expect_ways "$mpi"
+    expect_restores "$mpi"
 done
 
 for mpi in mpich5 impi; do

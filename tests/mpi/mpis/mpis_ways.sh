@@ -6,17 +6,7 @@ in_memory=yes
 
 expect_ways own
 expect_ways mpich
-
-echo "- MPI is loaded after a restore"
-fresh
-begin_transparent -n 2 --spares 1 --interval off -- "$room/host" late "$room/module.so" go restored
-await_text "$out" '^waiting$' 2
-take_snapshot
-kill_program 1 && await_recoveries 1
-: >"$work/go"
-finish
-expect_code 0 "after a restore"
-[ "$(grep -cx 'restored: 2 ranks, sum 3' "$out")" -eq 2 ] || show=$out fail "after a restore"
+expect_restores mpich
 
 echo "- MPICH under one of Cray's names"
 cray=libmpi_cray.so # as long as Debian's name

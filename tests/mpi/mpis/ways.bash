@@ -27,7 +27,8 @@ libmpi_of() {
     ldd "$1" | awk '$1 ~ /^libmpi(ch)?\.so/ { print $3 }'
 }
 
-# expect_ways MPI: one run, in which each rank starts the programs one after the other.
+# expect_ways MPI: one run, in which each rank starts the programs one after the other. With
+# its monitoring, UCX starts a thread within dlopen, before the agent's constructor has run.
 expect_ways() {
     local mpi=$1 shared=(-shared -fPIC) profiler=("-Wl,--no-as-needed" "$room/profiler.so") libmpi line
     echo "- $mpi"
@@ -46,7 +47,7 @@ expect_ways() {
     cat >ways.sh <<END
 $room/linked linked
 $room/bound bound
-ASAN_OPTIONS=detect_leaks=0 $room/sanitized sanitized
+UCX_VFS_ENABLE=y ASAN_OPTIONS=detect_leaks=0 $room/sanitized sanitized
 $room/early constructor
 $room/host local $room/module.so module
 $room/host local $room/early.so module-constructor
@@ -67,4 +68,22 @@ END
         [ "$(grep -cx "${line##* }: 2 ranks, sum 3" "$out")" -eq 2 ] || show=$out fail "$mpi: ${line##* }"
     done <ways.sh
     [ "$(grep -c 'the profiler has seen 2 calls' "$out")" -eq 6 ] || show=$out fail "$mpi: the profilers"
+}
+
+# expect_restores MPI: after expect_ways. The library is first loaded after a restore, and is then
+# in an image, with whatever its constructors have opened. UCX finds a place for its socket.
+expect_restores() {
+    local gate kills=0
+    fresh
+    UCX_VFS_SOCK_PATH=$work/socket begin_transparent -n 2 --spares 2 --interval off -- \
+        "$room/host" late "$room/module.so" restored
+    for gate in unloaded loaded; do
+        await_text "$out" "^$gate\$" 2
+        take_snapshot
+        kill_program 1 && await_recoveries $((++kills))
+        : >"$work/$gate"
+    done
+    finish
+    expect_code 0 "$1, restored"
+    [ "$(grep -cx 'restored: 2 ranks, sum 3' "$out")" -eq 2 ] || show=$out fail "$1, restored"
 }

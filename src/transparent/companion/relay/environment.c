@@ -19,6 +19,10 @@ static const char *const guards[] = {
     "PMI_FD=2147483647",                            /* MPICH 3 ignores that error, but not this one */
 };
 
+/* Many MPIs are linked with UCX. As soon as that is loaded, a thread waits for its monitoring
+ * daemon with a socket and an inotify watch, which no image can hold. */
+#define UCX_MONITOR "UCX_VFS_ENABLE="
+
 /* These describe the connection to the companion's launcher. */
 static const char *const hidden[] = {
     "PMIX_",
@@ -161,6 +165,9 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(guards); i++) {
         cairn_pack_bytes(&text, guards[i], strlen(guards[i]) + 1);
+    }
+    if (find(original, UCX_MONITOR) == NULL) {
+        cairn_pack_bytes(&text, UCX_MONITOR "n", sizeof(UCX_MONITOR "n"));
     }
     /* The user's libraries come first, so that a profiler of MPI calls stays in front. */
     const bool has_own = preloaded != NULL && preloaded[0] != '\0';

@@ -34,10 +34,15 @@ void *cairn_agent_look_up(cairn_hidden_function *function)
     return function->address;
 }
 
-__attribute__((constructor)) static void look_up_all(void)
+__attribute__((constructor)) void cairn_agent_look_up_all(void)
 {
+    static bool is_done;
     const int error_number = errno;
 
+    if (is_done) {
+        return;
+    }
+    is_done = true;
     for (cairn_hidden_function *function = first_hidden; (uintptr_t)function < (uintptr_t)end_of_hidden; function++) {
         if (cairn_agent_look_up(function) == NULL) {
             (void)dlerror(); /* an older C library lacks it, and no program calls it then */

@@ -72,6 +72,8 @@ typedef struct cairn_hidden_function {
 } cairn_hidden_function;
 
 void *cairn_agent_look_up(cairn_hidden_function *function);
+/* Once is enough. Another library's constructor may create a thread before the agent starts. */
+void cairn_agent_look_up_all(void);
 
 typedef struct cairn_agent_process {
     cairn_tree_control *control; /* NULL outside a tree */

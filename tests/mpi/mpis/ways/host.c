@@ -1,7 +1,7 @@
 /* host WAY LIBRARY [ARGUMENT]... NAME: loads MPI late, and is not linked with it.
  *
  *   local, deep   runs the main of a module, as Python does; the second with RTLD_DEEPBIND
- *   late          the same, once the file ARGUMENT exists
+ *   late          the same, but waits for a file before and after it loads the module
  *   MPI_, PMPI_   looks up functions with this prefix in libmpi, as Julia and ctypes do; with an
  *                 ARGUMENT it then loads that module, whose function `work` finishes the job */
 #include <dlfcn.h>
@@ -44,19 +44,29 @@ static int look_up(int argc, char **argv)
     return find(library, argv[1], "Finalize")(NULL, NULL);
 }
 
+static void await(const char *gate)
+{
+    (void)puts(gate);
+    (void)fflush(stdout);
+    while (access(gate, F_OK) != 0) {
+        (void)usleep(10000);
+    }
+}
+
 int main(int argc, char **argv)
 {
+    const int is_late = strcmp(argv[1], "late") == 0;
+
     if (strstr(argv[1], "MPI_") != NULL) {
         return look_up(argc, argv);
     }
-    if (strcmp(argv[1], "late") == 0) {
-        puts("waiting");
-        (void)fflush(stdout);
-        while (access(argv[3], F_OK) != 0) {
-            (void)usleep(10000);
-        }
+    if (is_late) {
+        await("unloaded");
     }
     void *const module = dlopen(argv[2], RTLD_NOW | (strcmp(argv[1], "deep") == 0 ? RTLD_DEEPBIND : 0));
 
+    if (is_late) {
+        await("loaded");
+    }
     return find(module, "", "main")((void *)(intptr_t)argc, (void *)argv);
 }

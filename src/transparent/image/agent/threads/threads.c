@@ -99,6 +99,7 @@ static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*f
     if (control == NULL) {
         return next(thread, attributes, function, argument);
     }
+    cairn_agent_look_up_all();
     for (void *stack; (stack = cairn_stack_new()) != NULL;) {
         id_check check = {0};
 
