@@ -22,10 +22,11 @@ static const char *const settings[] = {
     "OMPI_MCA_accelerator=null",
     "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io"};
 
-/* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one
- * keeps it from starting without libcairn-remote.so (companion/relay/environment.c). */
+/* Programs read these, but Open MPI would conclude from them that it has a launcher. Release 5
+ * insists on epoll, which a launch by 4.1 may have turned off. The last one keeps Open MPI from
+ * starting without libcairn-remote.so (companion/relay/environment.c). */
 static const char *const hidden[] = {
-    "SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "OMPI_MCA_allocator="};
+    "SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "EVENT_NO", "OMPI_MCA_allocator="};
 
 static bool is_in_the_way(const char *variable)
 {
