@@ -1,7 +1,7 @@
-/* Under the launcher of another MPI, each process of a program would be rank 0 of 1 and do the whole
- * job. libcairn-guard.so refuses that where `cairn run` cannot see which MPI is used: behind a script
- * or an interpreter, without --transparent. It is preloaded last, checks in MPI_Init, and passes the
- * call on. Fortran's bindings and libcairnmpi call the PMPI names. */
+/* Under the launcher of another MPI, each process of a program would be rank 0 of 1 and do the
+ * whole job. libcairn-guard.so refuses that where `cairn run` cannot see which MPI is used: behind
+ * a script or an interpreter, without --transparent. It is preloaded last, checks in MPI_Init, and
+ * passes the call on. Fortran's bindings and libcairnmpi call the PMPI names. */
 #include "foundation/os/rank/mpi_family.h"
 
 #include <cairn/status.h>

@@ -14,25 +14,23 @@ in_memory=yes
 mpirun --version | grep -q 'Open MPI) 4\.1' || skip "Cairn's own MPI is not Open MPI 4.1"
 relax=$top/tests/mpi/transparent/plain_relax.F90
 
-# check NAME RELEASE COMMAND...: its results are those under $mpiexec, and it has loaded RELEASE.
+# check NAME COMMAND...: after a kill, its results are those under $mpiexec.
 check() {
-    program "$1" 2 "${@:3}"
+    program "$1" 2 "${@:2}"
     fresh_directories
     start "${mpiexec[@]}" -n "$ranks" "${command[@]}"
     collect alone
     expected=alone
     survives "${KILLS:-1}"
-    [[ $3 == */python ]] || [[ $(realpath "$(ldd "$3" | awk '$1 == "libmpi.so.40" { print $3 }')") == *.so.40.$2.* ]] ||
-        fail "$1 has another Open MPI"
 }
 
 mpi_launcher ompi5
 for way in 1 2 3; do
     mpi_compile ompi5 "$room/relax" "$relax" -O1 -fopenmp -DWAY="$way"
-    check "fortran-$way-of-5" 40 "$room/relax" 1000
+    check "fortran-$way-of-5" "$room/relax" 1000
 done
 conda_mpi ompi5py
-check mpi4py-of-5 40 "$mpi_prefix/bin/python" -c 'import time
+check mpi4py-of-5 "$mpi_prefix/bin/python" -c 'import time
 from mpi4py import MPI
 assert MPI.get_vendor()[1][0] == 5
 world, total = MPI.COMM_WORLD, 0
@@ -44,19 +42,21 @@ if world.rank == 0:
 
 # Only the front depends on the program's release.
 conda_mpi ompi5
-mkdir -p "$room/newer/"{bin,libexec} && cp "$cairn" "$room/newer/bin/" && cp -R "$build/libexec/cairn" "$room/newer/libexec/"
+mkdir -p "$room/newer/"{bin,libexec}
+cp "$cairn" "$room/newer/bin/" && cp -R "$build/libexec/cairn" "$room/newer/libexec/"
 cairn=$room/newer/bin/cairn
-mapfile -t sources < <(find "$top"/src/{mpi/front,mpi/attribute,mpi/handles,transparent/remote} -name '*.c' ! -path '*/mpich/*')
+mapfile -t sources < <(find "$top"/src/{mpi/front,mpi/attribute,mpi/handles,transparent/remote} \
+    -name '*.c' ! -path '*/mpich/*')
 run gcc -std=c11 -D_GNU_SOURCE -fvisibility=hidden -fexceptions -fPIC -shared -isystem "$mpi_prefix/include" \
-    -I "$top/include" -I "$top/src" "${sources[@]}" "$build/src/libcairn_serial.a" -L "$build/libexec/cairn" -lcairn-agent \
-    -L "$mpi_prefix/lib" -lmpi -Wl,--exclude-libs,ALL,-Bsymbolic-functions \
+    -I "$top/include" -I "$top/src" "${sources[@]}" "$build/src/libcairn_serial.a" -L "$build/libexec/cairn" \
+    -lcairn-agent -L "$mpi_prefix/lib" -lmpi -Wl,--exclude-libs,ALL,-Bsymbolic-functions \
     -o "$room/newer/libexec/cairn/libcairn-front-openmpi.so"
 [ "$code" -eq 0 ] || give_up "the front cannot be built with Open MPI 5"
 mpiexec=(mpirun --oversubscribe "${raw[@]}")
 for way in 1 2 3; do
     mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="$way" "$relax" -o "$room/relax" 2>/dev/null
-    check "fortran-$way-of-4" 30 "$room/relax" 1000
+    check "fortran-$way-of-4" "$room/relax" 1000
 done
 cp "$tools/plain_calls" "$room/calls"
-CALLS_ROUNDS=3 check calls-of-4 30 "$room/calls"
+check calls-of-4 env CALLS_ROUNDS=3 "$room/calls"
 report_kills

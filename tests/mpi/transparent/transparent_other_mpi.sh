@@ -45,7 +45,8 @@ refuses_everywhere() {
 
 refuses_everywhere sibling 'which is not the MPI that Cairn was built with: add --transparent' --restarts=1
 refuses_everywhere standard 'which is an MPI with the standard ABI' --transparent
-refuses 'strange is linked with libstrange.so, which is an MPI that Cairn does not know' --transparent -- "$room/strange"
+refuses 'strange is linked with libstrange.so, which is an MPI that Cairn does not know' \
+    --transparent -- "$room/strange"
 
 echo "- two MPIs in one process"
 build_with own own.so "$ways/job.c" -shared -fPIC
