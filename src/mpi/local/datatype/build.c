@@ -82,8 +82,10 @@ static type_node *build_list(const type_arguments *a, int *code)
         const int64_t length = lengths[has_one_length ? 0 : i];
 
         (void)require(length >= 0, MPI_ERR_ARG, code);
-        blocks[i] = (type_block){is_in_elements ? times(offsets[i], part->head.extent, code) : offsets[i], length,
-                                 part->head.extent, part};
+        // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a struct has a type for each block
+        const int64_t extent = part->head.extent;
+
+        blocks[i] = (type_block){is_in_elements ? times(offsets[i], extent, code) : offsets[i], length, extent, part};
     }
     return node_assemble(blocks, count, code);
 }
