@@ -34,6 +34,15 @@ static void set_empty(MPI_Status *status)
     }
 }
 
+/* The status of a null or inactive request also has an error code. */
+static void set_idle(MPI_Status *status)
+{
+    set_empty(status);
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_ERROR = MPI_SUCCESS;
+    }
+}
+
 static MPI_Status *status_at(MPI_Status *statuses, int at)
 {
     return statuses == MPI_STATUSES_IGNORE ? MPI_STATUS_IGNORE : &statuses[at];
@@ -89,7 +98,7 @@ static inline void end_one_of_several(ending *finish, MPI_Request *handle, MPI_S
     int error = MPI_SUCCESS;
 
     if (is_idle(*handle)) {
-        set_empty(status);
+        set_idle(status);
     } else {
         error = finish(handle, status, *result == MPI_SUCCESS ? call : NULL);
     }
@@ -116,7 +125,7 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
     ENTER;
 
     if (is_idle(*handle)) {
-        set_empty(status);
+        set_idle(status);
         return MPI_SUCCESS;
     }
     (void)request_complete(request_of(*handle), true);
@@ -127,7 +136,7 @@ static inline int test_one(ending *finish, const char *call, MPI_Request *handle
 {
     *flag = 1;
     if (is_idle(*handle)) {
-        set_empty(status);
+        set_idle(status);
         return MPI_SUCCESS;
     }
     release_tested(1, handle);
@@ -305,7 +314,7 @@ static int test_any(ending *finish, const char *call, int count, MPI_Request *ha
         return finish(&handles[at], status, call);
     }
     if (open == 0) {
-        set_empty(status);
+        set_idle(status);
     }
     return MPI_SUCCESS;
 }
