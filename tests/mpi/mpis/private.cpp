@@ -76,7 +76,7 @@ int main()
 
     copy.Set_errhandler(MPI::Comm::Create_errhandler(note_error));
     copy.Send(values, 1, MPI::INT, ranks, 0);
-    std::printf("%d handler %d\n", rank, errors > 0 && errors < 100);
+    std::printf("%d handler %d\n", rank, errors);
 
     copy.Set_errhandler(MPI::ERRORS_THROW_EXCEPTIONS);
     try {

@@ -2,8 +2,10 @@
 #include "mpi/local/object/object.h"
 
 #include <cairn/status.h>
+#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The handler of MPICH's C++ bindings, which throw on the result. */
 #define ERRORS_THROW ((MPI_Errhandler)0x54000002)
@@ -90,14 +92,36 @@ _Noreturn static void end_fatally(int code, const char *call)
     exit(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE);
 }
 
+/* The C++ library creates its handlers with a proxy, or with a function of its own and a state. */
+static bool is_of_cxx(const error_handler *handler)
+{
+    Dl_info library;
+
+    return handler->proxy != NULL ||
+           (handler->has_state && dladdr((void *)(uintptr_t)handler->function, &library) != 0 &&
+            strstr(library.dli_fname, "cxx.so") != NULL);
+}
+
+/* The C++ library passes the result of a failed call to MPI_Comm_call_errhandler and its kin. MPICH
+ * avoids that second call of the handler by returning MPI_SUCCESS, which the front must not get. */
+static bool is_repeated(MPI_Errhandler handler, int code, const char *call)
+{
+    static _Thread_local MPI_Errhandler last_handler;
+    static _Thread_local int last_code;
+    const bool is_explicit = call != NULL && strstr(call, "_call_errhandler") != NULL;
+    const bool is_same = handler == last_handler && code == last_code;
+
+    last_handler = is_explicit ? 0 : handler;
+    last_code = code;
+    return is_explicit && is_same;
+}
+
 /* Returns the code as the function leaves it. */
 static int call_function(const error_handler *handler, void *handle, int code, const char *call)
 {
     if (handler->proxy != NULL) {
         handler->proxy((int)handler->kind, handle, &code, handler->function);
-        return MPI_SUCCESS; /* else the C++ binding would call the handler again */
-    }
-    if (handler->has_state && handler->kind == OBJECT_FILE) {
+    } else if (handler->has_state && handler->kind == OBJECT_FILE) {
         ((stateful_file_function *)handler->function)(*(MPI_File *)handle, code, handler->state);
     } else if (handler->has_state) {
         ((stateful_function *)handler->function)(*(int *)handle, code, handler->state);
@@ -119,7 +143,7 @@ static int invoke(const MPI_Errhandler *slot, void *handle, int code, const char
 
     object_unlock();
     if (copy.function != NULL) {
-        return call_function(&copy, handle, code, call);
+        return is_of_cxx(&copy) && is_repeated(chosen, code, call) ? code : call_function(&copy, handle, code, call);
     }
     if (chosen != MPI_ERRORS_RETURN && chosen != ERRORS_THROW) {
         end_fatally(code, call);
@@ -134,11 +158,8 @@ int local_call_handler(MPI_Errhandler handler, void *handle, int code, const cha
 
 int object_error(const object *owner, void *handle, int code, const char *call)
 {
-    const error_handler *handler = handler_of(owner->handler);
-    const bool has_proxy = handler != NULL && handler->proxy != NULL;
-    const int result = invoke(&owner->handler, handle, code, call);
-
-    return has_proxy ? result : code; /* the front must not take a failure for success */
+    (void)invoke(&owner->handler, handle, code, call);
+    return code; /* the front must not take a failure for success */
 }
 
 int local_error(int code, const char *call)
