@@ -54,7 +54,7 @@ build_programs() {
         "$mpicc" "$top/tests/mpi/libcairnmpi/plain_ring.c" -o "$room/programs/ring" &&
         "$mpicc" "$top/tests/mpi/transparent/plain_steps.c" -o "$room/programs/steps" &&
         "$mpicc" -w "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c} -o "$room/programs/calls" &&
-        cp "$tools"/preload_{linger,yielding}.so "$room/programs/" || give_up "the programs cannot be built"
+        cp "$tools/preload_linger.so" "$room/programs/" || give_up "the programs cannot be built"
     steps_of_open_mpi=${steps[0]}
     tools=$room/programs
 }

@@ -5,9 +5,10 @@
  * - It ends the job after a failure. Hydra overlooks one before MPI_Init, or of a host's only rank.
  * - It gives rank 0 the input as a file, and the others none. Hydra fails if rank 0 is slow to read
  *   64 KiB, and the others would wait for ever.
- * - It keeps Hydra's descriptors from the rank.
+ * - It keeps Hydra's descriptors from the rank, and makes its proxy notice that it is cut off.
  *
  * usage: cairn-rank [LD_PRELOAD=LIST] -- PROGRAM [ARGS] */
+#include "command/supervisor/launcher/hydra/keepalive.h"
 #include "command/supervisor/launcher/hydra/messages.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
@@ -143,6 +144,7 @@ int main(int argc, char **argv)
     if (hydra.socket > STDERR_FILENO) {
         child.fds[1] = (cairn_child_fd){hydra.socket, hydra.socket};
     }
+    cairn_hydra_keep_alive(getpid()); /* the proxy's connection is among the inherited descriptors */
     (void)signal(SIGUSR1, ignore);
     const int status = run_rank(&child, rank, cairn_host_name(host), &is_terminating);
     const char *const state = state_of(&hydra);

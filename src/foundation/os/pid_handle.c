@@ -15,6 +15,9 @@
 #ifndef SYS_pidfd_open
 #define SYS_pidfd_open 434
 #endif
+#ifndef SYS_pidfd_getfd
+#define SYS_pidfd_getfd 438
+#endif
 
 static bool read_stat(int pid, cairn_proc_stat *stat)
 {
@@ -48,6 +51,11 @@ bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
         }
     }
     return read_stat(handle->pid, &now) && now.started == handle->started && kill(handle->pid, number) == 0;
+}
+
+int cairn_pid_get_fd(const cairn_pid_handle *handle, int number)
+{
+    return handle->fd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, handle->fd, number, 0);
 }
 
 bool cairn_pid_has_ended(const cairn_pid_handle *handle)

@@ -9,6 +9,15 @@ expect_hosts() {
     [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
 }
 
+# has_keepalive NAME...: a connection of each of these programs of the run has it.
+has_keepalive() {
+    local name ids
+    ids=$(below "$pid" | paste -s -d '|')
+    for name; do
+        ss -tonp | grep keepalive | grep -Eq "\"$name\",pid=($ids)," || return
+    done
+}
+
 # The agent needs root, and fails like ssh for a host that is down.
 two_hosts() {
     local as_user=(env -C "$work" "TEST_OWNER=$room") proxy
@@ -20,6 +29,7 @@ two_hosts() {
     launch_heat -n 3 --hostfile "$room/hostfile"
     await_snapshot
     expect_hosts 'stone stone moss'
+    await "keepalive at both ends of Hydra's connections" has_keepalive mpiexec.hydra hydra_pmi_proxy
     : >"$room/down-moss"
     proxy=$(ps -o ppid= -p "$(rank_pid "$dir" 2)" | xargs ps -o ppid= -p | xargs)
     must_kill "$proxy"
@@ -50,6 +60,10 @@ submit_heat() {
         "$cairn" run --grace 25 --dir "$dir" "$@" -- heat "${plate[@]}" --work 1001
 }
 
+kill_rank_1() {
+    on "$(heartbeats "$dir" 1 | sed -n 's/.* host \([a-z]*\) .*/\1/p')" kill -KILL "$(rank_pid "$dir" 1)"
+}
+
 has_ended() {
     [[ $(state_of "$id") =~ ^(COMPLETED|FAILED|CANCELLED|NODE_FAIL)$ ]]
 }
@@ -66,17 +80,21 @@ expect_heat_of_job() {
 }
 
 in_slurm() {
-    local id launcher names=(stone moss) rough=(fern)
+    local id host launcher names=(stone moss) rough=(fern)
     (require_cluster) || return 0
     unset TMPDIR HYDRA_LAUNCHER_EXEC
+    export UCX_TLS=self,tcp # UCX takes the hosts for one, since they have one kernel
     cluster "${names[@]}" "${rough[@]}" || give_up "there is no cluster"
+    for host in "${names[@]}"; do # where UCX looks for network devices
+        on "$host" mount -t sysfs sysfs /sys
+    done
 
     for launcher in srun mpirun; do
         new_run "in Slurm with $launcher: a rank is killed, the job is cancelled, and another job resumes"
         submit_heat --launcher "$launcher" --interval 0.5
         await_job has_committed "$dir"
-        expect_hosts 'stone moss'
-        on moss kill -KILL "$(rank_pid "$dir" 1)"
+        [[ $(rank_hosts) =~ ^(stone moss|moss stone)$ ]] || fail "$what: the ranks are on $(rank_hosts)"
+        kill_rank_1
         await_job grep -q 'restarted from snapshot' "$err"
         await_job ranks_show "$dir" 2 'launch 1 .*phase running'
         expect_text "$err" 'rank 1 was killed \(signal 9\); restart 1 of' "$what"
@@ -100,7 +118,7 @@ in_slurm() {
     touch "$gates"/{1,2}
     await_job grep -q '^phase 3:' "$out"
     await_job has_committed "$dir"
-    on moss kill -KILL "$(rank_pid "$dir" 1)"
+    kill_rank_1
     await_job grep -q 'restarted from snapshot' "$err"
     open_gates
     await_job has_ended

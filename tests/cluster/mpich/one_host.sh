@@ -115,13 +115,12 @@ linked_is_killed() {
     expect_text "$err" 'restarted from snapshot' "$what"
 }
 
-# Files go through ROMIO, which calls MPI's functions by their public names.
+# Files go through ROMIO, which calls MPI's functions by their public names. mpis_calls.sh compares
+# the transparent run with MPICH alone.
 all_calls() {
-    local mpiexec
-    new_run "the program of all calls prints with libcairnmpi what it prints on MPICH alone"
-    mpi_launcher "$carrier"
-    run "${as_user[@]}" CALLS_NOT_ALONE=1 "${mpiexec[@]}" -genv LD_PRELOAD "$tools/preload_yielding.so" -n 3 "$tools/calls"
-    expect_text "$out" 'the profiling interface' "on MPICH alone"
+    new_run "the program of all calls prints the same with libcairnmpi as with --transparent"
+    run_transparent -n 3 -- env CALLS_NOT_ALONE=1 "$tools/calls"
+    expect_text "$out" '^3 the profiling interface' "with --transparent"
     cp "$out" "$room/calls.out"
     fresh
     launch -n 3 --mpi=yes -- env CALLS_NOT_ALONE=1 "$tools/calls"

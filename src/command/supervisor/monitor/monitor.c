@@ -586,7 +586,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
-    if (monitor->evidence.plan->traits->rank_program[0] != '\0') {
+    if (monitor->evidence.report.is_mpich) {
         monitor->evidence.wait_status =
             cairn_hydra_wait_status(&monitor->evidence.report, monitor->evidence.wait_status);
     }

@@ -15,10 +15,6 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#ifndef SYS_pidfd_getfd
-#define SYS_pidfd_getfd 438
-#endif
-
 #define NAME_BYTES 80
 
 static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
@@ -117,7 +113,7 @@ int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry)
     }
     if (cairn_pid_open(&handle, entry->pid)) {
         errno = ENOSYS;
-        fd = handle.fd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, handle.fd, entry->number, 0);
+        fd = cairn_pid_get_fd(&handle, (int)entry->number);
         cairn_pid_close(&handle);
     }
     if (fd < 0 && scan->tree->borrow != NULL) {

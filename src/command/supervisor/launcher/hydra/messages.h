@@ -26,7 +26,7 @@ static inline bool cairn_rank_end_is_fatal(bool by_signal, int exit_status, cons
 
 /* Parses a line, without its newline. Returns whether it is hidden from the user. */
 bool cairn_hydra_parse_line(cairn_report *report, const char *line);
-/* The wait status that Open MPI's mpirun would have had, instead of Hydra's. */
+/* The wait status that Open MPI's mpirun would have had, instead of Hydra's or srun's. */
 int cairn_hydra_wait_status(const cairn_report *report, int wait_status);
 
 #endif

@@ -1,4 +1,4 @@
-/* Notices that Hydra will not end a launch that is over. */
+/* Notices that Hydra will not end a launch that is over, and makes it notice silent hosts. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_HYDRA_WATCH_H
 #define CAIRN_SUPERVISOR_MONITOR_HYDRA_WATCH_H
 
