@@ -179,6 +179,7 @@ void cairn_link_close(cairn_link *link)
     link_free_peers(link);
     free(link);
     if (owns_mpi) {
+        link_prepare_finalize();
         MPI_Finalize();
     }
 }

@@ -2,6 +2,7 @@
  *
  *   link_openmpi.c   what MPI has no call for, and Open MPI's quirks
  *   link_ucx.c       keeping UCX from aborting when a peer has died
+ *   link_mpich.c     keeping MPICH from hanging in MPI_Finalize
  *   link_near.c      the memory of the ranks of one host
  *   link_peers.c     the link to each peer, made at its first use
  *   link_send.c      sending frames
@@ -203,6 +204,8 @@ static inline cairn_bell *link_bell(const cairn_link *link)
 
 /* --- link_openmpi.c --- */
 transport link_find_transport(void);
+/* Call it immediately before MPI_Finalize. */
+void link_prepare_finalize(void);
 /* With Open MPI's fault tolerance, a probe for any source fails until this is called after a failure. */
 void link_acknowledge_failures(const cairn_link *link);
 

@@ -21,6 +21,7 @@ has_keepalive() {
 # The agent needs root, and fails like ssh for a host that is down.
 two_hosts() {
     local as_user=(env -C "$work" "TEST_OWNER=$room") proxy
+    local -x UCX_TLS=self,tcp
     use_named_hosts
     sed -i 's|^shift$|shift; [ ! -e "${0%/*}/down-$host" ] \|\| exit 255|' "$room/agent"
     printf 'stone slots=2\nmoss slots=1\n' >"$room/hostfile"
