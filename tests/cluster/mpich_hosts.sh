@@ -21,7 +21,7 @@ clean_up_more() {
 TMPDIR=$room/tmp # for kills.bash; it is not exported
 unset OMPI_MCA_btl_vader_backing_directory OMPI_MCA_btl_sm_backing_directory
 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1
-limit=150 interval=0.3
+limit=150 interval=1
 
 mkdir "$room/remote" && give "$room/remote"
 remote_user=("${ordinary[@]}" env "HOME=$room/home" "TEST_OWNER=$room" "LD_PRELOAD=$room/preload_trip.so" "TRIP=$trip")
@@ -74,7 +74,7 @@ is_on_both_hosts() {
 # is_killed [KIND]: the results of an undisturbed run are also those of KIND.
 is_killed() {
     fresh_directories
-    start_transparent
+    interval=off start_transparent
     way=undisturbed poll is_on_both_hosts || fail "$name: the ranks are not on both hosts"
     collect undisturbed
     expect_deaths 0 "$name, undisturbed"
@@ -91,14 +91,14 @@ fortran() {
 }
 
 h5py() {
-    in_python h5py h5py fields.py 6
+    in_python h5py h5py fields.py 4
     under_mpiexec h5py
     is_killed mpiexec
 }
 
 # Its sums depend on the order in which an MPI adds them, so MPICH alone gives other last digits.
 petsc() {
-    in_python petsc apps heat.py 16
+    in_python petsc apps heat.py 8
     is_killed
 }
 
@@ -112,7 +112,7 @@ mask_meep() {
 }
 
 meep() {
-    in_python meep apps waveguide.py 100
+    in_python meep apps waveguide.py 60
     under_mpiexec apps
     is_killed mpiexec
 }

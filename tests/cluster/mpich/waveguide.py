@@ -14,7 +14,7 @@ simulation = meep.Simulation(
         meep.Block(meep.Vector3(1, 12, meep.inf), center=meep.Vector3(3.5, 2), material=glass),
     ],
     sources=[meep.Source(meep.ContinuousSource(wavelength=6.6, width=20), meep.Ez, meep.Vector3(-7, -3.5))],
-    resolution=16,
+    resolution=10,
 )
 
 

@@ -12,6 +12,16 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=languages.bash
 . "$(dirname "$0")/languages.bash"
 
+# Intel's library for 8-byte INTEGER
+refuses_ilp64() {
+    conda_mpi impi
+    mpi_compile impi "$room/ilp64" "$top/jobs/examples/nbody.c" -lm -Wl,--no-as-needed "$mpi_prefix/lib/libmpi_ilp64.so"
+    fresh
+    run_transparent -n 1 -- "$room/ilp64" orbit 10
+    expect_code 3 libmpi_ilp64
+    expect_text "$err" 'libmpi_ilp64 .* is not supported' libmpi_ilp64
+}
+
 [ $# -gt 0 ] || set -- mpich3 mpich5 mvapich impi
 for mpi; do
     fortran_private "$mpi" 1
@@ -23,5 +33,6 @@ for mpi; do
     survives "${KILLS:-1}"
     ways=(in_place:4 whole_job:0)
     fortran_survives "$mpi" 1 "${KILLS:-1}"
+    [ "$mpi" != impi ] || refuses_ilp64
 done
 report_kills
