@@ -80,7 +80,7 @@ is_killed() {
     expect_deaths 0 "$name, undisturbed"
     expected=undisturbed
     [ -z "${1-}" ] || same_results "$1" undisturbed
-    survives "${KILLS:-2}"
+    survives "${KILLS:-3}"
 }
 
 fortran() {
@@ -117,7 +117,7 @@ meep() {
     is_killed mpiexec
 }
 
-[ $# -gt 0 ] || { set -- h5py && ways=(in_place:4 relaunched:0); }
+[ $# -gt 0 ] || { set -- h5py && ways=(in_place:4 whole_job:4 relaunched:0); }
 for application; do
     "$application"
 done
