@@ -16,7 +16,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input.h"
+#include "foundation/rundir/input/reference.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -155,7 +155,7 @@ int main(int argc, char **argv)
     if (!cairn_rank_end_is_fatal(WIFSIGNALED(status), WEXITSTATUS(status), state)) {
         return WEXITSTATUS(status);
     }
-    /* All ranks have got SIGTERM, and the others need time to clean up. `cairn run` ends the job. */
+    /* All ranks have SIGTERM, and the others need time to clean up. `cairn run` ends the job. */
     sigset_t all;
 
     (void)sigfillset(&all);

@@ -1,6 +1,6 @@
 /* MPICH's library calls some of its own functions by their public names, above all in ROMIO. Those
- * calls would reach the front, with communicators and files that it does not know. So they are bound
- * to the library itself. Open MPI calls only PMPI_*. */
+ * calls would reach the front, with communicators and files that it does not know. So they are
+ * bound to the library itself. Open MPI calls only PMPI_*. */
 #include "foundation/base/text.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/relocations.h"

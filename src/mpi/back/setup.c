@@ -13,7 +13,7 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input.h"
+#include "foundation/rundir/input/reference.h"
 #include "foundation/rundir/paths.h"
 #include "rank/snapshot/checkpoint.h"
 

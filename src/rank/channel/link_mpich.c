@@ -1,9 +1,9 @@
-/* MPICH over UCX may never return from MPI_Finalize. Each rank flushes its connections, and then waits
- * in the launcher's barrier, where it no longer serves UCX. Over TCP a flush needs the peer's reply,
- * which a slower rank then never gets.
+/* MPICH over UCX may never return from MPI_Finalize. Each rank flushes its connections, and then
+ * waits in the launcher's barrier, where it does not serve UCX. Over TCP a flush needs the peer's
+ * reply, which a slower rank then never gets.
  *
- * The ranks have agreed on their end before, so there is nothing to flush. MPICH's reference to that
- * function is redirected here, and UCX closes the connections after the barrier. */
+ * The ranks have agreed on their end before, so there is nothing to flush. MPICH's reference to
+ * that function is redirected here, and UCX closes the connections after the barrier. */
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/relocations.h"
 #include "rank/channel/link_parts.h"

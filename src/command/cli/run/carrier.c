@@ -52,8 +52,9 @@ static void drop_items(const change *c, cairn_strings *list, const char *name, c
         if (takes_next || cairn_starts_with(word, prefix)) {
             cairn_pack_printf(c->note, takes_next ? " %s" : "; %s", word);
             takes_next = strchr(word, '=') == NULL && !takes_next;
-            cairn_pack_printf(c->note, takes_next ? "" : " is dropped from %s%s",
-                              list == &c->stored->options ? "--" : "", name);
+            if (!takes_next) {
+                cairn_pack_printf(c->note, " is dropped from %s%s", list == &c->stored->options ? "--" : "", name);
+            }
         } else {
             cairn_pack_printf(&kept, "%s%s", kept.bytes > 0 ? separator : "", word);
         }

@@ -177,7 +177,7 @@ static int resolve_launcher(command_line *line)
     const struct {
         const cairn_launcher *launcher;
         const char *arguments;
-    } choices[] = {{cairn_carrier.mpirun, settings->mpirun_args}, {&cairn_srun, settings->srun_args}};
+    } choices[] = {{cairn_carrier_mpirun(), settings->mpirun_args}, {&cairn_srun, settings->srun_args}};
     cairn_error error;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(choices); i++) {

@@ -3,13 +3,10 @@
 
 #include "foundation/base/fail.h"
 
-#include <string.h>
-
 #if CAIRN_BUILT_ON_MPICH
 const cairn_carrier_mpi cairn_carrier = {
     .family = CAIRN_CARRIER_MPICH,
     .is_mpich = true,
-    .mpirun = &cairn_hydra,
     .hydra = CAIRN_BUILT_HYDRA,
     .srun_plugins = {CAIRN_BUILT_SRUN_PLUGINS},
     .network_advice = "--mpirun-args '-iface NAME', and UCX_NET_DEVICES or FI_TCP_IFACE",
@@ -18,22 +15,11 @@ const cairn_carrier_mpi cairn_carrier = {
 const cairn_carrier_mpi cairn_carrier = {
     .family = CAIRN_CARRIER_OPEN_MPI,
     .tolerates_failures = true,
-    .mpirun = &cairn_mpirun,
     .hydra = "",
     .srun_plugins = {"pmix"},
     .network_advice = "--mpirun-args '--mca btl_tcp_if_include NAME'",
 };
 #endif
-
-const cairn_launcher *cairn_launcher_named(const char *name)
-{
-    return strcmp(name, cairn_srun.name) == 0 ? &cairn_srun : cairn_carrier.mpirun;
-}
-
-const cairn_launcher *cairn_default_launcher(void)
-{
-    return cairn_carrier.is_mpich && cairn_carrier.hydra[0] == '\0' ? &cairn_srun : cairn_carrier.mpirun;
-}
 
 cairn_status cairn_carrier_check(const cairn_run_options *options, cairn_error *error)
 {

@@ -11,7 +11,7 @@
 #define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 
 #include "command/supervisor/launcher/program.h"
-#include "foundation/rundir/input.h"
+#include "foundation/rundir/input/reference.h"
 
 #include <sys/types.h>
 

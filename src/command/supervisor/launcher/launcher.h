@@ -20,7 +20,7 @@ typedef struct cairn_launcher_traits {
     bool reports_rank_ends;            /* it prints how each rank ends while failures are tolerated */
     bool follows_hostfile;             /* it has no other list of hosts, so it numbers its daemons in that order */
     char no_sigterm[CAIRN_PATH_BYTES]; /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
-    /* cairn-rank, which starts each rank and reports its end (hydra/messages.h); "": it is not used. */
+    /* cairn-rank, which starts each rank and reports its end (hydra/messages.h); "": none. */
     char rank_program[CAIRN_PATH_BYTES];
     const char *srun_plugin; /* for `srun --mpi`; NULL: the user has chosen one */
     uint32_t host_lacks;     /* the kernel features that this host lacks; set by supervisor/site.h */
@@ -50,7 +50,7 @@ typedef struct cairn_launcher {
     bool tasks_are_ranks;
     /* It passes SIGTERM on to the ranks and gives them time to exit. */
     bool terminates_gently;
-    /* Its standard output has only its own messages, and that of the ranks is CAIRN_RANKS_OUTPUT_FD.
+    /* Its standard output has only its own messages; the ranks' is CAIRN_RANKS_OUTPUT_FD.
      * It finds its proxy by argv[0]. */
     bool is_hydra;
     /* Its arguments that spread ranks over the hosts; NULL: it does so by itself. */

@@ -5,6 +5,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
@@ -62,9 +63,9 @@ cairn_status cairn_hydra_write_hosts(const cairn_launch_plan *plan, cairn_error 
 /* ---------------------------------------------------------------- lost hosts */
 
 /* The last field of a zombie's stat is its wait status. */
-static bool has_failed(uint64_t pid)
+static bool has_failed(pid_t pid)
 {
-    char *const text = cairn_proc_has_ended((int64_t)pid) ? cairn_proc_read((int64_t)pid, "stat", NULL) : NULL;
+    char *const text = cairn_proc_has_ended(pid) ? cairn_proc_read(pid, "stat", NULL) : NULL;
     const bool is_nonzero = text != NULL && cairn_leading_u64(strrchr(text, ' '), 0) != 0;
 
     free(text);
@@ -73,17 +74,14 @@ static bool has_failed(uint64_t pid)
 
 bool cairn_hydra_has_lost_starter(pid_t mpiexec)
 {
-    char file[64];
+    cairn_pids children = {0};
     bool is_found = false;
-    uint64_t child;
 
-    (void)snprintf(file, sizeof file, "task/%d/children", (int)mpiexec);
-    char *const children = cairn_proc_read(mpiexec, file, NULL);
-
-    for (const char *at = children; at != NULL && !is_found && cairn_take_spaces(&at) && cairn_take_u64(&at, &child);) {
-        is_found = has_failed(child);
+    (void)cairn_add_children(&children, mpiexec, mpiexec);
+    for (size_t i = 0; i < children.count && !is_found; i++) {
+        is_found = has_failed(children.items[i]);
     }
-    free(children);
+    free(children.items);
     return is_found;
 }
 

@@ -5,8 +5,8 @@
 
 #include <sys/types.h>
 
-/* Makes the TCP connections of a process fail after 20 s of silence, also those that it will accept.
- * It is this process, or since Linux 5.6 a child. A failure is ignored. */
+/* Makes the TCP connections of a process fail after 20 s of silence, also those that it will
+ * accept. It is this process, or since Linux 5.6 a child. A failure is ignored. */
 void cairn_hydra_keep_alive(pid_t pid);
 
 #endif

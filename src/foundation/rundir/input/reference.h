@@ -1,7 +1,7 @@
 /* CONFIG_INPUT names rank 0's standard input for a process that no launcher gives it to. It is
  * "OFFSET:INODE:PATH"; the inode tells the file from another host's at the same path. */
-#ifndef CAIRN_RUNDIR_INPUT_H
-#define CAIRN_RUNDIR_INPUT_H
+#ifndef CAIRN_RUNDIR_INPUT_REFERENCE_H
+#define CAIRN_RUNDIR_INPUT_REFERENCE_H
 
 #include "foundation/base/limits.h"
 

@@ -1,4 +1,4 @@
-#include "foundation/rundir/input.h"
+#include "foundation/rundir/input/reference.h"
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
