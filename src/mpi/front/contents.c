@@ -93,7 +93,7 @@ contents contents_of(MPI_Datatype type)
 
 void contents_free(const contents *c)
 {
-    for (int64_t i = 0; i < c->type_count; i++) { /* MPI has made new handles for the derived ones */
+    for (int64_t i = 0; c->types != NULL && i < c->type_count; i++) { /* the derived ones have new handles */
         if (!contents_is_predefined(contents_combiner(c->types[i]))) {
             (void)PMPI_Type_free(&c->types[i]);
         }
@@ -110,7 +110,7 @@ bool contents_is_array(MPI_Datatype type)
         return types_flat(type) != 0;
     }
     const contents c = contents_of(type);
-    const bool is_array = c.type_count == 1 && contents_is_array(c.types[0]);
+    const bool is_array = c.types != NULL && contents_is_array(c.types[0]);
 
     contents_free(&c);
     return is_array;
