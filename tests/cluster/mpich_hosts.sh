@@ -98,7 +98,7 @@ h5py() {
 
 # Its sums depend on the order in which an MPI adds them, so MPICH alone gives other last digits.
 petsc() {
-    in_python petsc apps heat.py 8
+    in_python petsc apps heat.py 16
     is_killed
 }
 

@@ -18,7 +18,7 @@ source.set(1)
 
 output = PETSc.Viewer().createMPIIO("steps.bin", "w")
 for step in range(int(sys.argv[1])):
-    kind = ("gamg", "hypre", "bjacobi", "asm")[step % 4]
+    kind = ("hypre", "bjacobi", "asm", "sor")[step % 4]  # gamg adds in the order of arrival
     solver = PETSc.KSP().create()
     solver.setOperators(matrix)
     solver.getPC().setType(kind)
