@@ -18,13 +18,16 @@ exported() {
 }
 
 exported "$front" >"$room/expected"
-for mpi in mpich3 mpich5; do
-    echo "- $mpi"
+releases=(mpich3 mpich5)
+for mpi in "${releases[@]}"; do
     conda_mpi "$mpi"
-    run gcc -std=c11 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
+    gcc -std=c11 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
         -fvisibility=hidden -fPIC -shared -isystem "$mpi_prefix/include" -I "$top/include" -I "$top/src" \
-        "${sources[@]}" -o "$room/$mpi.so"
-    expect_code 0 "compiling with $mpi"
+        "${sources[@]}" -o "$room/$mpi.so" &
+done
+wait
+for mpi in "${releases[@]}"; do
+    [ -e "$room/$mpi.so" ] || give_up "the front cannot be compiled with $mpi"
     exported "$room/$mpi.so" | diff "$room/expected" - >"$room/difference" ||
         show=$room/difference fail "with $mpi the front has other functions"
 done

@@ -19,7 +19,7 @@ static const struct {
 static const struct {
     MPI_Op op;
     const char *name;
-} operations[] = {{0, "no operation"},    {MPI_SUM, "MPI_SUM"},   {MPI_MAX, "MPI_MAX"},   {MPI_MIN, "MPI_MIN"},
+} operations[] = {{0, "no operation"},       {MPI_SUM, "MPI_SUM"},   {MPI_MAX, "MPI_MAX"},   {MPI_MIN, "MPI_MIN"},
                   {MPI_PROD, "MPI_PROD"},    {MPI_LAND, "MPI_LAND"}, {MPI_BAND, "MPI_BAND"}, {MPI_LOR, "MPI_LOR"},
                   {MPI_BOR, "MPI_BOR"},      {MPI_LXOR, "MPI_LXOR"}, {MPI_BXOR, "MPI_BXOR"}, {MPI_MAXLOC, "MPI_MAXLOC"},
                   {MPI_MINLOC, "MPI_MINLOC"}};
