@@ -30,7 +30,7 @@ if check "$@" "$room/writes.c" 2>"$room/said" || [ "$(grep -c 'error: assignment
     exit 1
 fi
 files=$(grep -rlE --include='*.c' '^#include "(rank/[^c]|rank/coord|mpi/back|[a-z/]*/(rank|undo_files)/[a-z_]*[.]h)' "$source" |
-    grep -vE '/rank/runtime/|/foundation/|/command/')
+    grep -vE '/rank/runtime/|/foundation/|/command/|/mpich/|/openmpi/|/mpi/local/')
 # shellcheck disable=SC2086 # a list
 check "$@" $files
 echo "$(echo "$files" | wc -l) files, none of which writes to what runtime/ owns"

@@ -126,5 +126,6 @@ static int query(const char *call, MPI_Win handle, int rank, MPI_Aint *size, voi
     return MPI_SUCCESS;
 }
 
+// NOLINTNEXTLINE(bugprone-macro-parentheses): PLACE is a type
 #define SHARED_QUERY(COUNT, PLACE) MPI_Win handle, int rank, MPI_Aint *size, PLACE *unit, void *base
 BOTH_COUNTS(MPI_Win_shared_query, SHARED_QUERY, query(__func__, handle, rank, size, unit, sizeof *unit, base))
