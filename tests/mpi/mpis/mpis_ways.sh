@@ -11,7 +11,7 @@ expect_restores mpich
 echo "- MPICH under one of Cray's names"
 cray=libmpi_cray.so # as long as Debian's name
 sed "s/libmpich\.so\.12/$cray/" "$(libmpi_of linked)" >"$cray"
-gcc "$ways/job.c" $(mpicc.mpich -show | grep -o -- '-I[^ ]*') "./$cray" -Wl,-rpath,"$room" -o cray
+mpicc.mpich -c "$ways/job.c" && gcc job.o "./$cray" -Wl,-rpath,"$room" -o cray
 ldd cray | grep -q libmpich && fail "the program has MPICH's own name"
 fresh
 run_transparent -n 2 --interval off -- "$room/cray" cray
