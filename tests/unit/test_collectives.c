@@ -180,7 +180,7 @@ static void plan(schedule *s, int rank)
         collective_scan(s, given, out, now.count, type, op, false);
         break;
     case REDUCE_SCATTER:
-        collective_reduce_scatter(s, given, out, now.varies ? counts : NULL, now.count, type, op);
+        collective_reduce_scatter(s, given, &received, op);
         break;
     case GATHER:
         collective_gather(s, given, counts[rank], type, rank == now.root ? &received : &unused, now.root);
