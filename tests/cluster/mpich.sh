@@ -50,7 +50,7 @@ build_programs() {
     mpicc=$(pkg-config --variable=mpicc cairnmpi)
     read -ra flags < <(pkg-config --cflags --libs cairnmpi)
     mkdir -p "$room/programs"
-    "$mpicc" "$top/tests/mpi/libcairnmpi/layer_recover.c" -o "$room/programs/linked" "${flags[@]}" &&
+    "$mpicc" -w "$top/tests/mpi/libcairnmpi/layer_recover.c" -o "$room/programs/linked" "${flags[@]}" &&
         "$mpicc" "$top/tests/mpi/libcairnmpi/plain_ring.c" -o "$room/programs/ring" &&
         "$mpicc" "$top/tests/mpi/transparent/plain_steps.c" -o "$room/programs/steps" &&
         "$mpicc" -w "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c} -o "$room/programs/calls" &&
