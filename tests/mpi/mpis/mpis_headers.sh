@@ -18,14 +18,15 @@ exported() {
 }
 
 exported "$front" >"$room/expected"
-releases=(mpich3 mpich5)
+releases=(mpich3 mpich5) compilers=()
 for mpi in "${releases[@]}"; do
     conda_mpi "$mpi"
     gcc -std=c11 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
         -fvisibility=hidden -fPIC -shared -isystem "$mpi_prefix/include" -I "$top/include" -I "$top/src" \
         "${sources[@]}" -o "$room/$mpi.so" &
+    compilers+=($!)
 done
-wait
+wait "${compilers[@]}"
 for mpi in "${releases[@]}"; do
     [ -e "$room/$mpi.so" ] || give_up "the front cannot be compiled with $mpi"
     exported "$room/$mpi.so" | diff "$room/expected" - >"$room/difference" ||
