@@ -76,7 +76,8 @@ foreach(place ${places})
     list(APPEND cairn_fronts ${family})
     # CPATH and the wrappers of MPI and Spack put Cairn's own mpi.h before all system directories.
     set(cairn_${family}_first ${PROJECT_BINARY_DIR}/${family}-header)
-    file(CONFIGURE OUTPUT ${cairn_${family}_first}/mpi.h CONTENT "#pragma GCC system_header\n#include \"${place}/mpi.h\"\n")
+    file(CONFIGURE OUTPUT ${cairn_${family}_first}/mpi.h
+         CONTENT "#pragma GCC system_header\n#include \"${place}/mpi.h\"\n")
     break()
   endif()
 endforeach()

@@ -8,7 +8,8 @@ function(cairn_library_objects name)
                         EXCLUDE_FROM_ALL ON)
 endfunction()
 
-# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [NAME target] [PART_OF target] [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
+# cairn_module(DIRECTORY [LIBCAIRN] [MPI] [ABI name] [NAME target] [PART_OF target]
+#              [EXCEPTIONS] [PURE regex] [WITHOUT dir...] [USES lib...])
 #   LIBCAIRN  it is a part of libcairn and libcairnmpi
 #   MPI       it includes mpi.h; the others make up cairn_serial
 #   ABI       with MPI: that mpi.h is the one of this binary interface, not of Cairn's own MPI

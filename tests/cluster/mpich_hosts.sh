@@ -5,7 +5,8 @@
 #
 #   mpich_hosts.sh [APPLICATION...]    fortran, h5py, petsc or meep; default: h5py
 #
-# KILLS=N kills each N times; with 8, in all the ways of kills.bash. hosts.sh says what the hosts are.
+# KILLS=N kills each N times; with 8, in all the ways of kills.bash. hosts.sh says what the hosts
+# are.
 # shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 # shellcheck source=../mpi/mpis/common.sh

@@ -19,7 +19,8 @@ typedef struct cairn_pid_handle {
 bool cairn_pid_open(cairn_pid_handle *handle, int64_t pid);
 /* Returns whether the signal was sent. */
 bool cairn_pid_signal(const cairn_pid_handle *handle, int number);
-/* Returns a copy of one of its descriptors, or -1. That needs Linux 5.6, and the right to trace it. */
+/* Returns a copy of one of its descriptors, or -1. That needs Linux 5.6, and the right to trace
+ * it. */
 int cairn_pid_get_fd(const cairn_pid_handle *handle, int number);
 /* Whether all threads of the process have ended. A zombie has ended. */
 bool cairn_pid_has_ended(const cairn_pid_handle *handle);

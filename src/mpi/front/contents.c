@@ -44,7 +44,8 @@ int contents_combiner(MPI_Datatype type)
     return envelope_of(type).combiner;
 }
 
-/* How many of a constructor's int parameters precede those of MPI_Count. All of MPI_Aint come last. */
+/* How many of a constructor's int parameters precede those of MPI_Count. All of MPI_Aint come
+ * last. */
 static MPI_Count leading_integers(const envelope *e)
 {
     const MPI_Count of_arrays = e->combiner == MPI_COMBINER_SUBARRAY ? 1 : 3; /* a darray's size, rank and ndims */

@@ -123,7 +123,8 @@ void request_finish_left(void); /* in MPI_Finalize: what such sends borrow */
 void request_visit_all(void (*visit)(request *r));
 /* Begin what it says. Persistent ones may begin again when they are complete. */
 void request_start(request *r);
-/* For MPI_Isendrecv. Both have begun; the send is freed, and the receive is complete when both are. */
+/* For MPI_Isendrecv. Both have begun; the send is freed, and the receive is complete when both
+ * are. */
 void request_join(request *receive, request *send);
 /* Is it complete? wait: it is when this returns. */
 bool request_complete(request *r, bool wait);

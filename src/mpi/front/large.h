@@ -1,4 +1,5 @@
-/* Defines a function of MPI and its large-count form of MPI 4, which has _c after its name, at once:
+/* Defines a function of MPI and its large-count form of MPI 4, which has _c after its name, at
+ * once:
  *
  *     #define SEND(COUNT, PLACE) const void *buffer, COUNT count, MPI_Datatype type, ...
  *     BOTH_COUNTS(MPI_Send, SEND, send_now(__func__, buffer, count, type, ...))
@@ -32,7 +33,8 @@
     ONE_FORM(name, result, PARAMETERS(int, int))                                                                       \
     ONE_FORM(name##_c, result, PARAMETERS(MPI_Count, MPI_Aint))
 
-/* Sets an output of either form, which has so many bytes. An int that is too small gets MPI_UNDEFINED. */
+/* Sets an output of either form, which has so many bytes. An int that is too small gets
+ * MPI_UNDEFINED. */
 static inline void large_store(void *output, size_t bytes, int64_t value)
 {
     const int narrow = value > INT_MAX ? MPI_UNDEFINED : (int)value;

@@ -124,8 +124,8 @@ static void copy_long(const void *buffer, const void *packed, size_t bytes, MPI_
     }
 }
 
-/* Packs or unpacks. MPICH 4.0 takes MPI_BOTTOM for a null pointer, so the elements are then described
- * from another address. */
+/* Packs or unpacks. MPICH 4.0 takes MPI_BOTTOM for a null pointer, so the elements are then
+ * described from another address. */
 static void convert(bool packs, void *elements, int count, MPI_Datatype type, void *packed, int bytes)
 {
     static char origin;

@@ -45,8 +45,8 @@ int local_error(int code, const char *call);
  * the call after the code, as it does from Open MPI. Returns the code as the handler leaves it. */
 int local_call_handler(MPI_Errhandler handler, void *object, int code, const char *call);
 
-/* For the end of MPI_Init. From then on MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal`, and an
- * error without an object goes to the communicator that `fallback` returns. */
+/* For the end of MPI_Init. From then on MPI_ERRORS_ARE_FATAL and MPI_ERRORS_ABORT call `fatal`, and
+ * an error without an object goes to the communicator that `fallback` returns. */
 void local_begin(void (*fatal)(int code, const char *call), MPI_Comm (*fallback)(void));
 
 /* Lets a language binding call the function of a handler. `kind` is 0 for a communicator, 1 for a

@@ -17,7 +17,8 @@
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
-/* UCX would open a socket and watch a directory as soon as it is loaded, which no image can hold. */
+/* UCX would open a socket and watch a directory as soon as it is loaded, which no image can
+ * hold. */
 #define UCX_VFS "UCX_VFS_ENABLE="
 
 #define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */

@@ -9,7 +9,8 @@
 cairn_status task_adopt(companion *c, cairn_error *error);
 /* Whether the program has used up the step's time limit; then `ending` is set. */
 bool task_is_overdue(const companion *c, cairn_ending *ending);
-/* The status that the run has if the program dies of this signal. In a step it is the launcher's. */
+/* The status that the run has if the program dies of this signal. In a step it is the
+ * launcher's. */
 int task_status_on_signal(int signal);
 /* Records the program's exit status for the step's result. Returns true if the other tasks are to
  * continue whatever it is. */

@@ -76,7 +76,8 @@ mpi_compile() {
     [ "$code" -eq 0 ] || give_up "$mpi: ${output##*/} cannot be built"
 }
 
-# mpi_launcher MPI: sets the array $mpiexec to the command that starts a program with that MPI alone.
+# mpi_launcher MPI: sets the array $mpiexec to the command that starts a program with that MPI
+# alone.
 mpi_launcher() {
     [ "$1" = mpich ] || conda_mpi "$1"
     case $1 in

@@ -1,5 +1,6 @@
-/* Calls each large-count function of messages, collectives and windows once, with small counts, on 3
- * ranks. A line for each has a digest of what every rank got: it must be the same with MPICH alone. */
+/* Calls each large-count function of messages, collectives and windows once, with small counts, on
+ * 3 ranks. A line for each has a digest of what every rank got: it must be the same with MPICH
+ * alone. */
 #include <mpi.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -151,7 +152,8 @@ static void collectives(void)
     record("MPI_Bcast with MPI_Bcast_c");
 }
 
-/* One buffer for data and result is an error. In a gather only the root has it, and repeats its call. */
+/* One buffer for data and result is an error. In a gather only the root has it, and repeats its
+ * call. */
 static void aliases(void)
 {
     MPI_Comm_set_errhandler(WORLD, MPI_ERRORS_RETURN);

@@ -2,8 +2,8 @@
 # timeout: 600
 # wide
 # alone
-# More than 2^31 elements in a message, in one element of a datatype, in collectives and in a put; and
-# the additions of MPI 4.1 in a program of an MPICH that has them.
+# More than 2^31 elements in a message, in one element of a datatype, in collectives and in a put;
+# and the additions of MPI 4.1 in a program of an MPICH that has them.
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
 # shellcheck source-path=SCRIPTDIR source=common.sh

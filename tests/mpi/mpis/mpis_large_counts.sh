@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Each large-count function of messages, collectives and windows gives under --transparent what it gives
-# on MPICH alone.
+# Each large-count function of messages, collectives and windows gives under --transparent what it
+# gives on MPICH alone.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
@@ -12,7 +12,8 @@ front=$build/libexec/cairn/libcairn-front-mpich.so
 mpi_compile mpich "$room/large_counts" "$top/tests/mpi/mpis/large_counts.c"
 mpi_launcher mpich
 
-# large_forms FILE: those that it defines or calls. Other tests have those of files and of local functions.
+# large_forms FILE: those that it defines or calls. Other tests have those of files and of local
+# functions.
 large_forms() {
     nm -D "$1" | grep -Eo 'MPI_\w+_c$' |
         grep -Ev '^MPI_(File|Type|Pack|Unpack|Op|Status|Register|Session|Comm|Reduce_local|Get_count|Get_elements)' | sort -u

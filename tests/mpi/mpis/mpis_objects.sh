@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
-# The objects and files of the local half give what MPICH's give. MPI-IO programs that are built with
-# MPICH survive a kill.
+# The objects and files of the local half give what MPICH's give. MPI-IO programs that are built
+# with MPICH survive a kill.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"

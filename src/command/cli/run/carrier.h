@@ -1,5 +1,5 @@
-/* Resuming a run that a Cairn with another MPI has started. Its snapshots do not depend on that MPI,
- * but some of the options that DIR remembers do. */
+/* Resuming a run that a Cairn with another MPI has started. Its snapshots do not depend on that
+ * MPI, but some of the options that DIR remembers do. */
 #ifndef CAIRN_CLI_RUN_CARRIER_H
 #define CAIRN_CLI_RUN_CARRIER_H
 

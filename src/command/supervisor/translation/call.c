@@ -307,8 +307,8 @@ static cairn_status take_words(cairn_call *call, char *const *at, cairn_error *e
     return status;
 }
 
-/* Splits a line of a file of programs, and returns the end of that line. Only Intel's launcher knows
- * quotes, and Hydra continues a line that ends with a backslash. */
+/* Splits a line of a file of programs, and returns the end of that line. Only Intel's launcher
+ * knows quotes, and Hydra continues a line that ends with a backslash. */
 static const char *split_line(const cairn_dialect *dialect, const char *at, cairn_strings *words)
 {
     for (at += strspn(at, SPACES); strchr("#\n", *at) == NULL && (dialect->is_hydra || !cairn_starts_with(at, "//"));
@@ -333,8 +333,8 @@ static const char *split_line(const cairn_dialect *dialect, const char *at, cair
     return at + strcspn(at, "\n");
 }
 
-/* Each line of the file is a program with its options. Hydra's first one continues the command line,
- * so it may have only options. */
+/* Each line of the file is a program with its options. Hydra's first one continues the command
+ * line, so it may have only options. */
 static cairn_status take_app_file(cairn_call *call, const char *text, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;

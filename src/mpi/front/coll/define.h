@@ -1,13 +1,15 @@
-/* Defines all forms of a collective call at once: blocking, nonblocking and persistent, each with int
- * and with large counts (large.h).
+/* Defines all forms of a collective call at once: blocking, nonblocking and persistent, each with
+ * int and with large counts (large.h).
  *
- *     COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init, BCAST, broadcast, (buffer, count, type, root, comm))
+ *     COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init, BCAST, broadcast,
+ *                (buffer, count, type, root, comm))
  *
- * BCAST lists the parameters of the blocking form. The function gets `const char *call` (the name that
- * the program has called), `int *code` and the arguments. It returns the schedule, or NULL after it has
- * set *code to the error.
+ * BCAST lists the parameters of the blocking form. The function gets `const char *call` (the name
+ * that the program has called), `int *code` and the arguments. It returns the schedule, or NULL
+ * after it has set *code to the error.
  *
- * The persistent form is MPI_Bcast_init in MPI 4, and MPIX_Bcast_init in Open MPI 4.1. Both are defined. */
+ * The persistent form is MPI_Bcast_init in MPI 4, and MPIX_Bcast_init in Open MPI 4.1. Both are
+ * defined. */
 #ifndef CAIRN_MPI_DEFINE_H
 #define CAIRN_MPI_DEFINE_H
 
@@ -15,7 +17,8 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/large.h"
 
-/* Arguments for a function that takes pieces: of one size, of a call with a "v", and of one with a "w". */
+/* Arguments for a function that takes pieces: of one size, of a call with a "v", and of one with a
+ * "w". */
 #define SAME(at, each, datatype)           (&(pieces){.buffer = (void *)(uintptr_t)(at), .type = (datatype), .count = (each)})
 #define VARIED(at, sizes, where, datatype) (&(pieces){COLLECTIVE_ARRAYS(at, sizes, where), .type = (datatype)})
 #define TYPED(at, sizes, where, datatypes) (&(pieces){COLLECTIVE_ARRAYS(at, sizes, where), .types = (datatypes)})

@@ -12,7 +12,8 @@
 #include <mpi.h>
 #include <stddef.h>
 
-/* Neither Fortran library goes through the C functions for attributes. `call` names MPI's function. */
+/* Neither Fortran library goes through the C functions for attributes. `call` names MPI's
+ * function. */
 int comm_attribute_create_key(const char *call, attribute_callback copy, attribute_callback release,
                               attribute_value extra, int *key);
 int comm_attribute_set(const char *call, MPI_Comm handle, int key, attribute_value value);

@@ -71,7 +71,8 @@ static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Co
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
-    /* A wrong count or type is left to MPI, so that the rank still takes part in a collective call. */
+    /* A wrong count or type is left to MPI, so that the rank still takes part in a collective
+     * call. */
     const bool is_large = count > INT_MAX && count / CHUNK_ELEMENTS <= INT_MAX && !fault_is_bad_type(type);
     file_access access = {.writes = (how & WRITES) != 0,
                           .at = at,

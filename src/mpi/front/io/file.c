@@ -77,8 +77,8 @@ void file_tell(const file *f, void *data, int count, MPI_Datatype type)
 
 /* ---------------------------------------------------------------- opening */
 
-/* Some modes are for all processes together, and not for the file of one. The error handler may have
- * changed the result, so only the handle says whether the file is open. */
+/* Some modes are for all processes together, and not for the file of one. The error handler may
+ * have changed the result, so only the handle says whether the file is open. */
 static int open_own(file *f, int left_out, MPI_Info info)
 {
     const int mode = f->mode & ~(MPI_MODE_DELETE_ON_CLOSE | MPI_MODE_SEQUENTIAL | left_out);
@@ -98,7 +98,8 @@ static int failure_of(const file *f, int code)
     return f->handle == MPI_FILE_NULL && code == MPI_SUCCESS ? MPI_ERR_IO : code;
 }
 
-/* The first process makes the file, and tells the others. Afterwards all have a handle or none has. */
+/* The first process makes the file, and tells the others. Afterwards all have a handle or none
+ * has. */
 static int open_in_turn(file *f, MPI_Info info)
 {
     const bool is_first = f->all->rank == 0;

@@ -64,8 +64,8 @@ bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MP
 void file_shared_begin(file *f, uint64_t unique);
 void file_shared_end(file *f);
 void file_shared_undone(file *f); /* all go back: it is opened anew when it is used */
-/* Moves the pointer past the access, and sets its offset. Collective if `is_ordered`. An error goes to
- * the file's handler. */
+/* Moves the pointer past the access, and sets its offset. Collective if `is_ordered`. An error goes
+ * to the file's handler. */
 int file_shared_claim(file *f, bool is_ordered, file_access *access);
 /* Nobody else reads or writes the pointer, or the file itself if it is atomic, in between. false:
  * there is no lock. */

@@ -1,5 +1,5 @@
-/* The private functions of libmpi that MPICH's Fortran and C++ libraries call for the front's objects.
- * mpi/local/language has those for local objects. */
+/* The private functions of libmpi that MPICH's Fortran and C++ libraries call for the front's
+ * objects. mpi/local/language has those for local objects. */
 #include "mpi/front/fortran/fortran.h"
 
 #include "mpi/handles/mpich.h"
@@ -8,7 +8,8 @@
 
 typedef void set_proxy_function(int key, attribute_copy_proxy *copy, attribute_release_proxy *release);
 
-/* The local half has this. libcairnmpi lies over MPICH itself, which keeps the keys of datatypes. */
+/* The local half has this. libcairnmpi lies over MPICH itself, which keeps the keys of
+ * datatypes. */
 extern bool local_type_set_proxy(int key, attribute_copy_proxy *copy, attribute_release_proxy *release)
     __attribute__((weak));
 

@@ -31,7 +31,8 @@ static int attach(const char *call, communicator *c, void *address, int64_t size
     return MPI_SUCCESS;
 }
 
-/* `size` points to an int or an MPI_Count, which has `size_bytes`. Without a buffer the result is NULL. */
+/* `size` points to an int or an MPI_Count, which has `size_bytes`. Without a buffer the result is
+ * NULL. */
 static int detach(const char *call, communicator *c, void *address, void *size, size_t size_bytes)
 {
     attached_buffer *buffer = c != NULL ? &c->buffer : &of_process;

@@ -74,8 +74,8 @@ static int end(MPI_Request *handle, MPI_Status *status, const char *call)
     return error;
 }
 
-/* The same for MPI_Request_get_status and its kin. The request remains, and so does its error until a
- * wait or a test ends it. Only that of a generalized request's callback is reported here. */
+/* The same for MPI_Request_get_status and its kin. The request remains, and so does its error until
+ * a wait or a test ends it. Only that of a generalized request's callback is reported here. */
 static int inspect(MPI_Request *handle, MPI_Status *status, const char *call)
 {
     request *r = request_of(*handle);

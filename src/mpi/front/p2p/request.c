@@ -151,7 +151,8 @@ void request_start(request *r)
     }
 }
 
-/* All that is left of a standard send is to get its bytes back, which `complete` awaits for any request. */
+/* All that is left of a standard send is to get its bytes back, which `complete` awaits for any
+ * request. */
 void request_join(request *receive, request *send)
 {
     receive->sending = send->sending;

@@ -26,7 +26,8 @@ static bool fits(wide value)
 }
 
 /* `direction` is -1 for a lower bound and 1 for an upper one. One that is marked by MPI_LB or
- * MPI_UB overrides all others. The standard wants that for resized types too, but no MPICH does it. */
+ * MPI_UB overrides all others. The standard wants that for resized types too, but no MPICH does
+ * it. */
 static void extend(bound *known, int direction, wide value, bool is_marked)
 {
     const bool is_beyond = direction < 0 ? value < known->value : value > known->value;

@@ -164,7 +164,8 @@ static dimension darray_dimension(const int64_t *values, int64_t index, int *cod
     return (dimension){size, times(coordinate, block, code), block, times(grid[index], block, code)};
 }
 
-/* Selects whole blocks and then the rest of one, from elements of `inner` that are `stride` apart. */
+/* Selects whole blocks and then the rest of one, from elements of `inner` that are `stride`
+ * apart. */
 static type_node *select_indices(type_node *inner, dimension d, int64_t stride, int *code)
 {
     const bool is_empty = *code != MPI_SUCCESS || d.block == 0 || d.start >= d.size;

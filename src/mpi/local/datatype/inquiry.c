@@ -71,7 +71,8 @@ LOCAL(Type_get_envelope_c, MPI_Datatype handle, MPI_Count *integers, MPI_Count *
     return MPI_SUCCESS;
 }
 
-/* A datatype that was made with large counts can be decoded only by the functions that have them. */
+/* A datatype that was made with large counts can be decoded only by the functions that have
+ * them. */
 LOCAL(Type_get_envelope, MPI_Datatype handle, int *integers, int *addresses, int *types, int *combiner)
 {
     INQUIRE(integers != NULL && addresses != NULL && types != NULL && combiner != NULL)

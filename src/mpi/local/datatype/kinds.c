@@ -4,7 +4,8 @@
 
 #include <pthread.h>
 
-/* A Fortran kind, with its decimal precision and range. The handles are numbers as in predefined.c. */
+/* A Fortran kind, with its decimal precision and range. The handles are numbers as in
+ * predefined.c. */
 typedef struct kind {
     int type_class;
     int precision, range;

@@ -1,7 +1,8 @@
 /* Reading and writing through a view.
  *
- * Pieces of a view that lie close together are read by one system call, with their holes. Each piece
- * is written by its own: to write the holes back would undo what others write there meanwhile. */
+ * Pieces of a view that lie close together are read by one system call, with their holes. Each
+ * piece is written by its own: to write the holes back would undo what others write there
+ * meanwhile. */
 #include "mpi/local/file/file.h"
 
 #include "foundation/base/array.h"
@@ -152,8 +153,8 @@ typedef struct elements {
     int64_t stored_size; /* of one of them in the file */
 } elements;
 
-/* Copies between a stage and the bytes of the buffer's stream from `first` on. With external32 these
- * count bytes of the file, and only whole elements are converted. */
+/* Copies between a stage and the bytes of the buffer's stream from `first` on. With external32
+ * these count bytes of the file, and only whole elements are converted. */
 static void convert(const transfer *job, const elements *memory, char *stage, int64_t first, int64_t bytes)
 {
     const datatype *type = memory->type;

@@ -66,7 +66,8 @@ static bool follows(void *context, int64_t offset, int64_t length)
     return is_in_order;
 }
 
-/* The offsets of a view's type must not be negative or fall, nor overlap in a file that is written. */
+/* The offsets of a view's type must not be negative or fall, nor overlap in a file that is
+ * written. */
 static bool is_ordered(const datatype *type, int mode)
 {
     order so_far = {.may_overlap = (mode & MPI_MODE_RDONLY) != 0};

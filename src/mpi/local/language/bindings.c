@@ -1,9 +1,10 @@
-/* The private functions and variables of libmpi that the Fortran and C++ libraries of MPICH's family
- * use for local objects. front/mpich/fortran.c has those for the front's objects. */
+/* The private functions and variables of libmpi that the Fortran and C++ libraries of MPICH's
+ * family use for local objects. front/mpich/fortran.c has those for the front's objects. */
 #include "foundation/os/rank/loaded.h"
 #include "mpi/local/operation/operation.h"
 
-/* Fortran's MPI_STATUS_IGNORE and MPI_STATUSES_IGNORE: libmpi's variables that hold their addresses. */
+/* Fortran's MPI_STATUS_IGNORE and MPI_STATUSES_IGNORE: libmpi's variables that hold their
+ * addresses. */
 static const char *const ignored_names[] = {"MPI_F_STATUS_IGNORE", "MPI_F_STATUSES_IGNORE", "MPI_F08_STATUS_IGNORE",
                                             "MPI_F08_STATUSES_IGNORE"};
 enum { IGNORED_COUNT = sizeof ignored_names / sizeof ignored_names[0] };

@@ -16,7 +16,7 @@ static void free_number(int kind, int number)
     handle_drop(&numbers, HANDLE_KEYVAL, number);
 }
 
-/* ---------------------------------------------------------------- for the front, which keeps the callbacks */
+/* ---------------------------------------------------------------- for the front */
 
 int PMPI_Comm_create_keyval(MPI_Comm_copy_attr_function *copy, MPI_Comm_delete_attr_function *release, int *key,
                             void *extra)

@@ -1,6 +1,6 @@
-/* MPI_Dims_create. The standard leaves much open, but a program's results may depend on its grid. So
- * the choice is MPICH's: a prime factor above the square root gets a dimension of its own, and the
- * rest has the least difference between its largest and smallest dimension. */
+/* MPI_Dims_create. The standard leaves much open, but a program's results may depend on its grid.
+ * So the choice is MPICH's: a prime factor above the square root gets a dimension of its own, and
+ * the rest has the least difference between its largest and smallest dimension. */
 #include "mpi/local/local.h"
 
 #include <limits.h>

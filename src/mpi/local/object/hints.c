@@ -1,5 +1,6 @@
-/* The hints of communicators, windows and files. An object keeps and reports those that the standard
- * defines for its kind, and ignores other keys and invalid values, as the standard allows. */
+/* The hints of communicators, windows and files. An object keeps and reports those that the
+ * standard defines for its kind, and ignores other keys and invalid values, as the standard
+ * allows. */
 #include "foundation/base/array.h"
 #include "mpi/local/object/object.h"
 

@@ -98,7 +98,8 @@ static int create_child(const named *parent, MPI_Comm *out)
     return code == MPI_SUCCESS ? object_get_handler(&parent->object, &comm_of(*out)->object.handler) : code;
 }
 
-/* Only the front calls these four, for handles. It defines the program's functions of these names. */
+/* Only the front calls these four, for handles. It defines the program's functions of these
+ * names. */
 int PMPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
 {
     (void)color;

@@ -27,14 +27,15 @@ typedef struct object {
 
 /* ---------------------------------------------------------------- environment.c */
 
-/* One lock guards the objects, handlers, info objects and error codes. No callback runs under it. */
+/* One lock guards the objects, handlers, info objects and error codes. No callback runs under
+ * it. */
 void object_lock(void);
 void object_unlock(void);
 /* Releases the lock, and calls local_error unless the code is MPI_SUCCESS. */
 int object_finish(int code, const char *call);
 
-/* Copies a string as MPI_T and MPI_Info_get_string do: *length is the capacity of `out`, and becomes
- * the size of the whole string with its terminator. */
+/* Copies a string as MPI_T and MPI_Info_get_string do: *length is the capacity of `out`, and
+ * becomes the size of the whole string with its terminator. */
 void object_return_string(const char *text, char *out, int *length);
 
 /* ---------------------------------------------------------------- handler.c */
@@ -49,7 +50,8 @@ void object_clear(object *owner);
 
 /* ---------------------------------------------------------------- info.c */
 
-/* These need the lock. info_of returns NULL for MPI_INFO_NULL, and for a freed handle or garbage. */
+/* These need the lock. info_of returns NULL for MPI_INFO_NULL, and for a freed handle or
+ * garbage. */
 info_list *info_of(MPI_Info handle);
 const char *info_find(const info_list *list, const char *key);
 /* Returns false without memory. */

@@ -1,7 +1,7 @@
 /* The program's own Open MPI, for datatypes, attributes and files. It must have nothing that an
  * image cannot hold: no daemon, socket, device, shared memory or session directory. The environment
- * tells it so, and only while it starts, so that neither a wrapper script's settings change that nor
- * the program's children inherit it. */
+ * tells it so, and only while it starts, so that neither a wrapper script's settings change that
+ * nor the program's children inherit it. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/base/array.h"

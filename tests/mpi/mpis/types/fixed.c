@@ -101,7 +101,8 @@ static void check_bottom_and_status(void)
     EXPECT(MPI_Pack(MPI_BOTTOM, 1, type, packed, 4, &at, MPI_COMM_SELF) == 0 && packed[0] == 3 && packed[1] == 1);
     EXPECT(MPI_Type_free(&type) == 0);
 
-    /* Releases differ in what this count means, and the local half follows the one that is loaded. */
+    /* Releases differ in what this count means, and the local half follows the one that is
+     * loaded. */
     twin pair = {.own = pair_of(MPI_DOUBLE, MPI_CHAR, 8)};
 
     EXPECT(REAL(Type_create_struct)(2, (int[]){1, 1}, (MPI_Aint[]){0, 8}, (MPI_Datatype[]){MPI_DOUBLE, MPI_CHAR},

@@ -84,7 +84,8 @@ static void check_walk(const sample *s)
     EXPECT(datatype_walk(s->own, position, bytes, check_piece, &w) && w.position == position + bytes);
 }
 
-/* Checks the counts for each length of a message, and that external32 reverses each basic element. */
+/* Checks the counts for each length of a message, and that external32 reverses each basic
+ * element. */
 static void compare_elements(const sample *s)
 {
     char *external = zeroed((size_t)s->bytes);
