@@ -5,6 +5,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -304,6 +305,14 @@ static program_state refused(program *own)
     return PROGRAM_FAILED;
 }
 
+static bool has_bypassed_front(companion *c)
+{
+    if (c->program.has_exited) {
+        (void)cairn_streams_drain(c->streams, NULL); /* the next drain repeats an error */
+    }
+    return cairn_streams_show_bypass(c->streams);
+}
+
 static program_state judge(companion *c)
 {
     program *const own = &c->program;
@@ -318,6 +327,10 @@ static program_state judge(companion *c)
 
     if (cairn_tree_refusal(own->tree) != NULL) { /* at once: a script may ignore the exit status */
         return refused(own);
+    }
+    if (has_bypassed_front(c)) {
+        own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE, .text = CAIRN_BYPASS_MESSAGE};
+        return PROGRAM_FAILED;
     }
     if (cairn_tree_has_library_failed(own->tree) && (own->has_exited || report.phase == CAIRN_RELAY_ABORTED)) {
         own->failure = (cairn_ending){.status = CAIRN_EXIT_FAILURE};

@@ -322,6 +322,11 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
     return unlock(streams, error);
 }
 
+bool cairn_streams_show_bypass(const cairn_streams *streams)
+{
+    return streams->outlets[0].shows_bypass || streams->outlets[1].shows_bypass;
+}
+
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path)
 {
     return strcmp(path, streams->logs[0]) == 0 || strcmp(path, streams->logs[1]) == 0;

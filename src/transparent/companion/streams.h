@@ -32,6 +32,10 @@ int cairn_streams_descriptor(const cairn_streams *streams);
  * companion exits for any reason. It needs no tree. Thread-safe. */
 cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
 
+/* Whether the output so far shows that the program has started its own MPI (mpi_family.h). The
+ * supervisor looks for that in a standard error that is passed on. Thread-safe. */
+bool cairn_streams_show_bypass(const cairn_streams *streams);
+
 /* Whether a resolved path is that of the file to which a script's output goes. Thread-safe. */
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path);
 /* The program is about to open a path. If that may be its log, waits until the log has every line

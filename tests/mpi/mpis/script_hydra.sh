@@ -26,4 +26,14 @@ for word in -disable-auto-cleanup -no-such-option '-prepend-pattern %t' 'time li
     expect_text "$err" "mpiexec.mpich: .*$word" "$what"
 done
 [ ! -e "$work/started" ] || fail "$what: a refused command has run"
+
+afresh "a step's program has lost LD_PRELOAD, and its wrapper hides the status"
+gcc -x c -static - -o "$room/bin/bare" <<<'#include <stdlib.h>
+    #include <unistd.h>
+    int main(int n, char **a) { unsetenv("LD_PRELOAD"); return execv(a[1], a + 1); }'
+run_transparent -- bash -c 'mpiexec.mpich -n 2 sh -c "bare $0; true" 2>/dev/null; touch continued' \
+    "$room/bin/steps_mpich"
+expect_code 2 "$what"
+expect_text "$err" "^cairn: .*has bypassed Cairn's MPI library" "$what"
+[ ! -e "$work/continued" ] || fail "$what: the script has continued"
 report

@@ -397,15 +397,8 @@ static void parse_other_mpi(cairn_report *report, const char *line)
 /* Open MPI and MPICH print these about the variables of companion/relay/environment.c. */
 void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t bytes)
 {
-    static const char *const signs[] = {"Component: " CAIRN_BYPASS_VALUE,
-                                        "Invalid character L in " CAIRN_BYPASS_MPICH_NAME};
-
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
-        if (memmem(text, bytes, signs[i], strlen(signs[i])) != NULL) {
-            (void)snprintf(report->other_mpi, sizeof report->other_mpi,
-                           "MPI_Init has failed, because the program has bypassed Cairn's MPI library and each rank "
-                           "would run alone: keep libcairn-remote.so in LD_PRELOAD, and link MPI as a shared library");
-        }
+    if (cairn_shows_bypass(text, bytes)) {
+        (void)snprintf(report->other_mpi, sizeof report->other_mpi, CAIRN_BYPASS_MESSAGE);
     }
 }
 

@@ -5,6 +5,15 @@
 
 #include <fnmatch.h>
 
+bool cairn_shows_bypass(const char *text, size_t bytes)
+{
+    static const char open_mpi[] = "Component: " CAIRN_BYPASS_VALUE;
+    static const char mpich[] = "Invalid character L in " CAIRN_BYPASS_MPICH_NAME;
+
+    return memmem(text, bytes, open_mpi, sizeof open_mpi - 1) != NULL ||
+           memmem(text, bytes, mpich, sizeof mpich - 1) != NULL;
+}
+
 /* Profilers and serial stubs define MPI_Init, and some of them PMPI_Init too. MPIR_Dup_fn is a part
  * of MPICH's binary interface: it is MPI_COMM_DUP_FN. That interface is as old as MPI 3. */
 cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library)

@@ -23,6 +23,13 @@ typedef enum cairn_mpi_family {
 /* Under --transparent, a variable of each family has this value, which its own MPI_Init rejects. */
 #define CAIRN_BYPASS_VALUE      "LD_PRELOAD_must_keep_libcairn-remote.so"
 #define CAIRN_BYPASS_MPICH_NAME "MPIR_CVAR_BCAST_MIN_PROCS"
+#define CAIRN_BYPASS_SIGN_BYTES 64 /* at most, of what cairn_shows_bypass looks for */
+#define CAIRN_BYPASS_MESSAGE                                                                                           \
+    "MPI_Init has failed, because the program has bypassed Cairn's MPI library and each rank would run alone: "        \
+    "keep libcairn-remote.so in LD_PRELOAD, and link MPI as a shared library"
+
+/* Whether a program's output has the words with which Open MPI or MPICH rejects that value. */
+bool cairn_shows_bypass(const char *text, size_t bytes);
 
 typedef bool cairn_symbol_test(const void *library, const char *name);
 

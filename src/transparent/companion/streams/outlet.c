@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 /* Less than the silence after which a rank is replaced. */
@@ -49,6 +50,18 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     }
 }
 
+static void look_for_bypass(stream_outlet *o, const char *chunk, size_t bytes)
+{
+    const size_t kept = CAIRN_BYPASS_SIGN_BYTES;
+    const size_t head = bytes < kept ? bytes : kept;
+
+    memcpy(o->seam + kept, chunk, head);
+    if (cairn_shows_bypass(o->seam, kept + head) || cairn_shows_bypass(chunk, bytes)) {
+        o->shows_bypass = true;
+    }
+    memmove(o->seam, bytes > kept ? chunk + bytes - kept : o->seam + head, kept);
+}
+
 uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error)
 {
     const uint64_t start = o->written.bytes;
@@ -69,6 +82,7 @@ uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_
         if (bytes > 0 && owns_file(o, error) && open_file(o, error) &&
             cairn_write_at(o->file.fd, chunk, bytes, o->written.bytes, o->file.path, error) == CAIRN_OK) {
             cairn_output_advance(&o->written, chunk, bytes);
+            look_for_bypass(o, chunk, bytes);
             o->owes_notice = true;
             o->needs_sync = true;
         }

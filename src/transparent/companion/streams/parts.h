@@ -3,7 +3,10 @@
 #ifndef CAIRN_COMPANION_STREAMS_PARTS_H
 #define CAIRN_COMPANION_STREAMS_PARTS_H
 
+#include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/output.h"
+
+#include <stdatomic.h>
 
 #define STREAM_CHUNK_BYTES 65536
 
@@ -26,6 +29,8 @@ typedef struct stream_outlet {
     cairn_output_position written;
     double fenced_at, notified_at;
     bool owes_notice, needs_sync, is_name_durable;
+    char seam[2 * CAIRN_BYPASS_SIGN_BYTES]; /* the end of the last chunk, and the start of the next */
+    atomic_bool shows_bypass;               /* is read without the mutex */
 } stream_outlet;
 
 /* Rolls the file back, and makes a new connection. */
