@@ -3,6 +3,7 @@
  * - It reports how the rank has ended (supervisor/launcher/hydra/messages.h). Hydra names no rank,
  *   and merges the exit statuses of all.
  * - It ends the job after a failure. Hydra overlooks one before MPI_Init, or of a host's only rank.
+ * - It reports the rank's MPI_Init, which would wait for ever if another rank has exited with 0.
  * - It gives rank 0 the input as a file, and the others none. Hydra fails if rank 0 is slow to read
  *   64 KiB, and the others would wait for ever.
  * - It keeps Hydra's descriptors from the rank, and makes its proxy notice that it is cut off.
@@ -24,6 +25,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,8 +36,9 @@ enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127 }; /* as in a shell */
 /* The rank's connection to Hydra. While this process has it open too, Hydra does not notice the
  * rank's end, and kills nothing before that is reported. */
 typedef struct connection {
-    int socket;  /* -1: there is none */
-    int traffic; /* has an event once Hydra has read from the socket */
+    int socket;   /* -1: there is none */
+    int traffic;  /* has an event once Hydra has read from the socket */
+    bool is_used; /* that event has been taken */
 } connection;
 
 static bool has_event(int epoll)
@@ -63,7 +66,7 @@ static const char *state_of(const connection *c)
     if (poll(&hangup, 1, 0) > 0) {
         return CAIRN_RANK_FINALIZED;
     }
-    return has_event(c->traffic) ? CAIRN_RANK_UNFINALIZED : CAIRN_RANK_WITHOUT_MPI;
+    return c->is_used || has_event(c->traffic) ? CAIRN_RANK_UNFINALIZED : CAIRN_RANK_WITHOUT_MPI;
 }
 
 /* Hydra ends all ranks when one is killed by a signal. The group has the rank's descendants. */
@@ -73,12 +76,30 @@ _Noreturn static void end_job(void)
     _exit(CAIRN_EXIT_FAILURE);
 }
 
+/* Returns when a signal is pending, or the rank has called MPI_Init. */
+static void await_init(connection *c, const sigset_t *all, uint32_t rank, const char *host)
+{
+    struct pollfd fds[] = {{.fd = signalfd(-1, all, SFD_CLOEXEC), .events = POLLIN},
+                           {.fd = c->traffic, .events = POLLIN}};
+
+    if (fds[0].fd >= 0 && poll(fds, 2, -1) > 0 && has_event(c->traffic)) {
+        c->is_used = true;
+        (void)dprintf(STDERR_FILENO, "[%s:%05d]" CAIRN_RANK_TAG "%u]] " CAIRN_RANK_BEGUN "\n", host, (int)getpid(),
+                      rank);
+    }
+    cairn_close(&fds[0].fd);
+}
+
 /* Hydra signals the whole process group, so nothing is passed on. Returns the wait status. */
-static int await_rank(pid_t rank, const sigset_t *all, bool *is_terminating)
+static int await_rank(pid_t pid, connection *c, const sigset_t *all, uint32_t rank, const char *host,
+                      bool *is_terminating)
 {
     int status = 0;
 
-    while (waitpid(rank, &status, WNOHANG) != rank) {
+    while (waitpid(pid, &status, WNOHANG) != pid) {
+        if (!c->is_used) {
+            await_init(c, all, rank, host);
+        }
         const int signal = sigwaitinfo(all, NULL);
 
         if (signal == ORPHANED) {
@@ -90,7 +111,7 @@ static int await_rank(pid_t rank, const sigset_t *all, bool *is_terminating)
 }
 
 /* Returns the wait status, or makes one up if the rank cannot be started. */
-static int run_rank(cairn_child *child, uint32_t rank, const char *host, bool *is_terminating)
+static int run_rank(cairn_child *child, connection *c, uint32_t rank, const char *host, bool *is_terminating)
 {
     const char *const input = rank == 0 ? cairn_config_text(CONFIG_INPUT) : NULL;
     int file = input != NULL ? cairn_input_reference_open(input) : CAIRN_CHILD_NULL;
@@ -112,7 +133,7 @@ static int run_rank(cairn_child *child, uint32_t rank, const char *host, bool *i
         return W_EXITCODE(error.status == CAIRN_E_NOT_FOUND ? NOT_FOUND : CANNOT_EXECUTE, 0);
     }
     cairn_close(&file);
-    const int status = await_rank(pid, &all, is_terminating);
+    const int status = await_rank(pid, c, &all, rank, host, is_terminating);
 
     *is_terminating = *is_terminating || (sigpending(&pending) == 0 && sigismember(&pending, SIGTERM) == 1);
     return status;
@@ -133,7 +154,7 @@ int main(int argc, char **argv)
         return CAIRN_EXIT_USAGE;
     }
     const uint32_t rank = cairn_launcher_numbers_read().rank;
-    const connection hydra = watch_connection();
+    connection hydra = watch_connection();
     cairn_child child = {.argv = (const char *const *)argv + dashes + 1,
                          .env = CAIRN_ARGV(dashes == 2 ? argv[1] : NULL),
                          .close_others = true,
@@ -146,7 +167,7 @@ int main(int argc, char **argv)
     }
     cairn_hydra_keep_alive(getpid()); /* the proxy's connection is among the inherited descriptors */
     (void)signal(SIGUSR1, ignore);
-    const int status = run_rank(&child, rank, cairn_host_name(host), &is_terminating);
+    const int status = run_rank(&child, &hydra, rank, cairn_host_name(host), &is_terminating);
     const char *const state = state_of(&hydra);
 
     (void)dprintf(STDERR_FILENO, "[%s:%05d]" CAIRN_RANK_TAG "%u]] %s%d%s\n", host, (int)getpid(), rank,

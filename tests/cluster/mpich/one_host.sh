@@ -54,6 +54,12 @@ endings() {
     expect_end 3 'heat: ' -- heat --size 0
     # Hydra alone would leave rank 0 waiting in MPI_Init.
     expect_end 4 'exit status 4' -- sh -c '[ "$PMI_RANK" = 0 ] || exit 4; exec "$0" 5' "$tools/ring"
+    local absent='Rank 1 has exited without calling MPI_Init'
+    expect_end 1 "$absent" -- sh -c '[ "$PMI_RANK" = 0 ] || exit 0; exec "$0" 5' "$tools/ring"
+    expect_end 1 "$absent" -- sh -c '[ "$PMI_RANK" = 0 ] && exec "$0" 5
+        until grep -q "has called MPI_Init" "$CAIRN_DIR/log/mpirun.log"; do sleep 0.1; done' "$tools/ring"
+    expect_end 0 'done in' -- sh -c '[ "$PMI_RANK" = 1 ] ||
+        until grep -q "without MPI" "$CAIRN_DIR/log/mpirun.log"; do sleep 0.1; done'
 }
 
 standard_input() {

@@ -17,6 +17,7 @@ bool cairn_report_init(cairn_report *report, uint32_t rank_count, bool tasks_are
                              .signal = -1,
                              .exit_status = -1,
                              .unfinalized_rank = -1,
+                             .rank_without_mpi = -1,
                              .ends = calloc(rank_count, sizeof *report->ends),
                              .rank_count = rank_count,
                              .first_abnormal_rank = -1};

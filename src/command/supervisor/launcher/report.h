@@ -35,6 +35,8 @@ typedef struct cairn_report {
     /* From cairn-rank. */
     uint32_t ended_count;
     bool has_fatal_end;
+    bool has_begun_mpi;       /* any rank has */
+    int32_t rank_without_mpi; /* the first that has exited with 0 before MPI_Init */
 
     /* While failures are tolerated. */
     cairn_rank_end *ends;

@@ -24,7 +24,19 @@ static void note_failure(cairn_report *report, uint32_t rank, int signal, int ex
     }
 }
 
-static bool parse_end(cairn_report *report, const char *line)
+/* The two reports arrive in either order. */
+static void check_absent_rank(cairn_report *report)
+{
+    if (report->has_begun_mpi && report->rank_without_mpi >= 0 && !knows_cause(report)) {
+        report->unfinalized_rank = report->rank_without_mpi;
+        report->has_fatal_end = true;
+        (void)cairn_text_append(report->last_message, sizeof report->last_message,
+                                "Rank %d has exited without calling MPI_Init, in which other ranks wait for it.\n",
+                                report->rank_without_mpi);
+    }
+}
+
+static bool parse_rank(cairn_report *report, const char *line)
 {
     const char *at = strstr(line, "]" CAIRN_RANK_TAG);
     uint32_t rank;
@@ -33,6 +45,11 @@ static bool parse_end(cairn_report *report, const char *line)
     if (at == NULL || !cairn_take_text(&at, "]" CAIRN_RANK_TAG) || !cairn_take_u32(&at, &rank) ||
         rank >= report->rank_count || !cairn_take_text(&at, "]] ")) {
         return false;
+    }
+    if (cairn_take_text(&at, CAIRN_RANK_BEGUN)) {
+        report->has_begun_mpi = true;
+        check_absent_rank(report);
+        return true;
     }
     const bool by_signal = cairn_take_text(&at, CAIRN_RANK_KILLED);
 
@@ -46,6 +63,9 @@ static bool parse_end(cairn_report *report, const char *line)
         note_failure(report, rank, by_signal ? (int)number : -1, by_signal ? -1 : (int)number);
     } else if (is_fatal && !knows_cause(report)) {
         report->unfinalized_rank = (int32_t)rank;
+    } else if (strcmp(at, CAIRN_RANK_WITHOUT_MPI) == 0 && report->rank_without_mpi < 0) {
+        report->rank_without_mpi = (int32_t)rank;
+        check_absent_rank(report);
     }
     report->has_fatal_end = report->has_fatal_end || is_fatal;
     report->ended_count++;
@@ -90,7 +110,7 @@ static bool parse_hydra(cairn_report *report, const char *line)
 
 bool cairn_hydra_parse_line(cairn_report *report, const char *line)
 {
-    return parse_end(report, line) || parse_abort(report, line) || parse_hydra(report, line);
+    return parse_rank(report, line) || parse_abort(report, line) || parse_hydra(report, line);
 }
 
 int cairn_hydra_wait_status(const cairn_report *report, int wait_status)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define CAIRN_RANK_TAG         " [[rank "
+#define CAIRN_RANK_BEGUN       "has called MPI_Init"
 #define CAIRN_RANK_EXITED      "exited with status "
 #define CAIRN_RANK_KILLED      "was killed by signal "
 #define CAIRN_RANK_FINALIZED   ", after MPI_Finalize"
