@@ -184,6 +184,8 @@ static void wrong_operations(void)
     add_class(MPI_Reduce(&in, &out, 1, MPI_FLOAT, MPI_BAND, 0, on));
     add_class(MPI_Scan(&in, &out, 1, MPI_DOUBLE_INT, MPI_SUM, on));
     MPI_Comm_set_errhandler(on, MPI_ERRORS_ARE_FATAL);
+    MPI_Irecv(&out, 1, MPI_INT, 0, 0, MPI_COMM_SELF, &request);
+    MPI_Send(&in, 1, MPI_INT, 0, 0, MPI_COMM_SELF);
     MPI_Wait(&request, &status);
     add_int(status.MPI_ERROR); /* the call returns it, so it stays */
     say("wrong operations");
