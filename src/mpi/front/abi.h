@@ -30,6 +30,8 @@ void abi_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(voi
 /* These call an object's error handler, of any language. The caller has the handler from it. */
 void abi_invoke_on_comm(MPI_Errhandler handler, MPI_Comm comm, int code, const char *call);
 void abi_invoke_on_file(MPI_Errhandler handler, MPI_File file, int code, const char *call);
+/* The same for a window, whose handler it finds itself. */
+void abi_invoke_on_window(MPI_Win handle, int code, const char *call);
 /* In an error handler: the function in which MPI has found the error, or NULL. `more` has the
  * handler's arguments after the code. */
 const char *abi_failing_call(va_list more);

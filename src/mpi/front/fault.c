@@ -95,7 +95,7 @@ bool fault_is_bad_type(MPI_Datatype type)
     char nothing;
 
     return type == MPI_DATATYPE_NULL ||
-           (types_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
+           (types_known_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
 }
 
 /* A reference to a handler of communicators. Open MPI counts those to its own handlers, too. */

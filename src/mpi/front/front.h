@@ -224,7 +224,7 @@ communicator *communicator_within(MPI_Comm handle, const char *call);
 int communicator_error(const communicator *comm, int code, const char *call);
 /* fault.c: the same for an error that belongs to no communicator, window or file. */
 int fault_without_object(int code, const char *call);
-/* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
+/* fault.c: is it MPI_DATATYPE_NULL, no datatype, or not committed? */
 bool fault_is_bad_type(MPI_Datatype type);
 /* The datatype with which to treat a buffer. Some MPIs accept any handle if the buffer is empty. */
 #define TYPE_OF_BUFFER(count, type) (!ABI_CHECKS_UNUSED_TYPE && (count) == 0 ? MPI_BYTE : (type))

@@ -33,17 +33,35 @@ static bool has_name(MPI_Datatype type)
     return contents_combiner(type) == MPI_COMBINER_NAMED;
 }
 
-/* Types with names are never freed, so what is known of them stays true. */
-size_t types_look_up(MPI_Datatype type)
+/* The index of the type in `known`, or the free one where it belongs. */
+static size_t find_known(MPI_Datatype type)
 {
     size_t at = HANDLE_HASH(type) * 31 % KNOWN;
-    MPI_Aint from;
-    MPI_Aint extent;
-    int size;
 
     while (known[at].type != type && known[at].type != 0) {
         at = (at + 1) % KNOWN;
     }
+    return at;
+}
+
+size_t types_look_up_known(MPI_Datatype type)
+{
+    const size_t at = find_known(type);
+
+    if (known[at].type == type) {
+        types_latest = known[at];
+    }
+    return known[at].flat;
+}
+
+/* Types with names are never freed, so what is known of them stays true. */
+size_t types_look_up(MPI_Datatype type)
+{
+    const size_t at = find_known(type);
+    MPI_Aint from;
+    MPI_Aint extent;
+    int size;
+
     if (known[at].type == type) {
         types_latest = known[at];
         return known[at].flat;

@@ -18,6 +18,13 @@ static inline size_t types_flat(MPI_Datatype type)
 {
     return type == types_latest.type ? types_latest.flat : types_look_up(type);
 }
+/* The same for a handle that has not been checked. MPI is not asked, since it would report a wrong
+ * one to the wrong error handler. So the result is 0 until types_flat has seen the type. */
+size_t types_look_up_known(MPI_Datatype type);
+static inline size_t types_known_flat(MPI_Datatype type)
+{
+    return type == types_latest.type ? types_latest.flat : types_look_up_known(type);
+}
 /* Bytes of an element when it is sent. */
 size_t types_size(MPI_Datatype type);
 /* From one element to the next, in memory. */

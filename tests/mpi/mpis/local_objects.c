@@ -275,6 +275,28 @@ static void misuse_files(void)
     MPI_File_close(&file);
 }
 
+/* The error goes to the handler of the call's object, and not to that of MPI_COMM_WORLD. */
+static void misuse_type(MPI_Datatype type)
+{
+    int values[2] = {0};
+    MPI_Comm comm;
+    MPI_Win window;
+
+    MPI_Comm_dup(MPI_COMM_WORLD, &comm);
+    MPI_Comm_set_errhandler(comm, MPI_ERRORS_RETURN);
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_ARE_FATAL);
+    SHOW(MPI_Send(values, 1, type, 0, 0, comm));
+    SHOW(MPI_Bcast(values, 1, type, 0, comm));
+    SHOW(MPI_Allgather(values, 1, MPI_INT, values + 1, 1, type, comm));
+    MPI_Win_create(values, sizeof values, 1, MPI_INFO_NULL, comm, &window);
+    MPI_Win_set_errhandler(window, MPI_ERRORS_RETURN);
+    MPI_Win_fence(0, window);
+    SHOW(MPI_Put(values + 1, 1, type, 0, 0, 1, type, window));
+    MPI_Win_fence(0, window);
+    MPI_Win_free(&window);
+    MPI_Comm_free(&comm);
+}
+
 static void use_tools(void)
 {
     int number = 0;
@@ -297,6 +319,7 @@ int main(int argc, char **argv)
     use_view();
     use_sizes_and_external32();
     misuse_files();
+    misuse_type((MPI_Datatype)12345);
     use_tools();
     MPI_Finalize();
     return 0;

@@ -35,6 +35,11 @@ void note_error(MPI::Comm &comm, int *code, ...)
     errors += MPI::Get_error_class(*code) == MPI::ERR_RANK ? comm.Get_size() : 100;
 }
 
+void note_window_error(MPI::Win &, int *code, ...)
+{
+    errors += MPI::Get_error_class(*code) == MPI::ERR_RANK ? 1 : 100;
+}
+
 } // namespace
 
 int main()
@@ -71,8 +76,12 @@ int main()
     key = MPI::Win::Create_keyval(copy_next<MPI::Win>, note_deleted<MPI::Win>, nullptr);
     MPI::Win window = MPI::Win::Create(values, sizeof values, 1, MPI::INFO_NULL, MPI::COMM_WORLD);
     window.Set_attr(key, values);
+    window.Set_errhandler(MPI::Win::Create_errhandler(note_window_error));
+    for (int i = 0; i < 3; i++) {
+        window.Lock(MPI::LOCK_SHARED, ranks, 0);
+    }
     window.Free();
-    std::printf("%d window %d\n", rank, deleted);
+    std::printf("%d window %d %d\n", rank, deleted, errors);
 
     copy.Set_errhandler(MPI::Comm::Create_errhandler(note_error));
     copy.Send(values, 1, MPI::INT, ranks, 0);

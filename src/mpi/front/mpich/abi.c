@@ -42,6 +42,19 @@ void abi_invoke_on_file(MPI_Errhandler handler, MPI_File file, int code, const c
                                       : PMPI_File_call_errhandler(file, code));
 }
 
+/* The local half must be able to tell this from the program's MPI_Win_call_errhandler. */
+void abi_invoke_on_window(MPI_Win handle, int code, const char *call)
+{
+    MPI_Errhandler handler;
+
+    if (local_call_handler == NULL) {
+        (void)PMPI_Win_call_errhandler(handle, code);
+    } else if (PMPI_Win_get_errhandler(handle, &handler) == MPI_SUCCESS) {
+        (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler}); /* the handler may not return */
+        (void)local_call_handler(handler, &handle, code, call);
+    }
+}
+
 /* MPICH itself passes no name. */
 const char *abi_failing_call(va_list more)
 {

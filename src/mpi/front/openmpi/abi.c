@@ -22,6 +22,12 @@ void abi_invoke_on_file(MPI_Errhandler handler, MPI_File file, int code, const c
     (void)ompi_errhandler_invoke(handler, file, INVOKE_FILE, code, call);
 }
 
+void abi_invoke_on_window(MPI_Win handle, int code, const char *call)
+{
+    (void)call;
+    (void)PMPI_Win_call_errhandler(handle, code);
+}
+
 const char *abi_failing_call(va_list more)
 {
     return va_arg(more, const char *);

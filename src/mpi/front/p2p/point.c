@@ -20,7 +20,7 @@ static inline __attribute__((always_inline)) communicator *check(const char *cal
     }
     if (count < 0) {
         *code = MPI_ERR_COUNT;
-    } else if ((type == MPI_DATATYPE_NULL || types_flat(type) == 0) && fault_is_bad_type(type)) {
+    } else if ((type == MPI_DATATYPE_NULL || types_known_flat(type) == 0) && fault_is_bad_type(type)) {
         *code = MPI_ERR_TYPE;
     } else if (buffer == NULL && count > 0 && peer != MPI_PROC_NULL && types_flat(type) != 0) {
         *code = MPI_ERR_BUFFER; /* with other datatypes it may be MPI_BOTTOM */

@@ -59,7 +59,7 @@ static size_t simple_bytes(const call *c)
     const bool is_simple = c->is_copy && is_like_target(c->data, &c->to) && is_like_target(c->result, &c->to) &&
                            c->to.count > 0 && c->to.type != 0 && c->to.type != MPI_DATATYPE_NULL;
 
-    return is_simple ? (size_t)c->to.count * types_flat(c->to.type) : 0;
+    return is_simple ? (size_t)c->to.count * types_known_flat(c->to.type) : 0;
 }
 
 static int check_span(int64_t count, MPI_Datatype type)

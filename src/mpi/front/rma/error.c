@@ -35,7 +35,7 @@ int window_error(const window *w, int code, const char *call)
         return fault_without_object(code, call);
     }
     failing_call = call;
-    (void)PMPI_Win_call_errhandler(w->handle, code);
+    abi_invoke_on_window(w->handle, code, call);
     failing_call = NULL;
     return code;
 }
