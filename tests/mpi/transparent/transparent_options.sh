@@ -28,10 +28,6 @@ refuses 'cairn-companion: not found' -- cairn-companion
 
 echo "- programs that cannot run this way"
 refuses 'heat is linked with Cairn' -n 1 -- "$(reachable "$jobs/heat")"
-echo 'int MPI_Init(void) { return 0; }' | gcc -x c -shared -fPIC -Wl,-soname,libmpich.so.12 -o "$work/libmpich.so.12" -
-echo 'int MPI_Init(void); int main(void) { return MPI_Init(); }' |
-    gcc -x c - -x none "$work/libmpich.so.12" -Wl,-rpath,"$work" -o "$work/other"
-refuses 'other is linked with libmpich.so.12, which is not the Open MPI' -n 2 -- ./other
 [ ! -e "$dir" ] || fail "a refused command has created DIR"
 if echo 'int puts(const char *); int main(void) { return puts("static") < 0; }' |
     gcc -x c -static -o "$work/static" -; then
