@@ -143,17 +143,22 @@ static void move_process(cairn_process *p, uint32_t process, uint32_t spare)
     stand_in_moved(p, process);
 }
 
+static void end_if_finishing(cairn_process *p)
+{
+    if (p->finishing) {
+        /* Its part of the answer is out already; that of the lost process is not. */
+        fprintf(stderr, "cairn: a rank was lost while others were exiting\n");
+        cairn_end_all(p, CAIRN_EXIT_AGAIN);
+    }
+}
+
 static void install(cairn_process *p)
 {
     recovery *r = p->recovery;
     const rc_view *view = rc_current(&r->core);
     const bool was_spare = p->self >= p->count;
 
-    if (p->finishing) {
-        /* Its part of the answer is out already; that of the lost process is not. */
-        fprintf(stderr, "cairn: a rank was lost while others were exiting\n");
-        cairn_end_all(p, CAIRN_EXIT_AGAIN);
-    }
+    end_if_finishing(p);
     cairn_say_result(p, -1);
     for (; r->moved < view->move_count; r->moved++) {
         move_process(p, view->moves[r->moved].process, view->moves[r->moved].rank);
@@ -210,6 +215,10 @@ void recovery_act(cairn_process *p, const rc_event *event)
     }
     r->sent += out.receiver_count;
     if (out.propose) {
+        /* A spare would overwrite the heartbeat that shows whether the dead rank had succeeded. */
+        if (cairn_detector_next_ended(p, 0) < p->count) {
+            end_if_finishing(p);
+        }
         propose(p, &out.proposal);
     }
     if (out.obstacle != RC_NO_OBSTACLE) {
