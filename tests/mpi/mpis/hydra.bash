@@ -52,6 +52,8 @@ mkdir step command own
 (cd step && "\${@:2}" -n 2 "\$1" "$gates" 2)
 (cd command && "\$1" "$gates" 4 | sed -u 1,2d)
 (cd own && mpirun -n 2 solver >output)
+# Without Cairn, Open MPI 5's own launcher hangs now and then after MPI_Abort.
+[ "\${PLAIN_MPI-}" != ompi5 ] || exit 7
 "\${@:2}" -n 2 "\$1" "$room/open" 1 1@1:abort=7 >/dev/null 2>&1
 SCRIPT
 
@@ -62,7 +64,7 @@ survives_mixed() {
     what="$1: a step and a command are killed"
     mpi_compile "$1" "$program" -D_GNU_SOURCE "$CAIRN_SOURCE/tests/mpi/transparent/plain_steps.c"
     mpi_launcher "$1"
-    run_plainly env I_MPI_FABRICS=shm OMPI_MCA_btl=^tcp mixed "$program" "${mpiexec[@]}"
+    run_plainly env PLAIN_MPI="$1" I_MPI_FABRICS=shm OMPI_MCA_btl=^tcp mixed "$program" "${mpiexec[@]}"
     [ "$reference_code" -eq 7 ] || fail "$what: exit status $reference_code without Cairn"
     begin_script mixed "$program" "${mpiexec[@]}"
     reach 1 && "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null 2>&1
