@@ -21,10 +21,11 @@ mapfile -t flags < <(grep -oE -e ' -W[a-z-]+' CMakeLists.txt | tr -d ' ')
 flags+=(-Werror -fsyntax-only -std=c11 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
     -DCAIRN_HAVE_URING -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL -DCAIRN_HAVE_DW
     '-DCAIRN_LIBEXEC=""' '-DCAIRN_LIBRARIES=""' '-DCAIRN_LIBRARY_VERSION="0"'
+    -DCAIRN_BUILT_ON_MPICH=0 -DCAIRN_OPEN_MPI_MAJOR=4 -DCAIRN_OWN_MPI=CAIRN_MPI_OPEN_MPI '-DCAIRN_FRONTS=""'
     -I include -I src -I jobs -isystem "$room/include")
-for directory in $(mpicc --showme:incdirs); do
-    flags+=(-isystem "$directory")
-done
+mapfile -t open_mpi < <(mpicc --showme:incdirs | xargs printf -- '-isystem%s\n')
+mapfile -t mpich < <(mpicc.mpich -show | grep -oE ' -I[^ ]+' | sed 's/ -I/-isystem/')
+only_mpich='/mpich/|^src/mpi/local/'
 
 # The C half of the Fortran module needs a header of the Fortran compiler.
 find src jobs -name '*.c' ! -path 'src/fortran/*' | sort >"$room/all"
@@ -34,7 +35,8 @@ grep -Ev "^$transparent" "$room/all" >"$room/portable"
 # compiles WHAT LIST COMPILER ARGUMENTS
 compiles() {
     echo "- $1"
-    xargs -a "$2" -n 50 -P 2 "${@:3}" "${flags[@]}" 2>"$err" || fail "$1"
+    grep -Ev "$only_mpich" "$2" | xargs -n 50 -P 2 "${@:3}" "${flags[@]}" "${open_mpi[@]}" 2>"$err" || fail "$1"
+    grep -E "$only_mpich" "$2" | xargs "${@:3}" "${flags[@]}" "${mpich[@]}" 2>"$err" || fail "$1, with MPICH"
 }
 
 echo "- a build with CAIRN_TRANSPARENT=OFF needs none of its parts, also for its tests"
