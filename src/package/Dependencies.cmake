@@ -19,6 +19,8 @@ if(CAIRN_MPI OR HDF5_IS_PARALLEL)
 endif()
 if(CAIRN_MPI)
   include(${CMAKE_CURRENT_LIST_DIR}/Interfaces.cmake)
+else()
+  set(cairn_openmpi_major 0)
 endif()
 if(HDF5_IS_PARALLEL) # its headers include mpi.h
   list(APPEND HDF5_C_INCLUDE_DIRS ${MPI_C_INCLUDE_DIRS})
