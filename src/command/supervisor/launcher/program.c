@@ -63,8 +63,10 @@ bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES])
 
 cairn_status cairn_find_rank_program(char path[CAIRN_PATH_BYTES], cairn_error *error)
 {
-    return cairn_resolve_installed(CAIRN_LIBEXEC "/cairn-rank", path) ||
-                   cairn_resolve_installed("../libexec/cairn/cairn-rank", path)
+    if (cairn_resolve_installed(CAIRN_LIBEXEC "/cairn-rank", path)) {
+        return CAIRN_OK;
+    }
+    return cairn_resolve_installed("../libexec/cairn/cairn-rank", path) /* in the build tree */
                ? CAIRN_OK
                : cairn_fail(error, CAIRN_E_NOT_FOUND, "this installation of Cairn has no cairn-rank");
 }
