@@ -79,11 +79,12 @@ static const char *find_front(const char *name, char path[PATH_MAX])
     return path;
 }
 
-/* libmpi must stay loaded, and the front must see its variables, such as MPI_UNWEIGHTED. */
+/* libmpi must stay loaded, and the front must see its variables, such as MPI_UNWEIGHTED. The
+ * front is global for the names that libmpi lacks: Open MPI 5 has dropped MPIX_Bcast_init of 4.1. */
 static void load_front(const cairn_symbols *libmpi, const char *path)
 {
     (void)dlopen(libmpi->object.dlpi_name, RTLD_LAZY | RTLD_NOLOAD | RTLD_GLOBAL | RTLD_NODELETE);
-    void *const front = dlopen(path, RTLD_LAZY | RTLD_LOCAL);
+    void *const front = dlopen(path, RTLD_LAZY | RTLD_GLOBAL);
     const void *const inside = front != NULL ? dlsym(front, "cairn_front_lacks") : NULL;
 
     if (inside == NULL || !cairn_symbols_at(inside, &binding.front)) {
