@@ -55,6 +55,9 @@ mkdir step command own
 # Without Cairn, Open MPI 5's own launcher hangs now and then after MPI_Abort.
 [ "\${PLAIN_MPI-}" != ompi5 ] || exit 7
 "\${@:2}" -n 2 "\$1" "$room/open" 1 1@1:abort=7 >/dev/null 2>&1
+status=\$?
+rm -f log.[01] sum.[01]
+exit \$status
 SCRIPT
 
 # survives_mixed MPI: that script, with the launcher and a program of this MPI, loses a rank of the
