@@ -59,7 +59,8 @@ cairn_module(mpi/handles)
 cairn_module(mpi/attribute EXCEPTIONS)
 if("mpich" IN_LIST cairn_fronts)
   cairn_module(mpi/local MPI ABI mpich EXCEPTIONS)
-  set_source_files_properties(mpi/local/operation/loops.c PROPERTIES COMPILE_OPTIONS "-O3;-funroll-loops") # to vectorise
+  set_source_files_properties(mpi/local/operation/loops.c PROPERTIES
+                              COMPILE_OPTIONS "-O3;-funroll-loops") # to vectorise
 endif()
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)

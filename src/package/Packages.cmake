@@ -41,7 +41,8 @@ the jobs scan (groups, sums and filters over CSV and HDF5 files), heat, bank and
 batch scripts for Slurm, and examples.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libcairn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "cairn (= ${PROJECT_VERSION}), ${mpi_development}, libhdf5-dev, libjansson-dev, libxxhash-dev, libzstd-dev, pkg-config")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "cairn (= ${PROJECT_VERSION}), ${mpi_development}, \
+libhdf5-dev, libjansson-dev, libxxhash-dev, libzstd-dev, pkg-config")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION "${what_cairn_does}
 This package has the library and the headers that jobs of one's own are built with, \
 in C, C++ or Fortran, by CMake (find_package) or pkg-config.")

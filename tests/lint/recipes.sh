@@ -35,7 +35,8 @@ options=$(sed -n 's/^| `\(CAIRN_[A-Z0-9_]*\)`.*/\1/p' "$manual")
 for option in $options; do
     # Some exist only with one family of MPI.
     grep -q "^$option:" "$cache" || grep -q "find_program($option " src/package/*.cmake ||
-        { [ "$option" != "${option%_INCLUDE}" ] && grep -q '^CAIRN_[A-Z]*_INCLUDE:' "$cache"; } || fail "$manual: CMake has no option $option"
+        { [ "$option" != "${option%_INCLUDE}" ] && grep -q '^CAIRN_[A-Z]*_INCLUDE:' "$cache"; } ||
+        fail "$manual: CMake has no option $option"
 done
 
 # needs_row NAME: the manual's row about NAME, as Spack writes it

@@ -33,7 +33,8 @@ other_carriers() {
     for program in "$tools/steps" "$steps_of_open_mpi"; do
         new_run "${program##*/} goes from Open MPI to MPICH"
         change_carrier "$open_mpi_cairn" "$cairn" "$program" --spares 1 --mpirun-args '--mca pml ob1'
-        expect_text "$err" "Open MPI has carried .* MPICH does; --mpirun-args '--mca pml ob1' is dropped.* --spares 1 is" \
+        expect_text "$err" \
+            "Open MPI has carried .* MPICH does; --mpirun-args '--mca pml ob1' is dropped.* --spares 1 is" \
             "$what"
         new_run "${program##*/} goes from MPICH to Open MPI"
         change_carrier "$cairn" "$open_mpi_cairn" "$program" --mpirun-args '-launcher fork'

@@ -9,7 +9,8 @@ cd "$room" || exit
 echo "- the front includes only its own headers, mpi/back.h, base, os and the types of rundir/blocked.h"
 grep -rE '^#include ("|<cairn/)' "$top"/src/mpi/{front,match,handles,attribute} "$top"/src/mpi/*.[ch] >includes
 [ "$(wc -l <includes)" -gt 50 ] || fail "the includes were not found"
-grep -vE '#include ("(foundation/(base/|os/|rundir/blocked\.h)|mpi/(front/|match/|handles/|attribute/|[a-z]+\.h"))|<cairn/status\.h>)' \
+grep -vE -e '#include ("foundation/(base/|os/|rundir/blocked\.h)|<cairn/status\.h>)' \
+    -e '#include "mpi/(front/|match/|handles/|attribute/|[a-z]+\.h")' \
     includes >others
 [ ! -s others ] || show=others fail "the front includes these"
 

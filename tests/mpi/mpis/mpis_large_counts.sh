@@ -16,7 +16,8 @@ mpi_launcher mpich
 # functions.
 large_forms() {
     nm -D "$1" | grep -Eo 'MPI_\w+_c$' |
-        grep -Ev '^MPI_(File|Type|Pack|Unpack|Op|Status|Register|Session|Comm|Reduce_local|Get_count|Get_elements)' | sort -u
+        grep -Ev '^MPI_(File|Type|Pack|Unpack|Op|Status|Register|Session|Comm|Reduce_local|Get_count|Get_elements)' |
+        sort -u
 }
 large_forms "$front" >"$room/defined"
 [ "$(wc -l <"$room/defined")" -gt 90 ] || fail "the front's large-count functions were not found"

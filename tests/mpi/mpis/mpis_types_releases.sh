@@ -10,7 +10,8 @@
 [ -x "$tools/local_types" ] || skip "this build has no front for MPICH"
 for mpi in mpich3 mpich43 mpich5 mvapich impi; do
     conda_mpi "$mpi"
-    run env -u FI_PROVIDER UCX_TLS=self I_MPI_FABRICS=shm "$tools/local_types" "$mpi_prefix/lib/libmpi.so" 5000 "${SEED:-2}"
+    run env -u FI_PROVIDER UCX_TLS=self I_MPI_FABRICS=shm \
+        "$tools/local_types" "$mpi_prefix/lib/libmpi.so" 5000 "${SEED:-2}"
     expect_code 0 "the comparison with $mpi"
 done
 report

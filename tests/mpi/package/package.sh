@@ -17,7 +17,8 @@ for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,
     share/bash-completion/completions/cairn; do
     [ -f "$prefix/$file" ] || fail "$file was not installed"
 done
-expected=$(sed -n '/^sanity_check_paths/,/^}/p' "$top"/packaging/easybuild/*.eb | grep -oE "'[a-z]+/[^']+'" | tr -d "'" |
+expected=$(sed -n '/^sanity_check_paths/,/^}/p' "$top"/packaging/easybuild/*.eb |
+    grep -oE "'[a-z]+/[^']+'" | tr -d "'" |
     sed 's/%s$/so/')
 [ -n "$expected" ] || fail "the recipe for EasyBuild expects no files"
 for file in $expected; do

@@ -62,7 +62,8 @@ JOB
     finish
     expect_code 0 "Hydra"
     expect_text "$work/out.moss" '^rank 1 of 2 .* on moss ' "Hydra"
-    [ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] || show=$out fail "Hydra: not all ranks are on the host that is left"
+    [ "$(grep -c '^rank .* on stone ' "$out")" = 5 ] ||
+        show=$out fail "Hydra: not all ranks are on the host that is left"
 fi
 
 echo "- a host with temporary files is lost"
