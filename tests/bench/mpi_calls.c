@@ -1,35 +1,126 @@
-/* Single calls: `mpi_calls pingpong` on 2 ranks, `mpi_calls collective` on any number. Each figure
- * is the median of many short batches, so that a pause of the machine does not count.
- * `mpi_calls start` prints the time of day at which its first barrier returns. */
+/* Times single calls. Each figure is the median of many short batches after a warm-up, so that
+ * neither the first use of a connection nor a pause of the machine counts.
+ *
+ *   mpi_calls NAME...     the rows of `cases` with these names, or in these groups
+ *   mpi_calls start       prints the time of day at which its first barrier returns
+ *
+ * The collective calls run on any number of ranks, the others on two. */
 #include "mpi.h"
 
+#include <stdbool.h>
 #include <time.h>
 
-#define BATCHES 41
+enum { BATCHES = 31, MIN_CALLS = 3, WINDOW = 64, KIB = 1024, MIB = 1024 * KIB };
+#define WARM_UP_SECONDS 0.05
+#define BATCH_SECONDS   0.003
 
-typedef void (*call)(char *out, char *in, int bytes);
+/* The largest case needs this many doubles, on up to 4,096 ranks. */
+#define CAPACITY ((size_t)4 * MIB / sizeof(double))
 
 static int rank, size;
+static double *out, *in; /* out[i] is i on every rank */
+static MPI_Datatype every_other;
 
-static void ping_pong(char *out, char *in, int bytes)
+static void ping_pong(int count, MPI_Datatype type)
 {
     if (rank == 0) {
-        MPI_Send(out, bytes, MPI_BYTE, 1, 0, MPI_COMM_WORLD);
-        MPI_Recv(in, bytes, MPI_BYTE, 1, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
-    } else if (rank == 1) {
-        MPI_Recv(in, bytes, MPI_BYTE, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
-        MPI_Send(out, bytes, MPI_BYTE, 0, 0, MPI_COMM_WORLD);
+        MPI_Send(out, count, type, 1, 0, MPI_COMM_WORLD);
+    }
+    MPI_Recv(in, count, type, 1 - rank, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+    if (rank == 1) {
+        MPI_Send(out, count, type, 0, 0, MPI_COMM_WORLD);
     }
 }
 
-static void all_reduce(char *out, char *in, int bytes)
+/* Each call moves `count` doubles, and returns whether the last one is right. */
+
+static bool round_trip(int count)
 {
-    MPI_Allreduce(out, in, bytes / (int)sizeof(double), MPI_DOUBLE, MPI_SUM, MPI_COMM_WORLD);
+    ping_pong(count, MPI_DOUBLE);
+    return in[count - 1] == count - 1;
 }
 
-static void all_to_all(char *out, char *in, int bytes)
+static bool strided(int count)
 {
-    MPI_Alltoall(out, bytes, MPI_BYTE, in, bytes, MPI_BYTE, MPI_COMM_WORLD);
+    const int last = 2 * (count - 1);
+
+    ping_pong(1, every_other);
+    return in[last] == last && in[last - 1] < 0;
+}
+
+static bool window(int count)
+{
+    MPI_Request requests[WINDOW];
+
+    for (int i = 0; i < WINDOW; i++) {
+        const int first = i * count;
+
+        if (rank == 0) {
+            MPI_Isend(&out[first], count, MPI_DOUBLE, 1, 0, MPI_COMM_WORLD, &requests[i]);
+        } else {
+            MPI_Irecv(&in[first], count, MPI_DOUBLE, 0, 0, MPI_COMM_WORLD, &requests[i]);
+        }
+    }
+    MPI_Waitall(WINDOW, requests, MPI_STATUSES_IGNORE);
+    if (rank == 0) {
+        MPI_Recv(in, 0, MPI_DOUBLE, 1, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+        return true;
+    }
+    MPI_Send(out, 0, MPI_DOUBLE, 0, 0, MPI_COMM_WORLD);
+    return in[(WINDOW * count) - 1] == (WINDOW * count) - 1;
+}
+
+static bool allreduce(int count)
+{
+    MPI_Allreduce(out + 1, in, count, MPI_DOUBLE, MPI_SUM, MPI_COMM_WORLD);
+    return in[count - 1] == (double)count * size;
+}
+
+static bool broadcast(int count)
+{
+    MPI_Bcast(rank == 0 ? out : in, count, MPI_DOUBLE, 0, MPI_COMM_WORLD);
+    return rank == 0 || in[count - 1] == count - 1;
+}
+
+static bool alltoall(int count)
+{
+    MPI_Alltoall(out, count, MPI_DOUBLE, in, count, MPI_DOUBLE, MPI_COMM_WORLD);
+    return in[(size * count) - 1] == ((rank + 1) * count) - 1;
+}
+
+typedef struct bench_case {
+    const char *name, *group;
+    bool (*call)(int count);
+    int bytes;
+} bench_case;
+
+static const bench_case cases[] = {
+    {"round trip of 8 B", "pingpong", round_trip, 8},
+    {"round trip of 8 KiB", "", round_trip, 8 * KIB},
+    {"round trip of 64 KiB", "pingpong", round_trip, 64 * KIB},
+    {"round trip of 4 MiB", "pingpong", round_trip, 4 * MIB},
+    {"strided round trip of 8 KiB", "", strided, 8 * KIB},
+    {"strided round trip of 512 KiB", "", strided, 512 * KIB},
+    {"64 messages of 8 B at a time", "", window, 8},
+    {"Allreduce 8 B", "collective", allreduce, 8},
+    {"Allreduce 1 MiB", "collective", allreduce, MIB},
+    {"Bcast 1 MiB", "", broadcast, MIB},
+    {"Alltoall 1 KiB", "collective", alltoall, KIB},
+};
+
+/* The seconds of one call, by the clock of rank 0, until all ranks have completed the last one. */
+static double time_batch(const bench_case *which, int calls)
+{
+    MPI_Barrier(MPI_COMM_WORLD);
+    double seconds = -MPI_Wtime();
+
+    for (int i = 0; i < calls; i++) {
+        mpi_must(which->call(which->bytes / (int)sizeof *out), which->name);
+    }
+    MPI_Barrier(MPI_COMM_WORLD);
+    seconds += MPI_Wtime();
+    MPI_Bcast(&seconds, 1, MPI_DOUBLE, 0, MPI_COMM_WORLD);
+    return seconds / calls;
 }
 
 static int compare(const void *left, const void *right)
@@ -40,42 +131,54 @@ static int compare(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* The median seconds of one call. */
-static void measure(const char *what, call one, int bytes, int rounds)
+static void measure(const bench_case *which)
 {
-    const size_t room = (size_t)bytes * (size_t)size;
-    char *out = mpi_memory(room);
-    char *in = mpi_memory(room);
     double took[BATCHES];
+    int calls = MIN_CALLS;
 
-    for (size_t i = 0; i < room / sizeof(double); i++) {
-        ((double *)(void *)out)[i] = (double)i;
+    for (size_t i = 0; i < CAPACITY; i++) {
+        out[i] = (double)i;
+        in[i] = -1;
     }
-    for (int batch = -1; batch < BATCHES; batch++) { /* the first is to warm up */
-        double begun;
+    MPI_Type_vector(which->bytes / (int)sizeof *out, 1, 2, MPI_DOUBLE, &every_other);
+    MPI_Type_commit(&every_other);
+    (void)time_batch(which, 1); /* makes the connections */
+    for (double warm = 0; warm < WARM_UP_SECONDS;) {
+        const double seconds = time_batch(which, calls);
 
-        MPI_Barrier(MPI_COMM_WORLD);
-        begun = MPI_Wtime();
-        for (int i = 0; i < rounds; i++) {
-            one(out, in, bytes);
-        }
-        if (batch >= 0) {
-            took[batch] = (MPI_Wtime() - begun) / rounds;
-        }
+        warm += seconds * calls;
+        calls = MIN_CALLS + (int)(BATCH_SECONDS / seconds);
     }
-    if (one == all_reduce) {
-        const size_t last = (size_t)bytes / sizeof(double) - 1;
-
-        mpi_must(((double *)(void *)in)[last] == (double)last * size, what);
-    } else if (one == ping_pong) {
-        mpi_must(memcmp(in, out, (size_t)bytes) == 0, what);
-    } else {
-        mpi_must(memcmp(in, out + (size_t)rank * (size_t)bytes, (size_t)bytes) == 0, what);
+    for (int batch = 0; batch < BATCHES; batch++) {
+        took[batch] = time_batch(which, calls);
     }
+    MPI_Type_free(&every_other);
     qsort(took, BATCHES, sizeof *took, compare);
-    mpi_took(what, took[BATCHES / 2]);
-    free(out);
-    free(in);
+    mpi_took(which->name, took[BATCHES / 2]);
+}
+
+static void measure_named(const char *name)
+{
+    bool is_known = false;
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        if (strcmp(name, cases[i].name) == 0 || strcmp(name, cases[i].group) == 0) {
+            measure(&cases[i]);
+            is_known = true;
+        }
+    }
+    mpi_must(is_known, name);
+}
+
+static void print_start(void)
+{
+    struct timespec now;
+
+    MPI_Barrier(MPI_COMM_WORLD);
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    if (rank == 0) {
+        printf("%lld.%09ld\n", (long long)now.tv_sec, now.tv_nsec);
+    }
 }
 
 int main(int argc, char **argv)
@@ -83,23 +186,17 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
-    if (argc > 1 && strcmp(argv[1], "start") == 0) {
-        struct timespec now;
-
-        MPI_Barrier(MPI_COMM_WORLD);
-        (void)clock_gettime(CLOCK_REALTIME, &now);
-        if (rank == 0) {
-            printf("%lld.%09ld\n", (long long)now.tv_sec, now.tv_nsec);
+    out = mpi_memory(CAPACITY * sizeof *out);
+    in = mpi_memory(CAPACITY * sizeof *in);
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "start") == 0) {
+            print_start();
+        } else {
+            measure_named(argv[i]);
         }
-    } else if (argc > 1 && strcmp(argv[1], "pingpong") == 0) {
-        measure("round trip of 8 B", ping_pong, 8, 2000);
-        measure("round trip of 64 KiB", ping_pong, 65536, 100);
-        measure("round trip of 4 MiB", ping_pong, 4 << 20, 3);
-    } else {
-        measure("Allreduce 8 B", all_reduce, 8, 200);
-        measure("Allreduce 1 MiB", all_reduce, 1 << 20, 3);
-        measure("Alltoall 1 KiB", all_to_all, 1024, 100);
     }
+    free(out);
+    free(in);
     MPI_Finalize();
     return 0;
 }

@@ -31,9 +31,9 @@ static void add(void)
 
 static void measure(const char *name, void (*call)(void), int calls)
 {
-    double seconds[BATCHES];
+    double seconds[BATCHES + 1]; /* the first is the warm-up */
 
-    for (int batch = 0; batch < BATCHES; batch++) {
+    for (int batch = 0; batch <= BATCHES; batch++) {
         const double begin = bench_now();
 
         for (int i = 0; i < calls; i++) {
@@ -42,7 +42,7 @@ static void measure(const char *name, void (*call)(void), int calls)
         }
         seconds[batch] = (bench_now() - begin) / calls;
     }
-    bench_sample(name, bench_quantile(seconds, BATCHES, 0.5));
+    bench_sample(name, bench_quantile(seconds + 1, BATCHES, 0.5));
 }
 
 int main(int argc, char **argv)
@@ -57,10 +57,10 @@ int main(int argc, char **argv)
     MPI_Barrier(MPI_COMM_WORLD);
     if (rank == 0) {
         MPI_Win_lock_all(0, window);
-        measure("get 8 B", get_short, CALLS);
-        measure("get 64 KiB", get_long, CALLS / 50);
-        measure("put 8 B", put_short, CALLS);
-        measure("add", add, CALLS);
+        measure("MPI_Get of 8 B", get_short, CALLS);
+        measure("MPI_Get of 64 KiB", get_long, CALLS / 50);
+        measure("MPI_Put of 8 B", put_short, CALLS);
+        measure("MPI_Fetch_and_op", add, CALLS);
         MPI_Win_unlock_all(window);
     }
     MPI_Win_free(&window);

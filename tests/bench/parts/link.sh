@@ -56,6 +56,8 @@ link_rows() {
     size=$(numfmt --to=iec-i --suffix=B "$3" | sed -E 's/(\.0)?([KM]i)?B$/ \2B/')
     measure link_round "${@:5}" plain
     for variant in "${@:5}"; do
+        # pair.sh has these rows.
+        [[ "$1 $variant $order" != @(TCP cairn ping-pong @(8|8192|4194304)|*lanes cairn window 8) ]] || continue
         row "$1, ${names[$variant]}: $2 of $size" s "$([ "$variant" = header ] && echo none || echo "$4")" \
             "$variant:time" plain:time
     done

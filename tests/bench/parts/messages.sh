@@ -51,12 +51,12 @@ hpl_row() {
     program_row '<=1.15' HPL '1000 unknowns'
 }
 
-# write_melt STEPS: an input of LAMMPS with 32,000 atoms.
+# write_melt STEPS [SIDE]: an input of LAMMPS with 4 x SIDE^3 atoms, by default 32,000.
 write_melt() {
     cat >"$work/melt.in" <<TEXT
 units lj
 lattice fcc 0.8442
-region box block 0 20 0 20 0 20
+region box block 0 ${2:-20} 0 ${2:-20} 0 ${2:-20}
 create_box 1 box
 create_atoms 1 box
 mass 1 1.0

@@ -3,39 +3,26 @@
 
 transparent=("$cairn" run --quiet --transparent --dir "$dir")
 
-# Runs the command in ${program[@]} on 2 ranks, transparently (cairn) or under mpirun (plain).
-one_host_round() {
-    if [ "$1" = cairn ]; then
-        quietly "${transparent[@]}" --interval off -n 2 -- "${program[@]}"
-    else
-        quietly "${launch[@]}" -n 2 "${program[@]}"
-    fi
-    loop_times
+# running_row WHERE GOAL SAMPLE DETAIL COMMAND...
+running_row() {
+    # shellcheck disable=SC2034 # pair_round uses them
+    local where=$1 samples=loop_times program=("${@:5}")
+    measure pair_round transparent plain
+    row "$3$4, 2 ranks on $1" s "$2" "transparent:$3" "plain:$3"
 }
 
-two_hosts_round() {
-    local hosts=("$here/hosts" "$work/hosts")
-    if [ "$1" = cairn ]; then
-        quietly "${hosts[@]}" "${transparent[@]}" --interval off --hostfile "$work/hosts" \
-            --mpirun-args '--bind-to none' -n 2 -- "${program[@]}"
-    else
-        quietly "${hosts[@]}" mpirun --hostfile "$work/hosts" --bind-to none -n 2 "${program[@]}"
-    fi
-    loop_times
-}
-
-# running_rows ROUND WHERE GOAL
 running_rows() {
-    local program=(lmp -log "$work/log.lammps" -in "$work/melt.in")
-    measure "$1" cairn plain
-    row "LAMMPS, 32,000 atoms, $2" s "$3" cairn:LAMMPS plain:LAMMPS
-    program=("$build/bin/mpi_atoms" 5000)
-    measure "$1" cairn plain
-    row "CoMD-like loop, $2" s "$3" 'cairn:CoMD-like loop' 'plain:CoMD-like loop'
-    program=("$build/bin/mpi_calls" pingpong)
-    measure "$1" cairn plain
-    row "round trip of 8 B, $2" s none 'cairn:round trip of 8 B' 'plain:round trip of 8 B'
-    row "round trip of 4 MiB, $2" s none 'cairn:round trip of 4 MiB' 'plain:round trip of 4 MiB'
+    local lammps=(LAMMPS ', 32,000 atoms' lmp -log "$work/log.lammps" -in "$work/melt.in")
+    write_melt 400
+    running_row 'one host' '<=1.03' "${lammps[@]}"
+    running_row 'one host' '<=1.03' 'CoMD-like loop' '' "$build/bin/mpi_atoms" 5000
+    running_row 'one host' none 'round trip of 8 B' '' "$build/bin/mpi_calls" 'round trip of 8 B'
+    running_row 'one host' none 'round trip of 4 MiB' '' "$build/bin/mpi_calls" 'round trip of 4 MiB'
+    if [ "$(id -u)" -eq 0 ] && [ "$(nproc)" -ge 2 ]; then
+        running_row 'two hosts' '<=1.10' "${lammps[@]}"
+    else
+        not_measured 'two hosts' 'needs root and 2 cores'
+    fi
 }
 
 # start_transparent OPTION... -- PROGRAM...: sets $job.
@@ -152,13 +139,7 @@ bench_transparent() {
         not_measured all 'no lmp, or Cairn was built without them'
         return
     fi
-    write_melt 400
-    running_rows one_host_round '2 ranks on one host' '<=1.03'
-    if [ "$(id -u)" -eq 0 ] && [ "$(nproc)" -ge 2 ]; then
-        running_rows two_hosts_round '2 ranks on two hosts' '<=1.10'
-    else
-        not_measured 'two hosts' 'needs root and 2 cores'
-    fi
+    running_rows
     companion_kib=$(idle_companion_kib)
     measure snapshot_cost_round cairn plain
     row 'pause for the first snapshot of 256 MiB' s '<=1.5' cairn:first plain:copy
