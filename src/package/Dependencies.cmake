@@ -58,6 +58,7 @@ if(NOT (CAIRN_SERVE AND CAIRN_SCAN AND CAIRN_TABLES AND CAIRN_VIEWERS))
   set(CAIRN_MICROHTTPD_FOUND OFF)
 endif()
 cairn_optional(CURL "--url; the library is loaded at run time" libcurl>=7.61)
+cairn_optional(FABRIC "--transparent between hosts; the library is loaded at run time" libfabric>=1.11)
 cairn_optional(OTF2 "cairn trace export to OTF2" otf2)
 cairn_optional(DW "source lines in the reports of --watch" libdw GLOBAL)
 set(dw)
@@ -84,7 +85,8 @@ if(NOT DEFINED CMAKE_INSTALL_RPATH AND NOT CMAKE_INSTALL_RPATH_USE_LINK_PATH)
   set(CMAKE_INSTALL_RPATH "")
   foreach(library ${cairn_hdf5} ${MPI_C_LIBRARIES} ${CAIRN_XXHASH_LINK_LIBRARIES} ${CAIRN_JANSSON_LINK_LIBRARIES}
           ${CAIRN_ZLIB_LINK_LIBRARIES} ${CAIRN_ZSTD_LINK_LIBRARIES} ${CAIRN_URING_LINK_LIBRARIES} ${CAIRN_DW_LINK_LIBRARIES}
-          ${CAIRN_MICROHTTPD_LINK_LIBRARIES} ${CAIRN_OTF2_LINK_LIBRARIES} ${CAIRN_CURL_LINK_LIBRARIES} ${CAIRN_HWLOC_LINK_LIBRARIES})
+          ${CAIRN_MICROHTTPD_LINK_LIBRARIES} ${CAIRN_OTF2_LINK_LIBRARIES} ${CAIRN_CURL_LINK_LIBRARIES} ${CAIRN_HWLOC_LINK_LIBRARIES}
+          ${CAIRN_FABRIC_LINK_LIBRARIES})
     get_filename_component(library ${library} REALPATH)
     get_filename_component(folder ${library} DIRECTORY)
     if(library MATCHES "^/.*\\.so" AND NOT folder IN_LIST CMAKE_C_IMPLICIT_LINK_DIRECTORIES)

@@ -80,6 +80,16 @@ target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_tracer cairn-tracer)
 
+# The guest that carries messages between hosts. It loads libfabric at run time.
+add_library(cairn_endpoint OBJECT)
+if(CAIRN_FABRIC_FOUND)
+  target_sources(cairn_endpoint PRIVATE transparent/fabric/endpoint.c transparent/fabric/provider.c)
+  target_include_directories(cairn_endpoint SYSTEM PRIVATE ${CAIRN_FABRIC_INCLUDE_DIRS})
+else()
+  target_sources(cairn_endpoint PRIVATE transparent/fabric/absent.c)
+endif()
+target_link_libraries(cairn_endpoint PUBLIC cairn_serial)
+
 if(CAIRN_MPI)
   # The chooser is preloaded into every process of a tree, and loads the front for its MPI.
   file(GLOB chooser_files CONFIGURE_DEPENDS transparent/chooser/*.c)

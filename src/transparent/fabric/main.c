@@ -1,0 +1,20 @@
+/* cairn-fabric: the guest that gives a transparent program an endpoint of libfabric. As a process
+ * of its own, it prints which provider and device this host offers. */
+#include "transparent/fabric/endpoint.h"
+#include "transparent/fabric/serve.h"
+#include "transparent/guest/guest.h"
+
+#include <stdio.h>
+
+int main(void)
+{
+    if (guest_is_hosted())
+        guest_serve(endpoint_serve);
+    char text[ENDPOINT_TEXT_BYTES];
+    endpoint_address address;
+    endpoint_request request = {
+        .version = ENDPOINT_VERSION, .operation = ENDPOINT_OPEN, .rank = 1, .data = &address, .text = text};
+    endpoint_serve(&request);
+    (void)puts(text);
+    return request.outcome != ENDPOINT_DONE;
+}
