@@ -1,5 +1,5 @@
 # The modules and tools of --transparent and --undo-files; src/CMakeLists.txt includes this file.
-cairn_module(transparent/port PURE stamped)
+cairn_module(transparent/port PURE "(stamped|kept)")
 cairn_module(transparent/image WITHOUT agent keeper loader USES ${xxhash})
 cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer supplier USES ${xxhash})
 cairn_module(transparent/undo_files LIBCAIRN MPI)
@@ -79,16 +79,6 @@ add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_tracer cairn-tracer)
-
-# The guest that carries messages between hosts. It loads libfabric at run time.
-add_library(cairn_endpoint OBJECT)
-if(CAIRN_FABRIC_FOUND)
-  target_sources(cairn_endpoint PRIVATE transparent/fabric/endpoint.c transparent/fabric/provider.c)
-  target_include_directories(cairn_endpoint SYSTEM PRIVATE ${CAIRN_FABRIC_INCLUDE_DIRS})
-else()
-  target_sources(cairn_endpoint PRIVATE transparent/fabric/absent.c)
-endif()
-target_link_libraries(cairn_endpoint PUBLIC cairn_serial)
 
 if(CAIRN_MPI)
   # The chooser is preloaded into every process of a tree, and loads the front for its MPI.

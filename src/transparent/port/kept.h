@@ -1,0 +1,135 @@
+/* The lane between hosts, as one rank sees it: pieces that travel through a network which no snapshot
+ * contains (docs/internals/direct.md). A pure core; the caller owns all memory.
+ *
+ * Two rules make any set of recorded ranks consistent. The sender keeps a piece until the receiver
+ * has acknowledged it, so none is lost. Every frame carries the last attempt that its sender has
+ * recorded, and stays unread until the receiver has recorded it too, so neither a piece nor an
+ * acknowledgement comes from after the cut.
+ *
+ * A pair exchanges addresses through the companions, and uses the network only after frames have
+ * passed it both ways. When the endpoint is gone, the kept pieces are repeated through the companions
+ * before any newer piece, and the receiver drops those that it has taken already. */
+#ifndef CAIRN_PORT_KEPT_H
+#define CAIRN_PORT_KEPT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define KEPT_PIECE_COST 128U /* beside its bytes */
+
+enum {
+    KEPT_HEARD = 1, /* a frame of the receiver has reached the sender */
+    KEPT_ASKS = 2,
+    KEPT_LENT = 4 /* a send waits for the acknowledgement of this piece */
+};
+
+/* The start of every frame. A piece may follow. */
+typedef struct kept_frame {
+    uint64_t key; /* of the launch: random, and new after every restore */
+    uint64_t stamp;
+    uint32_t from;
+    uint32_t taken; /* the receiver's pieces that the sender has taken */
+    uint32_t asked; /* with KEPT_ASKS: the sender waits until this many of its own are acknowledged */
+    uint32_t flags;
+} kept_frame;
+
+typedef struct kept_piece {
+    struct kept_piece *next;
+    uint32_t number;
+    uint32_t bytes;
+    bool is_lent; /* its bytes stay in the program's buffer */
+} kept_piece;
+
+/* In bytes, with KEPT_PIECE_COST for each piece. One piece may exceed a limit. */
+typedef struct kept_limits {
+    uint64_t pair;    /* kept for one receiver */
+    uint64_t copies;  /* kept for all receivers, without lent bytes */
+    uint64_t reserve; /* kept for one receiver, however much the others have */
+    uint64_t unasked; /* kept for one receiver before it is asked to acknowledge */
+} kept_limits;
+
+/* What the pairs of a rank share. */
+typedef struct kept_rank {
+    kept_limits limits;
+    uint32_t rank;
+    bool is_finishing; /* no more pieces are kept */
+    uint64_t copied, unasked;
+    uint64_t pieces;
+} kept_rank;
+
+/* Zero at first. */
+typedef struct kept_pair {
+    kept_piece *first, *last;
+    kept_piece *unsent;
+    uint64_t bytes, unasked;
+    uint32_t acknowledged; /* pieces, if has_acknowledged */
+    uint32_t asked;        /* pieces, if asks */
+    uint32_t awaited;      /* the peer's `asked`, if is_asked */
+    bool has_acknowledged, asks, is_asked;
+    bool owes_address, has_told, has_address, has_heard, is_open;
+    bool owes_frame, owes_withdrawal, repeats;
+} kept_pair;
+
+/* ---------------------------------------------------------------- the handshake */
+
+/* The rank has an endpoint, and pieces for this peer. */
+void kept_invite(kept_pair *pair);
+/* The rank has an endpoint, and the peer's address has come through the companions. */
+void kept_addressed(const kept_rank *own, kept_pair *pair, uint32_t peer);
+/* The endpoint is gone, and touches no buffer any more. Call it for every pair. `withdraws`: it was
+ * closed and not lost by a restore, so the peer must be told. That one then closes its own. */
+void kept_closed(kept_rank *own, kept_pair *pair, bool withdraws);
+
+/* ---------------------------------------------------------------- sending */
+
+typedef enum kept_way { KEPT_RELAYED, KEPT_DIRECT, KEPT_WAIT } kept_way;
+
+/* The way of the next piece. After KEPT_WAIT the pair may have a new step. */
+kept_way kept_choose(kept_rank *own, kept_pair *pair);
+/* After KEPT_DIRECT. */
+void kept_add(kept_rank *own, kept_pair *pair, kept_piece *piece);
+/* Asks the peer to acknowledge all pieces. Call it for every pair when kept_must_ask_all says so, and
+ * after setting is_finishing. */
+void kept_ask(kept_rank *own, kept_pair *pair);
+bool kept_must_ask_all(const kept_rank *own);
+/* Whether this piece, or an earlier one, is still kept. */
+bool kept_holds(const kept_pair *pair, uint32_t number);
+
+typedef enum kept_step {
+    KEPT_NOTHING,
+    KEPT_WITHDRAW, /* through the companions: the address is void */
+    KEPT_TELL,     /* through the companions: the address */
+    KEPT_REPEAT,   /* through the companions: `first` */
+    KEPT_SEND,     /* a frame with `unsent` */
+    KEPT_SIGNAL,   /* a frame without a piece */
+    KEPT_RELEASE   /* `first` is acknowledged */
+} kept_step;
+
+/* What is to be done next. `taken` counts the peer's pieces that this rank has taken, by any way. */
+kept_step kept_next(const kept_pair *pair, uint32_t taken);
+/* The frame of KEPT_SEND and KEPT_SIGNAL. Read the stamp after `taken`, and after kept_add. */
+kept_frame kept_frame_for(const kept_rank *own, const kept_pair *pair, uint64_t key, uint32_t taken, uint64_t stamp);
+/* The step is done, with the same `taken`. Returns a piece that is no longer kept, or NULL. */
+kept_piece *kept_done(kept_rank *own, kept_pair *pair, kept_step step, uint32_t taken);
+
+/* ---------------------------------------------------------------- receiving */
+
+/* Where a frame or a piece stands: it is dropped, read now, or left for later. */
+typedef enum kept_turn { KEPT_PAST, KEPT_DUE, KEPT_EARLY } kept_turn;
+
+/* Read the rank's stamp before its key: a restore in between changes both. */
+kept_turn kept_frame_turn(const kept_frame *frame, uint64_t stamp, uint64_t key);
+/* A frame that is due. Frames may be read in any order. */
+void kept_read(kept_pair *pair, const kept_frame *frame);
+/* The piece of this frame has been taken. */
+void kept_took(kept_pair *pair, const kept_frame *frame);
+
+static inline kept_turn kept_piece_turn(uint32_t number, uint32_t taken)
+{
+    if (number == taken) {
+        return KEPT_DUE;
+    }
+    return (int32_t)(number - taken) < 0 ? KEPT_PAST : KEPT_EARLY;
+}
+
+#endif
