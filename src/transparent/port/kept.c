@@ -2,6 +2,10 @@
 
 #include <stddef.h>
 
+/* Ticks without an acknowledgement. The first may come just after the piece. */
+#define TICKS_TO_ASK  2U
+#define TICKS_TO_FAIL 7U
+
 /* Counts of pieces wrap around. */
 static bool is_before(uint32_t one, uint32_t other)
 {
@@ -109,6 +113,20 @@ bool kept_holds(const kept_pair *pair, uint32_t number)
     return pair->first != NULL && !is_before(number, pair->first->number);
 }
 
+bool kept_tick(kept_rank *own, kept_pair *pair)
+{
+    if (pair->first == NULL || pair->repeats || pair->awaits_reply) {
+        return true;
+    }
+    if (++pair->quiet_ticks == TICKS_TO_ASK) {
+        kept_ask(own, pair);
+    } else if (pair->quiet_ticks > TICKS_TO_ASK) {
+        pair->owes_reminder = true;
+        pair->awaits_reply = true;
+    }
+    return pair->quiet_ticks < TICKS_TO_FAIL;
+}
+
 static bool answers(const kept_pair *pair, uint32_t taken)
 {
     return pair->is_asked && !is_before(taken, pair->awaited);
@@ -121,6 +139,9 @@ kept_step kept_next(const kept_pair *pair, uint32_t taken)
     }
     if (pair->owes_address) {
         return KEPT_TELL;
+    }
+    if (pair->owes_reminder || pair->owes_reply) {
+        return pair->owes_reply ? KEPT_REPLY : KEPT_REMIND;
     }
     if (pair->repeats) {
         return KEPT_REPEAT;
@@ -156,6 +177,7 @@ static kept_piece *remove_first(kept_rank *own, kept_pair *pair)
     limit_unasked(own, pair, pair->bytes);
     own->copied -= copy_of(piece);
     own->pieces--;
+    pair->quiet_ticks = 0;
     pair->repeats = pair->repeats && pair->first != NULL;
     return piece;
 }
@@ -169,6 +191,12 @@ kept_piece *kept_done(kept_rank *own, kept_pair *pair, kept_step step, uint32_t 
     case KEPT_TELL:
         pair->owes_address = false;
         pair->has_told = true;
+        return NULL;
+    case KEPT_REMIND:
+        pair->owes_reminder = false;
+        return NULL;
+    case KEPT_REPLY:
+        pair->owes_reply = false;
         return NULL;
     case KEPT_REPEAT:
     case KEPT_RELEASE:
@@ -195,15 +223,20 @@ kept_turn kept_frame_turn(const kept_frame *frame, uint64_t stamp, uint64_t key)
     return frame->stamp <= stamp ? KEPT_DUE : KEPT_EARLY;
 }
 
+static void acknowledge(kept_pair *pair, uint32_t taken)
+{
+    if (!pair->has_acknowledged || is_before(pair->acknowledged, taken)) {
+        pair->has_acknowledged = true;
+        pair->acknowledged = taken;
+    }
+}
+
 void kept_read(kept_pair *pair, const kept_frame *frame)
 {
     pair->owes_frame = pair->owes_frame || !pair->has_heard;
     pair->has_heard = true;
     pair->is_open = pair->is_open || (frame->flags & KEPT_HEARD) != 0;
-    if (!pair->has_acknowledged || is_before(pair->acknowledged, frame->taken)) {
-        pair->has_acknowledged = true;
-        pair->acknowledged = frame->taken;
-    }
+    acknowledge(pair, frame->taken);
     if ((frame->flags & KEPT_ASKS) != 0 && (!pair->is_asked || is_before(pair->awaited, frame->asked))) {
         pair->is_asked = true;
         pair->awaited = frame->asked;
@@ -213,4 +246,15 @@ void kept_read(kept_pair *pair, const kept_frame *frame)
 void kept_took(kept_pair *pair, const kept_frame *frame)
 {
     pair->owes_frame = pair->owes_frame || (frame->flags & KEPT_LENT) != 0;
+}
+
+void kept_reminded(kept_pair *pair)
+{
+    pair->owes_reply = true;
+}
+
+void kept_replied(kept_pair *pair, uint32_t taken)
+{
+    pair->awaits_reply = false;
+    acknowledge(pair, taken);
 }

@@ -8,7 +8,11 @@
  *
  * A pair exchanges addresses through the companions, and uses the network only after frames have
  * passed it both ways. When the endpoint is gone, the kept pieces are repeated through the companions
- * before any newer piece, and the receiver drops those that it has taken already. */
+ * before any newer piece, and the receiver drops those that it has taken already.
+ *
+ * A network may lose frames without an error, as when a connection is reset while it is idle. So a
+ * sender that gets no acknowledgement sends reminders through the companions. A receiver that replies
+ * is polling: if it still takes nothing, the endpoint has failed. */
 #ifndef CAIRN_PORT_KEPT_H
 #define CAIRN_PORT_KEPT_H
 
@@ -68,6 +72,8 @@ typedef struct kept_pair {
     bool has_acknowledged, asks, is_asked;
     bool owes_address, has_told, has_address, has_heard, is_open;
     bool owes_frame, owes_withdrawal, repeats;
+    bool owes_reminder, awaits_reply, owes_reply;
+    uint8_t quiet_ticks;
 } kept_pair;
 
 /* ---------------------------------------------------------------- the handshake */
@@ -95,10 +101,16 @@ bool kept_must_ask_all(const kept_rank *own);
 /* Whether this piece, or an earlier one, is still kept. */
 bool kept_holds(const kept_pair *pair, uint32_t number);
 
+/* Call it for every pair at intervals that are long for the network. false: frames are lost, and the
+ * endpoint must be closed. */
+bool kept_tick(kept_rank *own, kept_pair *pair);
+
 typedef enum kept_step {
     KEPT_NOTHING,
     KEPT_WITHDRAW, /* through the companions: the address is void */
     KEPT_TELL,     /* through the companions: the address */
+    KEPT_REMIND,   /* through the companions */
+    KEPT_REPLY,    /* through the companions: `taken` */
     KEPT_REPEAT,   /* through the companions: `first` */
     KEPT_SEND,     /* a frame with `unsent` */
     KEPT_SIGNAL,   /* a frame without a piece */
@@ -123,6 +135,9 @@ kept_turn kept_frame_turn(const kept_frame *frame, uint64_t stamp, uint64_t key)
 void kept_read(kept_pair *pair, const kept_frame *frame);
 /* The piece of this frame has been taken. */
 void kept_took(kept_pair *pair, const kept_frame *frame);
+/* These two have come through the companions, with the present key. */
+void kept_reminded(kept_pair *pair);
+void kept_replied(kept_pair *pair, uint32_t taken);
 
 static inline kept_turn kept_piece_turn(uint32_t number, uint32_t taken)
 {
