@@ -8,6 +8,7 @@ cairn_module(transparent/remote MPI EXCEPTIONS WITHOUT openmpi mpich)
 foreach(abi ${cairn_fronts})
   cairn_module(transparent/remote/${abi} MPI ABI ${abi} PART_OF cairn_transparent_remote)
 endforeach()
+cairn_module(transparent/fabric/network)
 cairn_module(transparent/companion/relay MPI)
 cairn_module(transparent/companion MPI WITHOUT relay)
 

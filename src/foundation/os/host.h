@@ -17,6 +17,8 @@ void cairn_host_boot_id(char *id, size_t capacity);
 uint64_t cairn_place_host(void);
 /* The same with the pid namespace: a pid means the same to processes with the same id. Never 0. */
 uint64_t cairn_place(void);
+/* An id of the kernel and the network namespace: processes with the same one share a loopback. */
+uint64_t cairn_place_network(void);
 /* The hardware threads on which this process may run, at least 1. os/cpu/cores.h counts cores. */
 uint32_t cairn_host_threads(void);
 /* Fills `data` from the kernel's generator. It is good for ids and for secrets. `error` may be NULL. */

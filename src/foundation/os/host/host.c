@@ -51,6 +51,19 @@ uint64_t cairn_place(void)
     return place != 0 ? place : 1;
 }
 
+uint64_t cairn_place_network(void)
+{
+    char text[256];
+    char boot[64];
+    const ssize_t length = readlink("/proc/self/ns/net", text, sizeof text);
+
+    cairn_host_boot_id(boot, sizeof boot);
+    if (length <= 0 || boot[0] == '\0') {
+        return cairn_place_host();
+    }
+    return mix(mix(UINT64_C(0xcbf29ce484222325), boot, strlen(boot)), text, (size_t)length);
+}
+
 uint32_t cairn_host_threads(void)
 {
     cpu_set_t allowed;

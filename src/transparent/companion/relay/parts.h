@@ -1,5 +1,6 @@
 /* What the files of the relay share. A file calls only those above it.
  *
+ *   fabric.c       the settings of the program's endpoint for other hosts
  *   neighbours.c   the ranks of this host: their ports, and the stamps of the lanes between them
  *   carry.c        pieces from `up` into the channels, and from these into `down`
  *   state.c        the state "messages"
@@ -82,6 +83,11 @@ struct cairn_relay {
 
 /* Fails with the text as the process's last error. */
 #define RELAY_FAIL(relay, ...) (cairn_enter((relay)->process), cairn_say((relay)->process, __VA_ARGS__))
+
+/* --- fabric.c --- */
+/* Sets *fd to a memfd with the environment of cairn-fabric, as strings that each end with a NUL; or
+ * on all ranks to -1, if one has CAIRN_FABRIC=off. Collective. */
+cairn_status relay_fabric_settings(cairn_relay *relay, int *fd);
 
 /* --- neighbours.c --- */
 /* Finds the ranks of this host, and fills in the port's addresses and its list of lanes.
