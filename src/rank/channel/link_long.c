@@ -9,6 +9,10 @@
 #define PULL_MAX    ((uint64_t)64 << 20) /* of a payload that is copied at once: nothing else is done meanwhile */
 #define PIECES_MAX  2                    /* behind a frame; more cost more than one message with a handshake */
 
+#define PAGE_BYTES  4096
+#define NEAR_BEFORE 32 /* bytes around a page boundary; see near_page_start */
+#define NEAR_AFTER  128
+
 typedef enum transfer_state {
     TRANSFER_NEVER,    /* its peer has failed; also cairn_transfer_pending */
     TRANSFER_MPI,      /* MPI has its requests */
@@ -33,14 +37,28 @@ static announcement in_one_piece(size_t bytes)
     return (announcement){.bytes = bytes, .piece = PIECE_BYTES};
 }
 
+/* Linux copies a TCP message into a page of its own, often at the start and behind Open MPI's header.
+ * On AMD's Zen 3 that copy is eight times slower if the target is 1 to 31 bytes further into its page
+ * than the source, and large buffers begin just behind a page boundary. So the frame takes the bytes
+ * of a payload that lie near the boundary. Returns how many. */
+static uint32_t near_page_start(const void *data)
+{
+    const uint32_t offset = (uint32_t)(((uintptr_t)data + NEAR_BEFORE) % PAGE_BYTES);
+
+    return offset < NEAR_BEFORE + NEAR_AFTER ? NEAR_BEFORE + NEAR_AFTER - offset : 0;
+}
+
 /* A payload of a few times the eager limit goes as eager messages, the first of which is its frame.
  * That saves the handshake, and on TCP the frame's own system call. */
-static announcement shape_for(const link_peer *to, size_t bytes)
+static announcement shape_for(const link_peer *to, const void *data, size_t bytes)
 {
     const uint32_t piece = to->payload_max - (uint32_t)sizeof(announcement);
 
-    if (to->eager == 0 || to->first != NULL || bytes / piece > PIECES_MAX) {
+    if (to->eager == 0 || to->first != NULL) {
         return in_one_piece(bytes);
+    }
+    if (bytes / piece > PIECES_MAX) {
+        return (announcement){.bytes = bytes, .lead = near_page_start(data), .piece = PIECE_BYTES};
     }
     return (announcement){.bytes = bytes, .lead = (uint32_t)(bytes % piece), .piece = piece};
 }
@@ -128,7 +146,7 @@ static __attribute__((noinline)) cairn_status send_announced(cairn_link *link, l
                                                              const uint64_t *vector, const void *data,
                                                              cairn_transfer **out)
 {
-    const announcement shape = shape_for(to, (size_t)e.bytes);
+    const announcement shape = shape_for(to, data, (size_t)e.bytes);
 
     e.flags |= CAIRN_FLAG_LONG;
     if (to->pulls && e.bytes <= PULL_MAX) {

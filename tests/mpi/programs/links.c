@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { NEIGHBOURS = 26, NAMES = 40, BURST = 6, BURSTS = 4, LONGEST = 400000 };
+enum { NEIGHBOURS = 26, NAMES = 40, BURST = 6, BURSTS = 4, LONGEST = 400000, PAGE = 4096 };
 
 static int claimed;   /* the size of the job; 0: the true one */
 static int names = 1; /* rank R has R, R + true_size, ...: the name is in the tag of a message */
@@ -52,6 +52,7 @@ int MPI_Isend(const void *data, int count, MPI_Datatype type, int to, int tag, M
     if (fails_sends && to == 1) {
         return MPI_ERR_OTHER;
     }
+    require(count < LONGEST / 2 || ((uintptr_t)data + 8) % PAGE >= 72, "a long message begins at a page boundary");
     return PMPI_Isend(data, count, type, to < true_size ? to : MPI_PROC_NULL, tag | name << TAG_BITS, comm, request);
 }
 
@@ -108,25 +109,34 @@ static size_t resident_bytes(void)
     return strtoul(strchr(text, ' '), NULL, 10) * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-/* Lengths on both sides of each limit: of a frame, of the eager messages behind it, and of TCP's. */
-static void ring(cairn_process *p, char *out, char *in)
+/* Passes a message on, and takes one: with a request, or from anybody. */
+static void pass_on(cairn_process *p, const char *out, char *in, size_t bytes, bool has_request)
+{
+    const uint32_t count = (uint32_t)true_size;
+    cairn_request *requests[2] = {NULL, NULL};
+
+    memset(in, 0, bytes + 1);
+    require(cairn_isend(p, (p->self + 1) % count, 0, out, bytes, &requests[0]) == CAIRN_OK, "a send");
+    require((has_request ? cairn_irecv(p, (p->self + count - 1) % count, in, bytes, &requests[1])
+                         : cairn_recv(p, CAIRN_ANY, in, bytes, NULL)) == CAIRN_OK &&
+                cairn_wait_all(p, requests, 2) == CAIRN_OK,
+            "a receive");
+    require(memcmp(in, out, bytes) == 0 && in[bytes] == 0, "a payload is wrong");
+}
+
+/* Lengths on both sides of each limit: of a frame, of the eager messages behind it, and of TCP's.
+ * Then long payloads that begin around a page boundary. `out` begins at one. */
+static void ring(cairn_process *p, const char *out, char *in)
 {
     static const size_t lengths[] = {0,     8,     17,    3976,  3992,   3993,   4096,   7952,   11927,  11928,
                                      65352, 65368, 65369, 65536, 130704, 131072, 326759, 326760, LONGEST};
-    const uint32_t count = (uint32_t)true_size;
+    static const size_t starts[] = {1, 16, 127, 128, PAGE - 33, PAGE - 32, PAGE - 1};
 
     for (size_t i = 0; i < 2 * sizeof lengths / sizeof *lengths; i++) {
-        const size_t bytes = lengths[i / 2];
-        cairn_request *requests[2];
-
-        memset(in, 0, bytes + 1);
-        require(cairn_isend(p, (p->self + 1) % count, 0, out, bytes, &requests[0]) == CAIRN_OK, "a send");
-        requests[1] = NULL;
-        require((i % 2 == 0 ? cairn_irecv(p, (p->self + count - 1) % count, in, bytes, &requests[1])
-                            : cairn_recv(p, CAIRN_ANY, in, bytes, NULL)) == CAIRN_OK &&
-                    cairn_wait_all(p, requests, 2) == CAIRN_OK,
-                "a receive");
-        require(memcmp(in, out, bytes) == 0 && in[bytes] == 0, "a payload is wrong");
+        pass_on(p, out, in, lengths[i / 2], i % 2 == 0);
+    }
+    for (size_t i = 0; i < 2 * sizeof starts / sizeof *starts; i++) {
+        pass_on(p, out + starts[i / 2], in, LONGEST - PAGE, i % 2 == 0);
     }
 }
 
@@ -223,7 +233,7 @@ static int fail_a_send(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    static char out[LONGEST + 1];
+    static _Alignas(PAGE) char out[LONGEST + 1];
     static char in[LONGEST + 1];
     const char *mode = argc > 1 ? argv[1] : "";
 
