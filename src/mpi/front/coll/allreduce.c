@@ -157,9 +157,9 @@ static range part_of(int64_t parts, int64_t count, MPI_Datatype type, int64_t in
 }
 
 /* Each process gets all operands of one part, sums it up, and gives it to all. Processes wait for
- * each other twice only, which counts where they share cores. The operand of the last rank comes
- * where the sum is to be, unless the process's own one is there (MPI_IN_PLACE). `others` holds the
- * own part once for each rank, and is free again for the next steps. */
+ * each other twice only, which counts where they share cores. The sum begins with the operand of the
+ * last rank, in the place of the result unless the process's own one is there (MPI_IN_PLACE). `others`
+ * holds the own part once for each rank, and is free again for the next steps. */
 static void exchange_parts(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
                            void *others)
 {
@@ -168,15 +168,12 @@ static void exchange_parts(schedule *s, const void *in, void *out, int64_t count
     const int64_t mine = part.count;
     const void *given = in == MPI_IN_PLACE ? out : in;
     const void *own = types_at(given, part.first, type);
-    void *sum = types_at(out, part.first, type);
+    void *result = types_at(out, part.first, type);
     const int last = c->size - 1;
-    const bool has_last = c->rank == last || in != MPI_IN_PLACE; /* in `sum` */
+    void *sum = c->rank == last || in != MPI_IN_PLACE ? result : types_at(others, last * mine, type);
 
     if (c->rank == last && in != MPI_IN_PLACE) {
         schedule_copy(s, own, mine, type, sum, mine, type);
-    } else if (!has_last) {
-        schedule_copy(s, own, mine, type, types_at(others, c->rank * mine, type), mine, type);
-        own = types_at(others, c->rank * mine, type);
     }
     for (int i = 1; i < c->size; i++) {
         const int to = (c->rank + i) % c->size;
@@ -186,17 +183,17 @@ static void exchange_parts(schedule *s, const void *in, void *out, int64_t count
     for (int i = 1; i < c->size; i++) {
         const int from = (c->rank + i) % c->size;
 
-        schedule_receive(s, from == last && has_last ? sum : types_at(others, from * mine, type), mine, type, from);
+        schedule_receive(s, from == last ? sum : types_at(others, from * mine, type), mine, type, from);
     }
-    schedule_then(s);
-    if (!has_last) {
-        schedule_copy(s, types_at(others, last * mine, type), mine, type, sum, mine, type);
-    }
+    schedule_then(s); /* a send that is still open would stand still during the reduction */
     for (int i = last - 1; i >= 0; i--) {
         schedule_reduce(s, i == c->rank ? own : types_at(others, i * mine, type), sum, mine, type, op);
     }
+    if (sum != result) {
+        schedule_copy(s, sum, mine, type, result, mine, type);
+    }
     for (int i = 1; i < c->size; i++) {
-        schedule_send(s, sum, mine, type, (c->rank + i) % c->size);
+        schedule_send(s, result, mine, type, (c->rank + i) % c->size);
     }
     for (int i = 1; i < c->size; i++) {
         const int from = (c->rank + i) % c->size;
