@@ -209,10 +209,22 @@ void *back_shared_map(const back_sharers *sharers, size_t bytes);
 /* Collective, when no sharer uses the memory any more. After a rollback `maximum` may be NULL. */
 void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes);
 
-/* Whether this rank may ever access another rank's window without a message. If so, each access lies
- * between the other two calls, with no other call of the back. false: it must be a message for now. */
-bool back_has_direct_access(void);
-bool back_direct_begin(void);
+/* Names a segment: memory of one rank, which other ranks of its host may map. */
+typedef struct back_segment {
+    uint64_t words[3]; /* the first is 0 if there is no segment */
+} back_segment;
+
+/* A segment for a window of these ranks. Its first 8 bytes are the back's, and the others are zeros.
+ * NULL: this rank neither makes nor gets direct accesses in that window. Before the first access,
+ * each rank must know that all have heard of all segments. */
+void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment);
+/* When no rank accesses it any more. */
+void back_segment_free(const back_segment *segment, void *memory, size_t bytes);
+/* Maps the segment of another rank, until munmap. NULL: it cannot be reached. */
+void *back_segment_map(uint32_t rank, const back_segment *segment, size_t bytes);
+/* These enclose each access to the memory of a rank whose segment is mapped. No other call of the
+ * back, and no wait for another rank, lies between them. false: the access must be a message. */
+bool back_direct_begin(uint32_t rank);
 void back_direct_end(void);
 
 /* ---------------------------------------------------------------- hints, which a back may ignore */

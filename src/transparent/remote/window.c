@@ -11,6 +11,10 @@
 #include <string.h>
 #include <sys/mman.h>
 
+/* A snapshot has every page of a segment, but only the touched pages of private memory. */
+#define SEGMENT_BYTES_MAX ((UINT64_C(1) << 30) + (UINT64_C(2) * WINDOW_PAGE))
+#define SEGMENTS_MAX      1024 /* each makes the search for a free range longer */
+
 static window_host *host;
 static window_entry *table;
 
@@ -34,36 +38,62 @@ static void *map(uint64_t offset, size_t bytes)
     return memory == MAP_FAILED ? NULL : memory;
 }
 
+/* Unmaps a window that no rank uses any more. Its range is zeros for the next one. */
+static void release(window_entry *entry, void *memory)
+{
+    entry->state = WINDOW_RESERVED;
+    if (entry->own == 0 && madvise(memory, entry->bytes, MADV_REMOVE) != 0) {
+        memset(memory, 0, entry->bytes); /* locked pages cannot be removed */
+    }
+    (void)munmap(memory, entry->bytes);
+    entry->state = WINDOW_FREE;
+}
+
+/* An earlier MPI program of this rank may have left windows behind. Those with other sharers remain. */
+static void abandon(window_entry *entry)
+{
+    void *memory = entry->state == WINDOW_LIVE && entry->count == 1 ? map(entry->offset, entry->bytes) : NULL;
+
+    entry->address = 0;
+    if (memory != NULL) {
+        release(entry, memory);
+    }
+}
+
+static bool map_host(void)
+{
+    return host != NULL || (host = map(0, window_host_bytes(back_size()))) != NULL;
+}
+
 /* false: a limit on the size of files leaves no space for windows. */
 static bool attach(void)
 {
     if (table != NULL) {
         return true;
     }
-    if (host == NULL && (host = map(0, window_host_bytes(back_size()))) == NULL) {
+    if (!map_host()) {
         remote_fail("MPI_Win_allocate_shared: cannot map the host's memory", errno);
     }
     atomic_store(&host->ranks[back_rank()].is_in_use, true);
     if (host->region_bytes > WINDOW_TABLE_BYTES) {
         table = map(window_region(host, back_rank()), WINDOW_TABLE_BYTES);
     }
-    /* An earlier MPI program of this rank may have left windows behind. */
     for (size_t i = 0; table != NULL && i < host->ranks[back_rank()].entries; i++) {
-        table[i].address = 0;
+        abandon(&table[i]);
     }
     return table != NULL;
 }
 
-/* NULL: the table is full. */
-static window_entry *free_entry(void)
+/* NULL: the first `limit` entries are taken. */
+static window_entry *free_entry(size_t limit)
 {
     _Atomic uint32_t *entries = &host->ranks[back_rank()].entries;
     size_t i = 0;
 
-    while (i < *entries && table[i].state != WINDOW_FREE) {
+    while (i < *entries && i < limit && table[i].state != WINDOW_FREE) {
         i++;
     }
-    if (i == WINDOW_ENTRIES) {
+    if (i == limit) {
         return NULL;
     }
     *entries += i == *entries;
@@ -87,6 +117,21 @@ static uint64_t free_range(uint64_t bytes)
         }
     }
     return bytes <= end - offset ? offset : 0;
+}
+
+/* NULL: there is no entry. Its offset is 0 unless this is the first sharer, and a range is free. */
+static window_entry *reserve(uint32_t own, uint32_t count, size_t bytes, size_t limit)
+{
+    window_entry *entry = attach() && bytes < host->region_bytes ? free_entry(limit) : NULL;
+
+    if (entry != NULL) {
+        entry->own = own;
+        entry->count = count;
+        entry->bytes = (bytes + WINDOW_PAGE - 1) / WINDOW_PAGE * WINDOW_PAGE;
+        entry->offset = own == 0 ? free_range(entry->bytes) : 0;
+        entry->state = WINDOW_RESERVED;
+    }
+    return entry;
 }
 
 /* A program may have learnt before a restore that the two ranks share a host. An error that it
@@ -117,16 +162,8 @@ void *back_shared_map(const back_sharers *sharers, size_t bytes)
     if (remote_is_alone()) {
         return remote_map_private(bytes);
     }
-    window_entry *entry = attach() && bytes < host->region_bytes ? free_entry() : NULL;
+    window_entry *entry = reserve(sharers->own, sharers->count, bytes, WINDOW_ENTRIES);
     void *memory = NULL;
-
-    if (entry != NULL) {
-        entry->own = sharers->own;
-        entry->count = sharers->count;
-        entry->bytes = (bytes + WINDOW_PAGE - 1) / WINDOW_PAGE * WINDOW_PAGE;
-        entry->offset = sharers->own == 0 ? free_range(entry->bytes) : 0;
-        entry->state = WINDOW_RESERVED;
-    }
     const uint64_t offset = sharers->maximum(sharers->context, entry == NULL ? 0 : entry->offset);
 
     if (entry != NULL && offset != 0) {
@@ -161,24 +198,70 @@ void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes)
     }
     entry->state = WINDOW_RESERVED;
     (void)sharers->maximum(sharers->context, 0);
-    if (sharers->own == 0 && madvise(memory, entry->bytes, MADV_REMOVE) != 0) {
-        memset(memory, 0, bytes); /* locked pages cannot be removed */
-    }
-    (void)munmap(memory, entry->bytes);
-    entry->state = WINDOW_FREE;
+    release(entry, memory);
 }
 
-/* Ranks that map each other's memory would have to share a host again after a restore. */
-bool back_has_direct_access(void)
+/* ---------------------------------------------------------------- segments */
+
+/* A restore may change this. Where lanes are turned off, so are direct accesses. */
+static bool is_neighbour(uint32_t rank)
 {
+    return remote_port.header != NULL && remote_port.addresses[rank].pid != 0 && host->ranks[rank].is_here;
+}
+
+static bool has_neighbour(const uint32_t *ranks, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_neighbour(ranks[i])) {
+            return true;
+        }
+    }
     return false;
 }
 
-bool back_direct_begin(void)
+/* A segment is named by its offset and its entry. */
+void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment)
 {
+    const bool is_useful = !remote_is_alone() && bytes <= SEGMENT_BYTES_MAX && map_host() && has_neighbour(ranks, count);
+    window_entry *entry = is_useful ? reserve(0, 1, bytes, SEGMENTS_MAX) : NULL;
+
+    if (entry == NULL) {
+        return NULL;
+    }
+    void *memory = entry->offset != 0 ? map(entry->offset, entry->bytes) : NULL;
+
+    entry->address = (uintptr_t)memory;
+    entry->state = memory != NULL ? WINDOW_LIVE : WINDOW_FREE;
+    if (memory != NULL) {
+        *segment = (back_segment){{entry->offset, (uint64_t)(entry - table)}};
+    }
+    return memory;
+}
+
+void back_segment_free(const back_segment *segment, void *memory, size_t bytes)
+{
+    (void)bytes;
+    release(&table[segment->words[1]], memory);
+}
+
+/* A restore maps the same range of its host's memfd, whether or not that rank is there. */
+void *back_segment_map(uint32_t rank, const back_segment *segment, size_t bytes)
+{
+    return is_neighbour(rank) ? map(segment->words[0], bytes) : NULL;
+}
+
+/* No image is of the middle of an access, whose target may be on another host after a restore. */
+bool back_direct_begin(uint32_t rank)
+{
+    cairn_agent_defer();
+    if (is_neighbour(rank) || rank == back_rank()) {
+        return true;
+    }
+    cairn_agent_allow();
     return false;
 }
 
 void back_direct_end(void)
 {
+    cairn_agent_allow();
 }

@@ -36,7 +36,13 @@ typedef struct window_host {
  * between RESERVED and FREE. Therefore, in a consistent cut:
  *  - if one sharer is LIVE, no other one writes after its own cut, because it stays stopped;
  *  - if the contents matter, all sharers are LIVE, so all slices are saved;
- *  - the LIVE entries of different windows do not overlap. */
+ *  - the LIVE entries of different windows do not overlap.
+ *
+ * A segment (mpi/back.h) has one sharer, so it is restored on any host. Yet the other ranks of its
+ * window access it, each of which has a LIVE segment itself. Two rounds of messages lie between LIVE
+ * and the first access, and a barrier between the last one and RESERVED. So if a segment is saved,
+ * any other rank stays stopped until that is done, or waits for a message that its owner sends
+ * afterwards. The saved contents have exactly the accesses from before their origins' cuts. */
 typedef enum window_state {
     WINDOW_FREE,
     WINDOW_RESERVED, /* the range is taken, but its contents do not matter */

@@ -190,7 +190,7 @@ bool back_may_defer(void) { return false; }
 bool back_needs_buffering(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
 void back_await_any_of(const uint32_t *senders, size_t count) {}
-bool back_has_direct_access(void) { return false; }
+void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment) { return NULL; }
 void back_wait_ends(void)
 {
 }
@@ -209,7 +209,9 @@ bool back_fetch_await(back_landing *landing) { abort(); }
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes) { abort(); }
 const void *back_deferred_bytes(const back_deferred *deferred) { abort(); }
 void back_discard(back_deferred *deferred) { abort(); }
-bool back_direct_begin(void) { abort(); }
+void back_segment_free(const back_segment *segment, void *memory, size_t bytes) { abort(); }
+void *back_segment_map(uint32_t rank, const back_segment *segment, size_t bytes) { abort(); }
+bool back_direct_begin(uint32_t rank) { abort(); }
 void back_direct_end(void) { abort(); }
 // clang-format on
 // NOLINTEND(misc-unused-parameters)

@@ -187,7 +187,7 @@ static bool copy_directly(window *w, const call *c, size_t bytes)
 {
     const int rank = c->to.rank;
 
-    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) || !direct_begin(w, rank)) {
+    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) || !direct_begin(w, rank, false)) {
         return false;
     }
     char *memory = w->peers[rank].base + (c->to.displacement * w->memories[rank].unit);
@@ -197,19 +197,19 @@ static bool copy_directly(window *w, const call *c, size_t bytes)
     } else {
         memmove(memory, c->data->buffer, bytes);
     }
-    direct_end();
+    direct_end(NULL);
     return true;
 }
 
-/* Between direct_begin and direct_end. */
-static void access_directly(window *w, const call *c, const layout *element)
+/* After direct_begin. Frees the order. */
+static void access_directly(window *w, const call *c, order *o)
 {
     const window_peer *peer = &w->peers[c->to.rank];
     const span *result = c->result;
     size_t bytes;
-    order *o = make_order(w, c, element);
-    char *old = window_apply(peer->base, c->is_copy ? NULL : peer->head, o, result != NULL, &bytes);
+    char *old = window_apply(peer->base, o, result != NULL, &bytes);
 
+    direct_end(c->is_copy ? NULL : peer->head);
     if (result != NULL) {
         types_unpack(old, bytes, (void *)(uintptr_t)result->buffer, (size_t)result->count, result->type);
     }
@@ -221,11 +221,11 @@ static void access_directly(window *w, const call *c, const layout *element)
 static void access_whole(window *w, const call *c, const layout *element, MPI_Request *later)
 {
     window_peer *peer = &w->peers[c->to.rank];
+    order *o = make_order(w, c, element);
     request *reply = NULL;
 
-    if (direct_begin(w, c->to.rank)) {
-        access_directly(w, c, element);
-        direct_end();
+    if (direct_begin(w, c->to.rank, !c->is_copy)) {
+        access_directly(w, c, o);
         return;
     }
     if (peer->unflushed > UNFLUSHED_BYTES) {
@@ -238,7 +238,7 @@ static void access_whole(window *w, const call *c, const layout *element, MPI_Re
         }
     }
     peer->unflushed += ORDER_BYTES + element->count * sizeof *element->runs + bytes_of(c->to.count, c->to.type);
-    window_send(w, c->to.rank, make_order(w, c, element), reply, later == NULL);
+    window_send(w, c->to.rank, o, reply, later == NULL);
 }
 
 /* The least multiple of `bytes` that is whole elements of a type; SIZE_MAX if there is none. */

@@ -8,14 +8,12 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #define HEAD_BYTES  4096U
 #define SERVE_EVERY 64U /* direct accesses */
 
 struct segment_head {
-    uint64_t key;
+    uint64_t reserved; /* for the back */
     atomic_bool is_locked;
 };
 
@@ -24,23 +22,20 @@ static size_t segment_bytes(const window *w, int64_t size)
     return HEAD_BYTES + (w->flavor == MPI_WIN_FLAVOR_ALLOCATE ? (size_t)size + 1 : 0);
 }
 
-/* A program may have thousands of windows, and needs descriptors of its own. */
-static bool is_affordable(int fd)
-{
-    struct rlimit limit;
-
-    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)fd < limit.rlim_cur / 2;
-}
-
 char *direct_create(window *w)
 {
-    const size_t bytes = segment_bytes(w, w->size);
-
-    w->head = back_has_direct_access() ? cairn_shared_create("cairn-window", bytes, &w->segment) : NULL;
-    if (w->head != NULL && !is_affordable(w->segment.fd)) {
-        direct_free(w);
-    }
+    w->head = back_segment_create(w->all->members, (uint32_t)w->all->size, segment_bytes(w, w->size), &w->segment);
     return w->head == NULL ? NULL : (char *)w->head + HEAD_BYTES;
+}
+
+bool direct_is_possible(const window *w)
+{
+    for (int i = 0; i < w->all->size; i++) {
+        if (w->memories[i].segment.words[0] != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void direct_free(window *w)
@@ -53,21 +48,18 @@ void direct_free(window *w)
             (void)munmap(w->peers[i].head, segment_bytes(w, w->memories[i].size));
         }
     }
-    (void)munmap(w->head, segment_bytes(w, w->size));
-    (void)close(w->segment.fd);
-    w->head = NULL;
-    w->segment = (cairn_shared_id){0};
+    back_segment_free(&w->segment, w->head, segment_bytes(w, w->size));
 }
 
-static void map_peer(window *w, int rank)
+static __attribute__((noinline)) void map_peer(window *w, int rank)
 {
     const window_memory *memory = &w->memories[rank];
     window_peer *peer = &w->peers[rank];
 
     if (rank == w->all->rank) {
         peer->head = w->head;
-    } else if (memory->place == w->memories[w->all->rank].place) {
-        peer->head = cairn_shared_map(&memory->segment, segment_bytes(w, memory->size));
+    } else if (memory->segment.words[0] != 0) {
+        peer->head = back_segment_map(w->all->members[rank], &memory->segment, segment_bytes(w, memory->size));
     }
     if (peer->head == NULL) {
         peer->is_unmappable = true;
@@ -76,8 +68,14 @@ static void map_peer(window *w, int rank)
     }
 }
 
-/* An access must not overtake the orders that were sent to the same rank. */
-bool direct_begin(window *w, int rank)
+static bool try_lock(segment_head *head)
+{
+    return !atomic_exchange_explicit(&head->is_locked, true, memory_order_acquire);
+}
+
+/* An access must not overtake the orders that were sent to the same rank. The lock is awaited outside
+ * of the access, since its holder may be stopped until this rank has recorded for a snapshot. */
+bool direct_begin(window *w, int rank, bool locks)
 {
     const window_peer *peer = &w->peers[rank];
 
@@ -87,13 +85,20 @@ bool direct_begin(window *w, int rank)
     if (peer->head == NULL) {
         map_peer(w, rank);
     }
-    w->is_direct = peer->head != NULL && back_direct_begin();
-    return w->is_direct;
+    for (;;) {
+        w->is_direct = peer->head != NULL && back_direct_begin(w->all->members[rank]);
+        if (!w->is_direct || !locks || try_lock(peer->head)) {
+            return w->is_direct;
+        }
+        back_direct_end();
+        (void)sched_yield();
+    }
 }
 
 /* A program may poll by direct accesses, and keep the progress thread out meanwhile. */
-void direct_end(void)
+void direct_end(segment_head *locked)
 {
+    direct_unlock(locked);
     back_direct_end();
     direct_serve();
 }
@@ -109,7 +114,7 @@ void direct_serve(void)
 
 void direct_lock(segment_head *head)
 {
-    while (head != NULL && atomic_exchange_explicit(&head->is_locked, true, memory_order_acquire)) {
+    while (head != NULL && !try_lock(head)) {
         (void)sched_yield();
     }
 }

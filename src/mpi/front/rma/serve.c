@@ -147,15 +147,13 @@ static void accumulate(const region *r, const char *data, size_t bytes, MPI_Data
     free(values);
 }
 
-char *window_apply(char *base, segment_head *head, const order *o, bool reads, size_t *bytes)
+char *window_apply(char *base, const order *o, bool reads, size_t *bytes)
 {
     const layout_run *runs = (const void *)(o + 1);
     const region r = {(uintptr_t)base + (uintptr_t)o->offset, o->elements, o->extent, runs, o->runs};
     const char *data = (const char *)(runs + o->runs);
     const size_t size = size_of(&r);
     MPI_Op op = PMPI_Op_f2c(o->op);
-
-    direct_lock(head);
     char *old = reads ? load(&r, size) : NULL;
 
     if (o->kind == ORDER_SWAP) {
@@ -167,7 +165,6 @@ char *window_apply(char *base, segment_head *head, const order *o, bool reads, s
     } else if (o->bytes > 0) {
         accumulate(&r, data, o->bytes, PMPI_Type_f2c(o->unit), op);
     }
-    direct_unlock(head);
     *bytes = size;
     return old;
 }
@@ -176,8 +173,11 @@ static void access_memory(window *w, uint32_t from, const order *o)
 {
     const uint32_t reply = o->reply;
     size_t bytes;
-    char *old = window_apply(w->base, w->head, o, reply != 0, &bytes);
 
+    direct_lock(w->head);
+    char *old = window_apply(w->base, o, reply != 0, &bytes);
+
+    direct_unlock(w->head);
     if (old != NULL) { /* last, since the reply confirms the update */
         request_send_away(w->all, roster_rank(w->all->roster, from), (int)reply, old, bytes);
     }

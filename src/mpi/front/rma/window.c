@@ -2,7 +2,6 @@
 #include "mpi/front/rma/window.h"
 #include "mpi/front/large.h"
 
-#include "foundation/os/host.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
@@ -118,16 +117,20 @@ void windows_undone(void)
     windows_restarted();
 }
 
+static void barrier(const window *w, const char *call)
+{
+    schedule *s = schedule_new(w->all);
+
+    collective_barrier(s);
+    (void)schedule_do(s, call);
+}
+
 /* Completes this rank's operations, and serves the other ranks until they have completed theirs. */
 static void quiesce(window *w, const char *call)
 {
-    schedule *s;
-
     if (!w->all->is_void) {
         window_flush(w, MPI_ANY_SOURCE);
-        s = schedule_new(w->all);
-        collective_barrier(s);
-        (void)schedule_do(s, call);
+        barrier(w, call);
     }
 }
 
@@ -209,15 +212,14 @@ static uint64_t hash_of_host(void)
 /* No rank gets past the exchange of sizes before all have listed the window, and can serve it. */
 static int hand_out(window *w, MPI_Win *out)
 {
-    const window_memory own = {.size = w->size,
-                               .unit = w->whole_unit,
-                               .host = hash_of_host(),
-                               .place = w->head != NULL ? cairn_place() : 0,
-                               .segment = w->segment};
+    const window_memory own = {.size = w->size, .unit = w->whole_unit, .host = hash_of_host(), .segment = w->segment};
 
     w->next = windows;
     windows = w;
     collective_tell(w->all, (const int *)(const void *)&own, sizeof own / sizeof(int), (int *)(void *)w->memories);
+    if (direct_is_possible(w)) { /* back_segment_create requires it */
+        barrier(w, threads_call);
+    }
     progress_needed(true);
     *out = w->handle;
     return MPI_SUCCESS;

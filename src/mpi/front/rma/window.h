@@ -16,7 +16,6 @@
 #ifndef CAIRN_MPI_WINDOW_H
 #define CAIRN_MPI_WINDOW_H
 
-#include "foundation/os/memory/shared.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/layout.h"
 
@@ -59,8 +58,7 @@ typedef struct window_peer {
 typedef struct window_memory {
     int64_t size, unit; /* bytes of the whole, and of one displacement */
     uint64_t host;      /* a hash of its name */
-    uint64_t place;     /* where the segment's id is valid */
-    cairn_shared_id segment;
+    back_segment segment;
 } window_memory;
 
 /* The epochs that this rank has open. */
@@ -83,7 +81,7 @@ struct window {
     void *allocated;
     struct shared_memory *shared;
     segment_head *head; /* of this rank's segment; NULL: it neither makes nor gets direct accesses */
-    cairn_shared_id segment;
+    back_segment segment;
     bool is_direct;          /* the last access was */
     window_memory *memories; /* of each rank */
     window_peer *peers;
@@ -154,18 +152,20 @@ void window_flush(window *w, int rank);
 /* ---------------------------------------------------------------- serve.c */
 
 /* Carries out ORDER_ACCESS or ORDER_SWAP on the memory at `base`. With `reads`, it returns the former
- * contents, packed, for the caller to free. */
-char *window_apply(char *base, segment_head *head, const order *o, bool reads, size_t *bytes);
+ * contents, packed, for the caller to free. To be atomic, it needs the lock of the segment. */
+char *window_apply(char *base, const order *o, bool reads, size_t *bytes);
 
 /* ---------------------------------------------------------------- direct.c */
 
 /* Creates this rank's segment, and returns the memory in it. NULL: there is none. */
 char *direct_create(window *w);
+/* Whether any rank of the window has a segment. */
+bool direct_is_possible(const window *w);
 void direct_free(window *w);
 /* Whether this rank may access that one's memory until direct_end. Its `head` and `base` are set
- * then. */
-bool direct_begin(window *w, int rank);
-void direct_end(void);
+ * then. With `locks` this rank has the lock of that head, which it passes to direct_end; else NULL. */
+bool direct_begin(window *w, int rank, bool locks);
+void direct_end(segment_head *locked);
 /* Serves the other ranks in a small share of its calls. */
 void direct_serve(void);
 /* `head` may be NULL. */
