@@ -31,7 +31,7 @@ function(cairn_without_sanitizers target)
 endfunction()
 
 file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c)
-add_library(cairn_agent SHARED ${agent_files})
+add_library(cairn_agent SHARED ${agent_files} transparent/image/shield.c)
 cairn_without_sanitizers(cairn_agent)
 target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
 # A signal handler can resolve no symbol and allocate no thread-local storage.

@@ -129,7 +129,9 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
     int ends[2] = {-1, -1};
     cairn_status status = CAIRN_OK;
     char byte = 0;
+    sigset_t all;
 
+    (void)sigfillset(&all); /* a batch system may signal the keeper before its first instruction */
     if (command < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         status = cairn_fail_errno(error, errno, argv[0], "cannot be started");
     } else {
@@ -145,6 +147,7 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
                                            {CAIRN_KEEPER_COMMAND, command}},
                                    .close_others = true,
                                    .new_group = true,
+                                   .blocked = &all,
                                    .before_exec = options->before_exec,
                                    .context = options->context};
         status = cairn_child_start(&child, &tree->keeper, error);

@@ -13,6 +13,7 @@
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/keeper/broker.h"
 #include "transparent/image/keeper/namespace.h"
+#include "transparent/image/shield.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -83,6 +84,21 @@ static int before_exec(void *unused)
     return 0;
 }
 
+/* A batch system's signal must not kill the new process before it can filter that. The loader of a
+ * restore keeps all signals blocked. */
+static sigset_t first_mask(const cairn_tree_control *control, char *const *argv)
+{
+    sigset_t mask;
+
+    (void)sigemptyset(&mask);
+    if (control->program != 0) {
+        (void)sigfillset(&mask);
+    } else if (argv != NULL && cairn_shield_applies(control, argv[0], true)) {
+        mask.__val[0] = CAIRN_SHIELD;
+    }
+    return mask;
+}
+
 /* The program leads a process group, as under mpirun. Returns an errno, or 0. */
 static int start_program(cairn_tree_control *control)
 {
@@ -95,7 +111,9 @@ static int start_program(cairn_tree_control *control)
         return EIO;
     }
     char **argv = split_command(text, bytes, &environ);
+    const sigset_t mask = first_mask(control, argv);
     const cairn_child child = {.argv = (const char *const *)argv,
+                               .blocked = &mask,
                                .close_others = true,
                                .new_group = true,
                                .death_signal = SIGKILL,

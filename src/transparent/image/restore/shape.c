@@ -334,20 +334,21 @@ static void join_group(cairn_image_restore *restore, size_t index)
 /* A limit of one byte prevents a core dump also where they go to a pipe. */
 static void end_zombie(cairn_image_restore *restore, size_t index)
 {
-    static const uint64_t arguments[] = {0, 0, 0, 0, 1, 1};
     const cairn_image_process *saved = &restore->image.processes[index];
     cairn_restored_process *process = &restore->processes[index];
     cairn_batch *batch = &restore->batch;
 
     if (WIFSIGNALED(saved->wait_status)) {
         const int signal = WTERMSIG(saved->wait_status);
+        /* An action, a limit and a mask. A batch system's signal may be pending, and stays so. */
+        const uint64_t arguments[] = {0, 0, 0, 0, 1, 1, CAIRN_SIGNAL_BIT(signal)};
 
         restore->tree->control->sent[process->inner_id] |= cairn_sent_bit(signal);
         cairn_batch_select(batch, process->socket);
         cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, arguments, sizeof arguments);
         CAIRN_BATCH_TRY(batch, SYS_setrlimit, RLIMIT_CORE, CAIRN_LOADER_SCRATCH + sizeof(cairn_kernel_action));
         CAIRN_BATCH_TRY(batch, SYS_rt_sigaction, (uint64_t)signal, CAIRN_LOADER_SCRATCH, 0, 8);
-        CAIRN_BATCH_TRY(batch, SYS_rt_sigprocmask, SIG_SETMASK, CAIRN_LOADER_SCRATCH, 0, 8);
+        CAIRN_BATCH_TRY(batch, SYS_rt_sigprocmask, SIG_UNBLOCK, CAIRN_LOADER_SCRATCH + (6 * sizeof *arguments), 0, 8);
         (void)cairn_batch_execute(batch);
         (void)kill(process->pid, batch->status == CAIRN_OK ? signal : 0);
     } else {

@@ -153,10 +153,12 @@ static int start_tracer(jn_channel *channel)
     char path[CAIRN_PATH_BYTES];
     int calls[2] = {-1, -1};
     int memory[2] = {-1, -1};
+    sigset_t all;
 
     if (channel->tracer >= 0) {
         return 0;
     }
+    (void)sigfillset(&all); /* a batch system may signal the tracer before its first instruction */
     channel->is_tracer_child = channel->first != channel->opener;
     const bool has_sockets = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, calls) == 0 &&
                              socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, memory) == 0;
@@ -166,6 +168,7 @@ static int start_tracer(jn_channel *channel)
                                .fds = {{STDIN_FILENO, calls[1]}, {STDOUT_FILENO, memory[1]}},
                                .close_others = true,
                                .new_session = true,
+                               .blocked = &all,
                                .default_signals = true};
     int failure = has_sockets && cairn_child_start(&child, &channel->tracer_pid, NULL) == CAIRN_OK ? 0 : errno;
 
