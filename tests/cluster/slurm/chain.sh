@@ -100,7 +100,7 @@ chained_array() {
     on head scontrol release "$array"
     for task in 1 2; do
         dir=$work/.cairn/$array/$task log=$work/slurm-${array}_$task.out show=$dir/log/slurm.log
-        await_start 0 && near_time_limit && await_start 1 || return
+        await_start 0 && await 60 "$what" says waiting && near_time_limit && await_start 1 || return
     done
     # The job that stands for the array has woken up, and has been replaced.
     await 60 "$what" is_gate_replaced "$array"

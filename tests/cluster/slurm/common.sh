@@ -220,7 +220,8 @@ await_start() {
     await 60 "$what" is_computing
 }
 
-# The job does what it would before its time limit.
+# The job does what it would before its time limit. But Slurm appends a notice to the log, which
+# stays if output follows it: await the output first, if the log is to be compared.
 near_time_limit() {
     on head scancel --batch --signal=TERM "$id"
 }
