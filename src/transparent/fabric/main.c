@@ -4,7 +4,20 @@
 #include "transparent/fabric/serve.h"
 #include "transparent/guest/guest.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
+
+/* Whatever the provider, libfabric searches the kernel's symbols for drivers of GPUs as it starts.
+ * That takes 0.1 s, and no buffer here is on a GPU. */
+__attribute__((visibility("default"))) FILE *fopen(const char *path, const char *mode)
+{
+    if (strcmp(path, "/proc/kallsyms") == 0) {
+        errno = ENOENT;
+        return NULL;
+    }
+    return fopen64(path, mode);
+}
 
 int main(void)
 {

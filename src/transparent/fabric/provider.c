@@ -26,7 +26,7 @@ static struct {
 
 /* In the order of preference. Release 1.17 has the faster of its two providers for TCP as `net`. */
 static const char *const preferred[] = {"cxi", "efa", "opx", "verbs", "net", "tcp"};
-/* These need threads, reach only one host, or lose to the companions. */
+/* Not even by name: these need threads, reach only one host, or lose to the companions. */
 static const char *const unsuitable[] = {"sockets", "shm", "sm2", "udp", "ofi_rxd", "ofi_mrail"};
 
 static const struct {
@@ -47,10 +47,12 @@ static const struct {
     {"HFI_NO_BACKTRACE", "1", true},
     /* The buffers are in host memory, so no library of a GPU needs to be loaded. */
     {"FI_HMEM", "system", false},
+    /* The ranks of one host have shared memory of their own. */
     {"FI_EFA_ENABLE_SHM_TRANSFER", "0", false},
     /* A bulk waits in its socket until its receive is posted, instead of being copied. */
     {"FI_NET_MAX_SAVED", "0", false},
     {"FI_TCP_MAX_SAVED", "0", false},
+    {"FI_TCP_MAX_RX_SIZE", "256", false}, /* of each of 1024 buffers for such copies */
     /* All connections share one queue of receive buffers, which are 16 KiB each. */
     {"FI_OFI_RXM_USE_SRX", "1", false},
     {"FI_OFI_RXM_MSG_RX_SIZE", "128", false},
@@ -75,9 +77,15 @@ static void set_variables(uint32_t ranks)
         if (value)
             (void)setenv(synonyms[i][1], value, false);
     }
-    char number[16];
-    (void)snprintf(number, sizeof number, "%u", ranks);
-    (void)setenv("FI_UNIVERSE_SIZE", number, false);
+    const char *filter = getenv("FI_PROVIDER");
+    char text[256];
+
+    if (filter != NULL && strstr(filter, "tcp") != NULL && strstr(filter, "net") == NULL) {
+        (void)snprintf(text, sizeof text, "%s,net", filter);
+        (void)setenv("FI_PROVIDER", text, true);
+    }
+    (void)snprintf(text, sizeof text, "%u", ranks);
+    (void)setenv("FI_UNIVERSE_SIZE", text, false);
 }
 
 static bool find(void *handle, const char *name, void *function)
@@ -108,8 +116,8 @@ bool provider_failed(long result, const char *call, cairn_error *error)
     return result < 0;
 }
 
-/* The devices of a provider, or of all if `name` is NULL. Returns NULL if there are none. */
-static struct fi_info *list_devices(const char *name)
+/* Those with this IP address, unless it is NULL. Returns NULL if the provider has none. */
+static struct fi_info *list_devices(const char *name, const char *address)
 {
     struct fi_info *hints = library.dupinfo(NULL), *list = NULL;
     if (!hints)
@@ -123,9 +131,10 @@ static struct fi_info *list_devices(const char *name)
     hints->domain_attr->resource_mgmt = FI_RM_ENABLED;
     /* These concern only remote memory access, which is not used. */
     hints->domain_attr->mr_mode = FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_VIRT_ADDR | FI_MR_ENDPOINT;
-    hints->fabric_attr->prov_name = name ? strdup(name) : NULL;
+    hints->fabric_attr->prov_name = strdup(name);
     uint32_t built = FI_VERSION(FI_MAJOR_VERSION, FI_MINOR_VERSION), loaded = library.version();
-    if (library.getinfo(built < loaded ? built : loaded, NULL, NULL, 0, hints, &list) != 0)
+    if (library.getinfo(built < loaded ? built : loaded, address, NULL, address != NULL ? FI_SOURCE : 0, hints,
+                        &list) != 0)
         list = NULL;
     library.freeinfo(hints);
     return list;
@@ -139,6 +148,11 @@ static bool is_suitable(const struct fi_info *info)
     return true;
 }
 
+static bool is_tcp(const char *name)
+{
+    return cairn_starts_with(name, "tcp") || cairn_starts_with(name, "net");
+}
+
 static bool has_address(const struct fi_info *info, const char *wanted)
 {
     char text[INET6_ADDRSTRLEN] = "";
@@ -149,51 +163,67 @@ static bool has_address(const struct fi_info *info, const char *wanted)
     return text[0] && strcmp(text, wanted) == 0;
 }
 
-/* How well a device serves; 0 if it does not. TCP must use the network that the companions chose,
- * unless the user names an interface. Other providers prefer it. */
-static int score(const struct fi_info *info)
+/* How well a device serves; 0 if it does not. */
+static int score(const struct fi_info *info, const char *address)
 {
-    const char *name = info->fabric_attr->prov_name, *address = cairn_config_text(CONFIG_FABRIC_ADDRESS);
-    bool is_tcp = cairn_starts_with(name, "tcp") || cairn_starts_with(name, "net");
-    bool is_chosen = address && has_address(info, address);
-    if (!is_suitable(info) || (is_tcp && address && !is_chosen && !getenv("FI_TCP_IFACE") && !getenv("FI_NET_IFACE")))
-        return 0;
-    bool is_layered = strchr(name, ';') != NULL;
-    return 1 + (is_chosen ? 4 : 0) + (is_layered ? 0 : 2) + (info->addr_format == FI_SOCKADDR_IN6 ? 0 : 1);
+    const bool is_chosen = address != NULL && has_address(info, address);
+    const bool is_layered = strchr(info->fabric_attr->prov_name, ';') != NULL;
+
+    return is_suitable(info) ? 1 + (4 * is_chosen) + (2 * !is_layered) + (info->addr_format != FI_SOCKADDR_IN6) : 0;
 }
 
-/* Leaves `error` as it is if the provider has no device. */
+/* TCP must use the network that the companions have chosen, unless the user names an interface.
+ * Other providers only prefer it. Leaves `error` as it is if the provider has no device. */
 static bool try_provider(const char *name, provider_attempt *attempt, cairn_error *error)
 {
-    struct fi_info *list = list_devices(name), *best = NULL;
-    for (struct fi_info *info = list; info; info = info->next)
-        if (score(info) > (best ? score(best) : 0))
+    const char *address = cairn_config_text(CONFIG_FABRIC_ADDRESS);
+    const bool is_bound = address != NULL && is_tcp(name) && getenv("FI_NET_IFACE") == NULL;
+    struct fi_info *list = is_bound && address[0] == '\0' ? NULL : list_devices(name, is_bound ? address : NULL);
+    struct fi_info *best = NULL;
+    struct fid_fabric *fabric = NULL;
+
+    for (struct fi_info *info = list; info != NULL; info = info->next) {
+        if (score(info, address) > (best != NULL ? score(best, address) : 0)) {
             best = info;
-    struct fid_fabric *fabric;
-    bool is_open = best && !provider_failed(library.fabric(best->fabric_attr, &fabric, NULL), "fi_fabric", error) &&
-                   attempt(fabric, best, error) == CAIRN_OK;
-    if (list)
-        library.freeinfo(list);
+        }
+    }
+    const bool is_open = best != NULL &&
+                         !provider_failed(library.fabric(best->fabric_attr, &fabric, NULL), "fi_fabric", error) &&
+                         attempt(fabric, best, error) == CAIRN_OK;
+
+    library.freeinfo(list);
     return is_open;
 }
 
 cairn_status provider_choose(uint32_t ranks, provider_attempt *attempt, cairn_error *error)
 {
-    set_variables(ranks);
-    if (load(error) != CAIRN_OK)
-        return CAIRN_E_IO;
-    const char *named = cairn_config_text(CONFIG_FABRIC), *filter = getenv("FI_PROVIDER");
-    if (named && (!named[0] || strcmp(named, "auto") == 0))
+    const char *named = cairn_config_text(CONFIG_FABRIC);
+
+    if (named != NULL && (named[0] == '\0' || strcmp(named, "auto") == 0)) {
         named = NULL;
-    if (cairn_config_equals(CONFIG_FABRIC_ADDRESS, ""))
+    }
+    if (named != NULL) {
+        (void)unsetenv("FI_PROVIDER");
+    }
+    const char *filter = getenv("FI_PROVIDER");
+
+    if (cairn_config_equals(CONFIG_FABRIC_ADDRESS, "")) {
         (void)cairn_fail(error, CAIRN_E_IO, "the hosts have no network in common");
-    else
+    } else {
         (void)cairn_fail(error, CAIRN_E_IO, "libfabric has no suitable provider%s%s%s%s", named ? " named " : "",
                          named ? named : "", filter ? " with FI_PROVIDER=" : "", filter ? filter : "");
-    if (named)
+    }
+    set_variables(ranks);
+    if (load(error) != CAIRN_OK) {
+        return CAIRN_E_IO;
+    }
+    if (named != NULL && strcmp(named, "tcp") != 0) {
         return try_provider(named, attempt, error) ? CAIRN_OK : CAIRN_E_IO;
-    for (size_t i = 0; i < CAIRN_COUNT_OF(preferred); i++)
-        if (try_provider(preferred[i], attempt, error))
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(preferred); i++) {
+        if ((named == NULL || is_tcp(preferred[i])) && try_provider(preferred[i], attempt, error)) {
             return CAIRN_OK;
-    return filter && try_provider(NULL, attempt, error) ? CAIRN_OK : CAIRN_E_IO;
+        }
+    }
+    return CAIRN_E_IO;
 }

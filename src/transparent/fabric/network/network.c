@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HAS_CARRIER 0x10000U /* the kernel's IFF_LOWER_UP; IFF_RUNNING follows it up to a second later */
+
 static bool is_in_subnet(const network_interface *interface, const network_interface *subnet)
 {
     const size_t bytes = subnet->prefix_bits / 8U;
@@ -71,7 +73,8 @@ static bool read_interface(const struct ifaddrs *from, network_interface *to)
     const int family = from->ifa_addr != NULL && from->ifa_netmask != NULL ? from->ifa_addr->sa_family : AF_UNSPEC;
     uint8_t mask[16] = {0};
 
-    if ((family != AF_INET && family != AF_INET6) || (from->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) != IFF_RUNNING) {
+    if ((family != AF_INET && family != AF_INET6) || (from->ifa_flags & IFF_LOOPBACK) != 0 ||
+        (from->ifa_flags & (IFF_RUNNING | HAS_CARRIER)) == 0) {
         return false;
     }
     *to = (network_interface){.is_ipv6 = family == AF_INET6};
