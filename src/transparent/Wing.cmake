@@ -51,6 +51,32 @@ target_link_options(cairn_loader PRIVATE -static -nostdlib
   "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
 cairn_tool(cairn_loader cairn-loader)
 
+# The two sides of a guest (transparent/guest/guest.h). The host's code also runs with the guest's thread
+# pointer, with which the program's loader cannot bind a symbol.
+file(GLOB guest_host_files CONFIGURE_DEPENDS transparent/guest/host/*.c)
+add_library(cairn_guest_host STATIC EXCLUDE_FROM_ALL ${guest_host_files})
+cairn_without_sanitizers(cairn_guest_host)
+target_compile_options(cairn_guest_host PRIVATE -fPIC -fno-plt -fno-stack-protector)
+target_link_libraries(cairn_guest_host INTERFACE cairn_agent)
+add_library(cairn_guest STATIC EXCLUDE_FROM_ALL transparent/guest/guest.c)
+cairn_without_sanitizers(cairn_guest)
+target_compile_options(cairn_guest PUBLIC -fPIE)
+target_link_options(cairn_guest INTERFACE -pie)
+target_link_libraries(cairn_guest INTERFACE ${CMAKE_DL_LIBS})
+
+# The guest with the endpoint of libfabric, which it loads by dlopen.
+if(CAIRN_FABRIC_FOUND)
+  add_library(cairn_endpoint STATIC EXCLUDE_FROM_ALL transparent/fabric/endpoint.c transparent/fabric/provider.c)
+  target_include_directories(cairn_endpoint SYSTEM PRIVATE ${CAIRN_FABRIC_INCLUDE_DIRS})
+else()
+  add_library(cairn_endpoint STATIC EXCLUDE_FROM_ALL transparent/fabric/absent.c)
+endif()
+target_link_libraries(cairn_endpoint PUBLIC cairn_serial)
+add_executable(cairn_fabric transparent/fabric/main.c)
+target_link_libraries(cairn_fabric PRIVATE cairn_guest cairn_endpoint)
+target_link_options(cairn_fabric PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_fabric cairn-fabric)
+
 set(recognising_mpi foundation/os/rank/mpi_family.c foundation/os/rank/symbols.c)
 
 # It is preloaded into scripts and interpreters, which were built without sanitizers.
@@ -93,7 +119,7 @@ if(CAIRN_MPI)
   foreach(abi ${cairn_fronts})
     add_library(cairn_front_${abi} MODULE $<TARGET_OBJECTS:${cairn_front_${abi}}>
                 $<TARGET_OBJECTS:cairn_transparent_remote> $<TARGET_OBJECTS:cairn_transparent_remote_${abi}>)
-    target_link_libraries(cairn_front_${abi} PRIVATE cairn_serial cairn_agent rt)
+    target_link_libraries(cairn_front_${abi} PRIVATE cairn_guest_host cairn_serial cairn_agent rt)
     target_link_options(cairn_front_${abi} PRIVATE LINKER:--as-needed LINKER:--exclude-libs,ALL
                         LINKER:-Bsymbolic-functions LINKER:-z,defs)
     cairn_tool(cairn_front_${abi} cairn-front-${abi})

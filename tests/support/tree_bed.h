@@ -28,6 +28,9 @@
 #define BED_NOBODY    65534
 #define BED_PROJECT   4242 /* a further group of that user */
 #define SUBJECT(name) CAIRN_ARGV("./image_subject", name)
+#ifndef BED_MORE_FILES
+#define BED_MORE_FILES /* that the program needs, each with a comma behind it */
+#endif
 
 typedef struct tree_bed {
     cairn_tree *tree;
@@ -62,7 +65,7 @@ static inline void bed_prepare(void)
     CU_ASSERT_FATAL(mkdtemp(bed_directory) != NULL && chdir(bed_directory) == 0 && atexit(bed_remove_directory) == 0);
     const cairn_child copy = {.argv = CAIRN_ARGV("install", CAIRN_TOOLS "/cairn-keeper", CAIRN_TOOLS "/cairn-loader",
                                                  CAIRN_TOOLS "/libcairn-agent.so", CAIRN_SUBJECT, CAIRN_STATIC_SUBJECT,
-                                                 ".")};
+                                                 BED_MORE_FILES ".")};
     CU_ASSERT_FATAL(cairn_child_run(&copy, false, 0, NULL, NULL) == 0);
     if (getuid() == 0 && chown(".", BED_NOBODY, BED_NOBODY) == 0) {
         CU_ASSERT_FATAL(setgroups(1, &(gid_t){BED_PROJECT}) == 0 && setgid(BED_NOBODY) == 0 && setuid(BED_NOBODY) == 0);

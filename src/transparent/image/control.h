@@ -181,6 +181,7 @@ typedef struct cairn_tree_control {
         int32_t is_step;
     } script;                            /* as in cairn_tree_options */
     _Atomic int32_t is_script_after_all; /* the refusal is that of a launcher */
+    _Atomic int32_t starting_guests;     /* cairn_agent_note_guest_start */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */
@@ -197,7 +198,12 @@ typedef struct cairn_stopped_process {
     /* Agents of image version 1 have nothing from here on. */
     uint32_t restores;
     char executable[4096];
+
+    uint32_t has_guest_table; /* older agents have zeros here as padding, and nothing behind it */
+    uint64_t guest_table;     /* the address of its cairn_guest_table */
 } cairn_stopped_process;
+
+_Static_assert(offsetof(cairn_stopped_process, has_guest_table) % 8 == 4, "it must lie in the padding");
 
 typedef struct cairn_stopped_thread {
     uint64_t process; /* the address of its cairn_stopped_process */

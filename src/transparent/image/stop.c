@@ -23,6 +23,7 @@
 #define FIRST_ROUND_SECONDS 0.05
 #define ROUNDS              6
 #define SAVE_SECONDS        10.0
+#define GUEST_SECONDS       10.0
 
 typedef struct stop_round {
     cairn_tree *tree;
@@ -31,6 +32,7 @@ typedef struct stop_round {
     bool is_complete;    /* in this pass, so far */
     pid_t late;          /* a process that has not stopped in this pass */
     pid_t without_agent; /* one that has had no agent in all passes; -1 before the first ends */
+    double guests_until; /* the start of a guest counts as progress until then */
     cairn_status status;
     cairn_error *error;
 } stop_round;
@@ -324,7 +326,8 @@ static cairn_status gather(stop_round *round, double seconds)
 
     for (int complete = 0; complete < 2;) {
         make_pass(round);
-        if (deadline <= 0 || count_stopped(round->tree) > most_stopped) {
+        const bool awaits_guest = round->tree->control->starting_guests > 0 && cairn_monotonic() < round->guests_until;
+        if (deadline <= 0 || count_stopped(round->tree) > most_stopped || awaits_guest) {
             most_stopped = count_stopped(round->tree);
             deadline = cairn_monotonic() + seconds;
         }
@@ -450,6 +453,7 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
     char *given = cairn_proc_read(tree->parent, "status", NULL);
     const uint64_t seccomp = given != NULL ? seccomp_state(given) : UINT64_MAX;
     free(given);
+    const double guests_until = cairn_monotonic() + GUEST_SECONDS;
     for (int i = 0; i < ROUNDS && status == CAIRN_E_TIMEOUT; i++) {
         const double seconds = FIRST_ROUND_SECONDS * (1 << i);
 
@@ -457,8 +461,12 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
         if (i > 0) {
             cairn_sleep(seconds / 4); /* or the threads would stop again before they have released anything */
         }
-        round = (stop_round){
-            .tree = tree, .number = tree->control->round, .seccomp = seccomp, .without_agent = -1, .error = error};
+        round = (stop_round){.tree = tree,
+                             .number = tree->control->round,
+                             .seccomp = seccomp,
+                             .without_agent = -1,
+                             .guests_until = guests_until,
+                             .error = error};
         status = gather(&round, seconds);
         status = status == CAIRN_E_TIMEOUT ? find_obstacle(&round) : status;
     }

@@ -15,6 +15,8 @@
 #define CAIRN_MARK_AGENT   0xca1a55efU /* nor are openat, mmap, recvmsg and rt_sigaction */
 #define CAIRN_MARK_ASK     0xca1a55eeU /* a write is, and the journal may open a tally for it */
 #define CAIRN_TALLY_OPENED (-4000)     /* the result of a call that was not made for that reason */
+/* In the sixth argument of a call that has fewer: a guest makes it, and it is not stopped. */
+#define CAIRN_MARK_GUEST 0xca1a55f0U
 
 /* fchmod(CAIRN_TALLIES_REQUEST, CAIRN_TALLIES_VERSION) fails, or returns the three numbers in the
  * name of the table: "tallies-GENERATION-ATTEMPT-RANK" in the journal's directory. */

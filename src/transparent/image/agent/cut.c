@@ -72,6 +72,9 @@ static void save(cairn_thread_state *thread)
     thread->next = is_first ? NULL : saved_threads;
     saved_threads = thread;
     has_main = thread->is_main || (has_main && !is_first);
+    if (is_first) {
+        cairn_guest_verify();
+    }
     cairn_state_save(thread, is_first);
     save_lock = 0;
     wake_one(&save_lock);
@@ -138,7 +141,9 @@ static bool stop(uint32_t slot, const ucontext_t *context)
 
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
-    if (info->si_code == SI_QUEUE) {
+    if (cairn_thread_pointer() == cairn_guest.thread_pointer) {
+        cairn_guest_on_signal(signal, info, context);
+    } else if (info->si_code == SI_QUEUE) {
         const int error_number = errno;
 
         cairn_gate_interrupt(context);
@@ -246,6 +251,7 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
     saved_round = 0;
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_self.restores++;
+    cairn_guest_forget();
     cairn_state_restore_process();
     for (cairn_thread_state *thread = saved_threads; thread != NULL; thread = thread->next) {
         if (thread->is_main) {
@@ -275,6 +281,12 @@ void cairn_cut_after_fork(void)
     cairn_introduce(true);
     cairn_handlers_after_fork();
     cairn_notify_after_fork();
+    cairn_agent_drop_guest();
+}
+
+uint64_t cairn_cut_vdso(void)
+{
+    return vdso_start;
 }
 
 __attribute__((constructor)) static void start(void)

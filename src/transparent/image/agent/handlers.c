@@ -18,6 +18,7 @@
 
 cairn_kernel_action cairn_program_actions[SIGNALS + 1];
 _Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by a shift");
+_Static_assert(offsetof(ucontext_t, uc_sigmask) + sizeof(uint64_t) == 304, "the entry finds the siginfo there");
 
 static _Atomic bool is_changing;
 static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
@@ -49,7 +50,7 @@ bool cairn_signal_filter_drops(const siginfo_t *info)
 
 ucontext_t *cairn_handler_place(int signal, ucontext_t *context);
 void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask);
-extern const char cairn_handler_entry[], cairn_handler_has_frame[], cairn_handler_has_blocked[];
+extern const char cairn_handler_has_frame[], cairn_handler_has_blocked[];
 
 /* The entry blocks all signals, which tells it the mask that the kernel has chosen for the handler.
  * It then continues on the frame that cairn_handler_place returns, or returns if that is NULL.
@@ -64,6 +65,9 @@ __asm__(".pushsection .text\n"
         "    cmp %rax, %rdx\n"
         "    jne 2f\n"
         "cairn_handler_has_frame:\n"
+        "    mov cairn_guest(%rip), %rax\n" /* its thread_pointer */
+        "    cmp %fs:0, %rax\n"
+        "    je 4f\n"
         "    mov $14, %eax\n" /* rt_sigprocmask */
         "    mov $2, %edi\n"  /* SIG_SETMASK */
         "    lea 3f(%rip), %rsi\n"
@@ -92,6 +96,8 @@ __asm__(".pushsection .text\n"
         "    test %rax, %rax\n"
         "    jz 1b\n"
         "    jmp *%rax\n"
+        "4:  lea 304(%rdx), %rsi\n" /* INFO_OF */
+        "    jmp cairn_guest_on_signal\n"
         "    .cfi_endproc\n"
         "3:  .quad -1\n"
         ".popsection\n");

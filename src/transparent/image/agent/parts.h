@@ -4,6 +4,7 @@
  *     state.c      what only the kernel knows       settings.c  nice values, prctl and such
  *     timers.c     POSIX timers                     lend.c      descriptors for the owner
  *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
+ *     guest.c      the table of a guest
  *
  * Time, and calls that a cut interrupts:
  *
@@ -45,6 +46,7 @@
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/agent/hooks.h"
 #include "transparent/image/agent/ids.h"
+#include "transparent/image/guest_table.h"
 #include "transparent/image/system_call.h"
 #include "transparent/image/tallies.h"
 
@@ -162,6 +164,17 @@ cairn_tree_control_id *cairn_agent_entry(int32_t previous);
 void cairn_cut_claim(void);
 /* In a new process with a copy of its parent's memory. Async-signal-safe. */
 void cairn_cut_after_fork(void);
+/* The address of this kernel's vDSO. */
+uint64_t cairn_cut_vdso(void);
+
+/* guest.c */
+extern cairn_guest_table cairn_guest;
+/* Removes from the table the descriptors that the program has closed or replaced. */
+void cairn_guest_verify(void);
+/* Empties the table. */
+void cairn_guest_forget(void);
+/* In place of any handler, in a thread that has the guest's thread pointer. */
+void cairn_guest_on_signal(int signal, siginfo_t *info, ucontext_t *context);
 
 /* forks.c: for syscall(2), like cairn_agent_syscall. */
 bool cairn_forks_call(long number, const long arguments[6], long *result);
@@ -237,7 +250,10 @@ void cairn_tallies_drop(void);
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_tree_control *control);
 
-/* handlers.c: the first takes over the handlers that the kernel has. */
+/* handlers.c: the program's actions, and the handler that the kernel has in their place. */
+extern cairn_kernel_action cairn_program_actions[];
+extern const char cairn_handler_entry[];
+/* Takes over the handlers that the kernel has. */
 void cairn_handlers_start(void);
 void cairn_handlers_restore(void);
 /* Takes over glibc's handler of CAIRN_CANCEL_SIGNAL too. */

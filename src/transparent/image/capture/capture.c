@@ -39,7 +39,8 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
     for (size_t i = 0; has_memory && i < tree->process_count; i++) {
         if (!tree->processes[i].is_zombie) {
             running.indexes[described.count] = i;
-            processes[described.count++].pid = tree->processes[i].live;
+            processes[described.count++] = (cairn_descriptors_process){
+                tree->processes[i].live, capture->guests[i].descriptors, capture->guests[i].descriptor_count};
         }
     }
     for (size_t i = 0; has_memory && i < tree->process_count; i++) {
@@ -63,7 +64,8 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
 
     capture->control = cairn_inode_of(tree->control_fd);
     capture->externals = calloc(externals.count + 1, sizeof *capture->externals);
-    if (capture->externals == NULL) {
+    capture->guests = calloc(tree->process_count, sizeof *capture->guests);
+    if (capture->externals == NULL || capture->guests == NULL) {
         return no_memory(capture->error);
     }
     for (const cairn_tree_external *given = externals.items; capture->external_count < externals.count; given++) {
@@ -73,6 +75,9 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);
     status =
         status == CAIRN_OK ? cairn_mapped_files_begin(&capture->files, tree->files_directory, capture->error) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < tree->process_count; i++) {
+        status = cairn_capture_find_guest(capture, i);
+    }
     status = status == CAIRN_OK ? describe_descriptors(capture, externals) : status;
     status = status == CAIRN_OK ? cairn_ipc_describe(capture) : status;
     for (size_t i = 0; status == CAIRN_OK && i < tree->process_count; i++) {
@@ -172,6 +177,7 @@ static void release(cairn_image_capture *capture)
     for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
         free(capture->sections[i].data);
     }
+    cairn_capture_free_guests(capture);
     free(capture->externals);
     free(capture->shares);
 }

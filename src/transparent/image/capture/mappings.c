@@ -327,7 +327,7 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
                                        .advice = advice_of(&entry)};
 
         process->vdso = strcmp(entry.path, "[vdso]") == 0 ? entry.start : process->vdso;
-        if (!is_left_out(from, &entry)) {
+        if (!is_left_out(from, &entry) && !cairn_capture_is_of_guest(from->capture, from->index, &entry)) {
             status = classify(from, &entry, &mapping);
             cairn_pack_bytes(&from->capture->sections[CAIRN_SECTION_MAPPINGS], &mapping, sizeof mapping);
             process->mapping_count++;

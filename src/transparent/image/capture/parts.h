@@ -1,13 +1,14 @@
 /* A capture. capture.c has its steps, processes.c describes the processes, and mappings.c decides
  * what becomes of each mapping. pages.c finds the private pages to save, objects.c the shared ones,
  * and forks.c those that several processes have. source.c makes the image and yields its bytes, and
- * access.c reads from the stopped processes. */
+ * access.c reads from the stopped processes. guests.c finds what is left out. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
 
 #include "foundation/base/pack.h"
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/format.h"
+#include "transparent/image/guest_table.h"
 #include "transparent/image/tree_parts.h"
 
 #include <sys/uio.h>
@@ -47,6 +48,12 @@ struct cairn_tree_image {
     size_t piece_count;
 };
 
+typedef struct cairn_capture_guest {
+    cairn_guest_table *table; /* a copy; NULL if the process has never had a guest */
+    int *descriptors;
+    size_t descriptor_count;
+} cairn_capture_guest;
+
 typedef struct cairn_image_capture {
     cairn_tree *tree;
     cairn_error *error;
@@ -59,6 +66,7 @@ typedef struct cairn_image_capture {
     size_t external_count;
     cairn_capture_share *shares;
     size_t share_count, share_capacity;
+    cairn_capture_guest *guests; /* one for each process */
 } cairn_image_capture;
 
 /* The last element of a section that is an array, or NULL. */
@@ -77,6 +85,11 @@ cairn_tree_image *cairn_capture_image(const cairn_image_capture *capture);
 cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);
 /* Returns the index of a thread's affinity. A thread of which it is unknown gets the keeper's. */
 uint32_t cairn_capture_affinity(cairn_image_capture *capture, pid_t id);
+
+/* Fills the process's entry of `guests`. */
+cairn_status cairn_capture_find_guest(cairn_image_capture *capture, size_t index);
+bool cairn_capture_is_of_guest(const cairn_image_capture *capture, size_t index, const cairn_maps_entry *entry);
+void cairn_capture_free_guests(cairn_image_capture *capture);
 
 /* Adds the mappings of a process and their runs, and sets its mapping_count and vdso. */
 cairn_status cairn_capture_mappings(cairn_image_capture *capture, size_t index, cairn_image_process *process);

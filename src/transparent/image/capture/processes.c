@@ -108,7 +108,8 @@ static cairn_status add_threads(cairn_image_capture *capture, size_t index, cair
         }
     }
     if (!cairn_tree_read(tree, index, shown, thread.process,
-                         tree->has_old_agents ? offsetof(cairn_stopped_process, restores) : sizeof *shown)) {
+                         tree->has_old_agents ? offsetof(cairn_stopped_process, restores)
+                                              : offsetof(cairn_stopped_process, guest_table))) {
         return cairn_capture_fail_reading(capture, index, "memory");
     }
     free(member->executable);

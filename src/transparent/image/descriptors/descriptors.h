@@ -11,7 +11,7 @@ typedef struct cairn_descriptors cairn_descriptors;
 
 typedef struct cairn_descriptors_process {
     pid_t pid;
-    const int *hidden; /* the agent's own descriptors, which are not saved */
+    const int *hidden; /* those of its guest, which are not saved */
     size_t hidden_count;
 } cairn_descriptors_process;
 

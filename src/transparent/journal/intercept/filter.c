@@ -22,7 +22,7 @@
 #define LOAD(field)     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define IS(value, y, n) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, y, n)
 #define HAS(bits, y, n) BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, bits, y, n)
-#define STOP            BPF_STMT(BPF_RET | BPF_K, action)
+#define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0) /* to the last rules */
 #define ALLOW           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
@@ -63,10 +63,15 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
+        LOAD_MARK(5), IS(CAIRN_MARK_GUEST, 0, 1), ALLOW, BPF_STMT(BPF_RET | BPF_K, action),
     };
     /* clang-format on */
+    const uint32_t last_rules = CAIRN_COUNT_OF(rules) - 4;
     const struct sock_fprog program = {CAIRN_COUNT_OF(rules), rules};
 
+    for (uint32_t i = 0; i < last_rules; i++) {
+        rules[i].k = rules[i].code == (BPF_JMP | BPF_JA) ? last_rules - i - 1 : rules[i].k;
+    }
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
         return -1;
     }
