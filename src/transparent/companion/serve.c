@@ -318,10 +318,14 @@ static cairn_status wait_for_events(loop *l)
         [POLL_TREE] = {.fd = own->tree == NULL || own->has_exited ? -1 : cairn_tree_descriptor(own->tree),
                        .events = POLLIN}};
     const cairn_status status = cairn_relay_wait(c->relay, fds, POLL_COUNT);
+    char notice[CAIRN_RELAY_NOTICE_BYTES];
     cairn_error error;
 
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (cairn_relay_take_notice(c->relay, notice)) {
+        obstacles_warn(c, notice);
     }
     if (fds[POLL_REQUESTS].revents != 0) {
         part_read_requests(c, l->requests);

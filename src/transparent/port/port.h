@@ -36,8 +36,14 @@ typedef enum port_piece_kind {
     PIECE_PROBE,   /* looks for a cycle of waits (transparent/remote/flow.c) */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
     PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
-    PIECE_STACK    /* the same; word: the stack_request; value: the bytes that follow in further pieces */
+    PIECE_STACK,   /* the same; word: the stack_request; value: the bytes that follow in further pieces */
+    /* These two are not counted. */
+    PIECE_NOTICE, /* to the rank's own companion; body: a warning; word 1: a rank's death may be the cause */
+    PIECE_LANE /* word: a kept_step; value: the key of the frames; number: `taken`; body: an endpoint_address */
 } port_piece_kind;
+
+/* PIECE_LANE has its session less this, so that the code of an older image drops it as stale. */
+#define PORT_LANE_SKEW 0x4000U
 
 typedef struct port_piece {
     uint64_t value;
@@ -84,13 +90,20 @@ typedef struct port_header {
     _Atomic int32_t pid;                           /* the MPI process's own getpid(), or 0 */
     _Atomic uint32_t session;                      /* counts the calls of MPI_Init in this rank */
     _Atomic uint32_t waits;                        /* counts the waits that have slept */
+    /* The companion writes these, for the lane between hosts (kept.h). Older images ignore them. */
+    int32_t fabric_fd;         /* the endpoint's environment, as strings with their zeros */
+    _Atomic uint64_t lane_key; /* the same on all ranks; 0: there is no such lane */
+    _Atomic uint64_t stamp;    /* the last attempt that the rank has recorded, or never will */
+
+    /* The program writes these too. */
     _Alignas(STAMPED_LINE) _Atomic uint64_t clock;
     _Alignas(STAMPED_LINE) _Atomic uint32_t sleeps; /* a futex (channel/bell.h) */
 
     stamped_control up, down;
     char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */
 } port_header;
-_Static_assert(offsetof(port_header, phase) == STAMPED_LINE, "stored images expect it there");
+_Static_assert(offsetof(port_header, phase) == STAMPED_LINE && offsetof(port_header, clock) == (size_t)2 * STAMPED_LINE,
+               "stored images expect them there");
 
 /* Offsets in a port. */
 typedef struct port_layout {

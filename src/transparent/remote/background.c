@@ -1,23 +1,65 @@
 /* A call may return while a send waits for space, or for its receiver's request. A thread continues
- * such sends while the program computes. It is started when that first happens, and only from then
- * on do the calls take a lock. */
+ * such sends while the program computes, and repeats kept pieces after a restore. It is started when
+ * there first are any, and only from then on do the calls take a lock. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
+#include "transparent/remote/direct.h"
 
 /* The pause is short after progress, and doubles from there. */
 #define PAUSE_MIN_SECONDS 30e-6
 #define PAUSE_MAX_SECONDS 0.004
+#define KEPT_SECONDS      0.05 /* between two looks at pieces that have left, and are only kept */
 
 static pthread_t thread;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t is_needed = PTHREAD_COND_INITIALIZER;
-static bool is_started, is_parked, has_ended;
+static pthread_cond_t is_needed;
+static bool is_started, has_ended;
 
-static bool has_work(void)
+typedef enum work { WORK_NONE, WORK_KEPT, WORK_URGENT } work;
+
+static work parked_with = WORK_URGENT; /* the thread waits for the condition unless it is that */
+
+static work present_work(void)
 {
-    return !outbox_is_empty() || flow_has_offers();
+    if (!outbox_is_empty() || flow_has_offers()) {
+        return WORK_URGENT;
+    }
+    if (!direct_is_in_use()) {
+        return WORK_NONE;
+    }
+    if (direct_is_busy()) {
+        return WORK_URGENT;
+    }
+    return direct_keeps_pieces() ? WORK_KEPT : WORK_NONE;
+}
+
+static bool make_progress(void)
+{
+    if (routes_are_relayed(BACK_ANY)) {
+        remote_ring_companion();
+    }
+    const bool has_taken = inbox_poll(NULL);
+    const bool has_put = outbox_push();
+
+    routes_settle(false);
+    return has_taken || has_put;
+}
+
+static void park(work left)
+{
+    parked_with = left;
+    if (left == WORK_NONE) {
+        (void)pthread_cond_wait(&is_needed, &lock);
+    } else {
+        const struct timespec until = cairn_timespec(cairn_monotonic() + KEPT_SECONDS);
+
+        if (pthread_cond_timedwait(&is_needed, &lock, &until) != 0 && !has_ended) {
+            (void)make_progress();
+        }
+    }
+    parked_with = WORK_URGENT;
 }
 
 static void *run(void *unused)
@@ -31,17 +73,10 @@ static void *run(void *unused)
         if (pthread_mutex_trylock(&lock) != 0) {
             continue;
         }
-        if (!has_ended && has_work()) {
-            if (remote_port.header->needs_polling) {
-                remote_ring_companion();
-            }
-            const bool has_taken = inbox_poll(NULL);
-
-            pause = outbox_push() || has_taken ? PAUSE_MIN_SECONDS : pause;
-            routes_settle(false);
+        if (!has_ended && present_work() == WORK_URGENT) {
+            pause = make_progress() ? PAUSE_MIN_SECONDS : pause;
         } else if (!has_ended) {
-            is_parked = true;
-            (void)pthread_cond_wait(&is_needed, &lock);
+            park(present_work());
             pause = PAUSE_MAX_SECONDS;
         }
         ends = has_ended;
@@ -64,12 +99,13 @@ void remote_enter(void)
 void remote_leave(void)
 {
     if (is_started) {
-        if (is_parked && has_work()) {
-            is_parked = false;
+        if (present_work() > parked_with) {
+            parked_with = WORK_URGENT;
             (void)pthread_cond_signal(&is_needed);
         }
         (void)pthread_mutex_unlock(&lock);
-    } else if (has_work()) {
+    } else if (present_work() != WORK_NONE) {
+        cairn_condition_init(&is_needed);
         const int error = cairn_thread_start(&thread, run, NULL);
 
         if (error != 0) {

@@ -1,9 +1,10 @@
-/* The pieces of a sender come by two ways, and are taken in the order of their numbers. A piece
+/* The pieces of a sender come by three ways, and are taken in the order of their numbers. A piece
  * that is missing before one in `down` is in the sender's lane already; one that is missing before
- * a piece in the lane is still with the companions.
+ * a piece in the lane or from the fabric is still under way. `down` may repeat one of the fabric.
  *
  * A message goes straight into the buffer of the receive that claims it. Any other one is queued,
  * so that neither its sender nor what follows it has to wait. */
+#include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
 /* A queued message. Its bytes follow, unless it is deferred. */
@@ -20,6 +21,8 @@ typedef struct source {
     char *at;
     uint64_t left;
     bool *is_complete;
+    bool is_landing;           /* the due piece is begun, and the fabric may be writing its body */
+    queued_message *abandoned; /* into which it does so, although a receive has claimed the message */
 
     queued_message *first, *last;
     struct source *next_ready;
@@ -34,6 +37,11 @@ static uint64_t final_rounds;
 void inbox_open(void)
 {
     sources = memory_zeroed(back_size() * sizeof *sources);
+}
+
+uint32_t inbox_taken(uint32_t from)
+{
+    return sources[from].pieces;
 }
 
 _Noreturn static void fail_damaged(void)
@@ -132,7 +140,11 @@ void inbox_claim_queued(claim *wanted)
         }
     }
     s->first = l->next;
-    free(l);
+    if (!l->is_complete && s->is_landing) {
+        s->abandoned = l;
+    } else {
+        free(l);
+    }
 }
 
 uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
@@ -155,13 +167,22 @@ static void expect(source *s, char *data, uint64_t bytes, bool *is_complete)
     s->is_complete = is_complete;
 }
 
-static void fill(source *s, const void *body, uint32_t bytes)
+/* false: the body is still arriving. `bulk` is NULL if it follows the piece. */
+static bool fill(source *s, const port_piece *piece, uint32_t bytes, fabric_arrival *bulk)
 {
     if (bytes > s->left || s->is_complete == NULL) {
         fail_damaged();
     }
+    const void *const body = bulk != NULL ? direct_land(bulk, s->at) : piece + 1;
+
+    s->is_landing = body == NULL;
+    if (body == NULL) {
+        return false;
+    }
     if (bytes > 0) {
-        memcpy(s->at, body, bytes);
+        if (body != s->at) {
+            memcpy(s->at, body, bytes);
+        }
         s->at += bytes;
         s->left -= bytes;
     }
@@ -169,6 +190,11 @@ static void fill(source *s, const void *body, uint32_t bytes)
         *s->is_complete = true;
         s->is_complete = NULL;
     }
+    if (s->abandoned != NULL) {
+        free(s->abandoned);
+        s->abandoned = NULL;
+    }
+    return true;
 }
 
 /* false: the claim has looked at the message, and left it where it is. */
@@ -211,22 +237,21 @@ static void merge_clock(uint64_t theirs)
 }
 
 /* Handles the piece that is due. false: it stays where it is. */
-static bool take_piece(uint32_t from, const stamped_record *record, claim *wanted)
+static bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes, fabric_arrival *bulk, claim *wanted)
 {
-    const port_piece *piece = (const port_piece *)(const void *)record->data;
-    const uint32_t bytes = record->bytes - (uint32_t)sizeof *piece;
     source *s = &sources[from];
+    bool has_body = false;
 
     merge_clock(piece->clock);
-    switch (piece->kind) {
+    switch (s->is_landing ? PIECE_MORE : piece->kind) {
     case PIECE_MESSAGE:
         if (!start_message(from, piece, wanted)) {
             return false;
         }
-        fill(s, piece + 1, bytes);
+        has_body = true;
         break;
     case PIECE_MORE:
-        fill(s, piece + 1, bytes);
+        has_body = true;
         break;
     case PIECE_OFFER:
         (void)start_message(from, piece, wanted);
@@ -235,7 +260,7 @@ static bool take_piece(uint32_t from, const stamped_record *record, claim *wante
         back_deferred *deferred = (back_deferred *)(uintptr_t)piece->value; // NOLINT(performance-no-int-to-ptr): own
 
         expect(s, deferred->data, deferred->bytes, &deferred->has_arrived);
-        fill(s, piece + 1, bytes);
+        has_body = true;
         break;
     }
     case PIECE_REQUEST:
@@ -251,9 +276,19 @@ static bool take_piece(uint32_t from, const stamped_record *record, claim *wante
     default:
         fail_damaged();
     }
+    if (has_body && !fill(s, piece, bytes, bulk)) {
+        return false;
+    }
     flow_credited(from, piece->credit);
     s->pieces++;
     return true;
+}
+
+static bool take_record(uint32_t from, const stamped_record *record, claim *wanted)
+{
+    const port_piece *piece = (const port_piece *)(const void *)record->data;
+
+    return take_piece(from, piece, record->bytes - (uint32_t)sizeof *piece, NULL, wanted);
 }
 
 /* Returns whether the lane's writer waits for the space. */
@@ -278,7 +313,8 @@ static const port_piece *peek(const stamped_lane *lane, stamped_record *record, 
         fail_damaged();
     }
     const port_piece *piece = (const port_piece *)(const void *)record->data;
-    const int16_t ahead = (int16_t)(uint16_t)(piece->session - routes_session());
+    const unsigned skew = piece->kind == PIECE_LANE ? PORT_LANE_SKEW : 0;
+    const int16_t ahead = (int16_t)(uint16_t)(piece->session + skew - routes_session());
 
     if (ahead > 0) {
         final_rounds = UINT64_MAX;
@@ -304,7 +340,7 @@ bool inbox_poll_lane(uint32_t from, claim *wanted)
     uint32_t quota = lane.span;
 
     while (!is_satisfied(wanted) && (piece = peek(&lane, &record, &is_stale)) != NULL &&
-           (is_stale || (piece->number == sources[from].pieces && take_piece(from, &record, wanted)))) {
+           (is_stale || (piece->number == sources[from].pieces && take_record(from, &record, wanted)))) {
         has_taken = true;
         if (release(&lane, &record)) {
             routes_wake(from);
@@ -331,12 +367,18 @@ static bool poll_down(claim *wanted)
         if (piece->peer >= back_size()) {
             fail_damaged();
         }
+        const bool is_numbered = !is_stale && piece->kind != PIECE_LANE;
+        const kept_turn due = is_numbered ? kept_piece_turn(piece->number, sources[piece->peer].pieces) : KEPT_PAST;
+
         has_taken = true;
-        if (!is_stale && piece->number != sources[piece->peer].pieces) {
+        if (!is_stale) {
+            direct_note_relayed(piece, record.bytes - (uint32_t)sizeof *piece);
+        }
+        if (due == KEPT_EARLY) {
             if (!inbox_poll_lane(piece->peer, wanted) && !is_satisfied(wanted)) {
                 fail_damaged();
             }
-        } else if (is_stale || take_piece(piece->peer, &record, wanted)) {
+        } else if (due == KEPT_PAST || take_record(piece->peer, &record, wanted)) {
             has_freed = release(lane, &record) || has_freed;
             taken_bytes += record.bytes;
         }
@@ -347,16 +389,45 @@ static bool poll_down(claim *wanted)
     return has_taken;
 }
 
+static bool take_arrivals(claim *wanted)
+{
+    fabric_arrival *arrival;
+    bool has_taken = false;
+
+    while (!is_satisfied(wanted) && (arrival = direct_due()) != NULL &&
+           take_piece(arrival->frame->head.from, &arrival->frame->piece, arrival->frame->bytes,
+                      fabric_is_bulk(arrival->frame->bytes) ? arrival : NULL, wanted)) {
+        direct_taken(arrival);
+        has_taken = true;
+    }
+    return has_taken;
+}
+
+static bool poll_fabric(claim *wanted)
+{
+    bool has_moved = take_arrivals(wanted);
+
+    if (!is_satisfied(wanted) && direct_poll()) {
+        (void)take_arrivals(wanted);
+        has_moved = true;
+    }
+    routes_flush();
+    return has_moved;
+}
+
 bool inbox_poll(claim *wanted)
 {
     const uint32_t count = remote_port.header->polled_count;
     bool has_taken = false;
 
-    /* `down` takes its turn among the lanes, as the last one. */
-    for (uint32_t i = 0; i <= count && !is_satisfied(wanted); i++) {
-        turn = turn < count ? turn + 1 : 0;
-        has_taken =
-            (turn == count ? poll_down(wanted) : inbox_poll_lane(remote_port.polled[turn], wanted)) || has_taken;
+    /* `down` and the fabric take their turns among the lanes, as the last ones. */
+    for (uint32_t i = 0, ways = count + (direct_is_in_use() ? 2 : 1); i < ways && !is_satisfied(wanted); i++) {
+        turn = turn + 1 < ways ? turn + 1 : 0;
+        if (turn < count) {
+            has_taken = inbox_poll_lane(remote_port.polled[turn], wanted) || has_taken;
+        } else {
+            has_taken = (turn == count ? poll_down(wanted) : poll_fabric(wanted)) || has_taken;
+        }
     }
     return has_taken || is_satisfied(wanted);
 }

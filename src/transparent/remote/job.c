@@ -1,5 +1,6 @@
 /* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
+#include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
@@ -17,8 +18,21 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     outbox_open();
     flow_open();
     inbox_open();
+    direct_open(&(direct_user){.taken = inbox_taken, .relay = routes_relay}, routes_session());
     stacks_open(events, threads);
     lone_begin(argc, argv, threads);
+}
+
+/* A rank closes its endpoint after the barrier, so before that nothing may depend on the fabric. */
+static void await_acknowledgements(void)
+{
+    waiter w = {.awaited = BACK_ANY};
+
+    direct_finish();
+    while (direct_keeps_pieces()) {
+        wait_step(&w);
+    }
+    wait_end(&w);
 }
 
 /* A dissemination barrier. A rank serves the others until all have entered it, and by then they
@@ -50,7 +64,9 @@ void back_finalize(void)
     background_end();
     flow_finish();
     stacks_finalizing();
+    await_acknowledgements();
     await_all();
+    direct_close();
     routes_close();
     remote_detach();
     lone_end();

@@ -1,8 +1,12 @@
 /* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow
- * each other without a gap, so PIECE_MORE always continues the latest one. */
+ * each other without a gap, so PIECE_MORE always continues the latest one.
+ *
+ * The lane between hosts keeps a long sending in the program's buffer, and a short one as a copy. */
+#include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
-#define COPIES_MAX (4U << 20) /* bytes */
+#define COPIES_MAX (4U << 20)  /* bytes */
+#define COPIED_MAX (64U << 10) /* Open MPI buffers no longer message between hosts either */
 
 typedef struct queue {
     back_sending *first, *last;
@@ -12,6 +16,8 @@ typedef struct queue {
 static queue *queues;
 static queue *busy; /* those that are not empty */
 static size_t copied_bytes;
+static back_sending *lent;
+static uint64_t releases; /* of direct.c, at the last look at those */
 
 void outbox_open(void)
 {
@@ -24,29 +30,59 @@ static bool put_pieces(back_sending *s)
     const uint32_t longest = routes_prepare(s->to, s->left, s->is_requested);
     bool has_put = false;
 
-    while (s->state != SENDING_DONE) {
+    s->may_lend = s->may_lend || s->left > COPIED_MAX;
+    while (s->state == SENDING_QUEUED) {
         const uint32_t bytes = s->left < longest ? (uint32_t)s->left : longest;
         port_piece piece = {.kind = (uint16_t)s->kind, .word = s->word, .value = s->value};
 
-        if (!routes_put(s->to, &piece, s->data, bytes)) {
+        if (!routes_put(s->to, &piece, s->data, bytes, s->may_lend)) {
             break;
         }
         has_put = true;
+        if (s->may_lend && fabric_is_bulk(bytes)) {
+            s->has_lent = true;
+            s->last = piece.number;
+        }
         s->kind = PIECE_MORE;
         s->left -= bytes;
         if (s->left > 0) {
             s->data += bytes;
         } else {
-            s->state = SENDING_DONE;
+            s->state = s->has_lent && direct_holds(s->to, s->last) ? SENDING_LENT : SENDING_DONE;
         }
     }
     routes_flush();
     return has_put;
 }
 
+static void add_lent(back_sending *s)
+{
+    s->next = lent;
+    lent = s;
+}
+
+static bool finish_lent(void)
+{
+    bool has_finished = false;
+
+    releases = direct_releases();
+    for (back_sending **at = &lent; *at != NULL;) {
+        back_sending *s = *at;
+
+        if (direct_holds(s->to, s->last)) {
+            at = &s->next;
+        } else {
+            *at = s->next;
+            s->state = SENDING_DONE;
+            has_finished = true;
+        }
+    }
+    return has_finished;
+}
+
 bool outbox_push(void)
 {
-    bool has_put = false;
+    bool has_put = lent != NULL && releases != direct_releases() && finish_lent();
 
     for (queue **at = &busy; *at != NULL;) {
         queue *q = *at;
@@ -54,7 +90,7 @@ bool outbox_push(void)
         const size_t left = s->left;
 
         has_put = put_pieces(s) || has_put;
-        if (s->state != SENDING_DONE) {
+        if (s->state == SENDING_QUEUED) {
             at = &q->next_busy;
             continue;
         }
@@ -62,7 +98,9 @@ bool outbox_push(void)
         if (q->first == NULL) {
             *at = q->next_busy;
         }
-        if (s->is_copy) {
+        if (s->state == SENDING_LENT) {
+            add_lent(s);
+        } else if (s->is_copy) {
             copied_bytes -= sizeof *s + left;
             free(s);
         }
@@ -88,6 +126,10 @@ void outbox_queue(back_sending *sending)
 {
     queue *q = &queues[sending->to];
 
+    if (sending->state == SENDING_LENT) {
+        add_lent(sending);
+        return;
+    }
     sending->next = NULL;
     if (q->first == NULL) {
         q->first = sending;
@@ -120,7 +162,7 @@ void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t valu
 
 bool outbox_is_empty(void)
 {
-    return busy == NULL;
+    return busy == NULL && lent == NULL;
 }
 
 bool outbox_is_overloaded(void)

@@ -1,11 +1,15 @@
 /* The back of a program under --transparent (mpi/back.h). Messages go in pieces: through a lane to
- * a rank of this host, or else through the companions. The process may be saved and restored
- * between any two instructions, which only routes.c has to know. A file calls only those above it.
+ * a rank of this host, through the fabric to another host, or else through the companions. The
+ * process may be saved and restored between any two instructions, which only pairs.c and routes.c
+ * have to know. A file calls only those above it.
  *
  *   attach.c      the port, and what the companion is told about the program
  *   openmpi/      Open MPI as a lone process, for the front's datatypes, attributes and files
  *   mpich/        the local half (mpi/local) in its place
  *   exports.c     lookups in libmpi itself lead to the front too
+ *   fabric.c      the endpoint, and the buffers in which its frames arrive
+ *   pairs.c       what is kept for ranks of other hosts, and what is due to them
+ *   direct.c      the lane between hosts
  *   routes.c      putting one piece; waking its receiver
  *   outbox.c      sends that are cut into pieces, and wait for space
  *   flow.c        flow control
@@ -40,8 +44,11 @@ uint16_t routes_session(void);
 bool routes_are_relayed(uint32_t rank);
 /* Prepares for a message of this length, and returns the longest body of its pieces. */
 uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested);
-/* Numbers a piece and puts it. false: there is no space, and the reader will wake this process. */
-bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes);
+/* Numbers a piece and puts it. false: there is no space yet. With `may_lend` the body must stay as it
+ * is while direct_holds says so. */
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes, bool may_lend);
+/* Puts a piece as it is on the way through the companions. false: there is no space yet. */
+bool routes_relay(const port_piece *piece, const void *body, uint32_t bytes);
 /* Lets the companion forward what has been put for it: now, or at routes_settle. */
 void routes_flush(void);
 /* The program waits, polls or has received. `rings_itself`: the caller rings the companion next. */
@@ -52,7 +59,7 @@ void routes_wake(uint32_t rank);
 
 /* ---------------------------------------------------------------- outbox.c */
 
-typedef enum sending_state { SENDING_OFFERED, SENDING_QUEUED, SENDING_DONE } sending_state;
+typedef enum sending_state { SENDING_OFFERED, SENDING_QUEUED, SENDING_LENT, SENDING_DONE } sending_state;
 
 struct back_sending {
     back_sending *next;
@@ -62,18 +69,20 @@ struct back_sending {
     uint64_t value;
     const char *data;
     size_t left;
+    uint32_t last; /* if has_lent: the number of the last piece that may be lent */
+    bool may_lend, has_lent;
     bool is_copy;      /* the outbox frees it */
     bool is_requested; /* the payload of an offer */
 };
 
 void outbox_open(void);
-/* Puts pieces while there is space and nothing is queued before them. true: all are put. */
+/* Puts pieces while there is space and nothing is queued before them. true: it is done. */
 bool outbox_try(back_sending *sending);
 /* Keeps the sending until it is done. */
 void outbox_queue(back_sending *sending);
 /* Sends a copy of a short body, now or later. */
 void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body, size_t bytes);
-/* Continues queued sendings. Returns whether a piece was put. */
+/* Continues queued sendings. Returns whether one has moved. */
 bool outbox_push(void);
 bool outbox_is_empty(void);
 /* Whether the copies take so much memory that the next send should wait. */
@@ -136,6 +145,8 @@ typedef struct claim {
 } claim;
 
 void inbox_open(void);
+/* How many pieces of this rank have been taken. */
+uint32_t inbox_taken(uint32_t from);
 void inbox_add_own(uint32_t word, const void *data, size_t bytes);
 /* Gives the claim a message that is queued already, if there is one. */
 void inbox_claim_queued(claim *wanted);

@@ -1,5 +1,5 @@
-/* A piece takes the lane to its receiver, unless there is none or it is shut: then it goes through
- * the companions. A lane that is merely full is waited for.
+/* A piece takes the lane to its receiver, in shared memory or between hosts, unless there is none or
+ * it is shut: then it goes through the companions. A lane that is merely full is waited for.
  *
  * A restore replaces the mappings of neighbours with private zeros, in which all lanes are shut,
  * and raises the port's epoch. Each route is then connected anew before its next piece. */
@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "rank/channel/bell.h"
 #include "transparent/image/agent/agent.h"
+#include "transparent/remote/direct.h"
 
 #include <sys/mman.h>
 
@@ -34,6 +35,7 @@ typedef struct route {
     uint32_t epoch;
     uint32_t sent; /* pieces */
     int64_t credit;
+    bool was_distant; /* in any epoch, so pieces may still be kept for it */
 } route;
 
 static route *routes;
@@ -97,6 +99,7 @@ static __attribute__((noinline)) void reconnect(route *r, uint32_t to)
         r->writer = stamped_writer_open(lane, r->writer.limit > 0 ? r->writer.limit : LIMIT_FIRST);
     }
     cairn_agent_allow();
+    r->was_distant = r->was_distant || (r->neighbour == NULL && to != back_rank());
 }
 
 static route *route_to(uint32_t to)
@@ -112,9 +115,9 @@ static route *route_to(uint32_t to)
 bool routes_are_relayed(uint32_t rank)
 {
     if (rank == BACK_ANY || rank == back_rank()) {
-        return remote_port.header->needs_polling;
+        return remote_port.header->needs_polling && !direct_reaches(BACK_ANY);
     }
-    return remote_port.addresses[rank].pid == 0;
+    return remote_port.addresses[rank].pid == 0 && !direct_reaches(rank);
 }
 
 /* Doubles the limit if it may. */
@@ -136,6 +139,12 @@ static bool grow(stamped_writer *writer)
     return true;
 }
 
+static void grow_for(stamped_writer *writer, size_t bytes)
+{
+    while (writer->limit / 2 < bytes + PIECE_MARGIN && grow(writer)) {
+    }
+}
+
 uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
 {
     if (bytes <= REMOTE_SHORT_BYTES) {
@@ -144,9 +153,10 @@ uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
     route *r = route_to(to);
     stamped_writer *writer = r->neighbour != NULL ? &r->writer : &up;
 
-    while (writer->limit / 2 < bytes + PIECE_MARGIN &&
-           grow(writer)) { /* then the sender need not wait for the receiver */
+    if (r->neighbour == NULL && direct_reaches(to)) {
+        return PORT_PIECE_MAX;
     }
+    grow_for(writer, bytes); /* then the sender need not wait for the receiver */
     if (r->neighbour == NULL) {
         return is_requested ? PORT_PIECE_MAX : EAGER_PIECE_MAX;
     }
@@ -166,27 +176,40 @@ static stamped_put_stage put(stamped_writer *writer, const port_piece *piece, co
     return stamped_put(writer, piece, sizeof *piece, body, bytes);
 }
 
-bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes)
+bool routes_relay(const port_piece *piece, const void *body, uint32_t bytes)
+{
+    grow_for(&up, bytes);
+    const bool is_put = put(&up, piece, body, bytes) == STAMPED_DONE;
+
+    must_flush = must_flush || is_put;
+    return is_put;
+}
+
+static bool put_by_any_way(route *r, const port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
+{
+    const kept_way way = r->was_distant ? direct_put(piece, body, bytes, may_lend) : KEPT_RELAYED;
+
+    if (way != KEPT_RELAYED) {
+        return way == KEPT_DIRECT;
+    }
+    const stamped_put_stage outcome = r->neighbour != NULL ? put(&r->writer, piece, body, bytes) : STAMPED_SHUT;
+
+    if (outcome == STAMPED_DONE) {
+        cairn_futex_wake(&r->neighbour->sleeps);
+    }
+    return outcome == STAMPED_SHUT ? routes_relay(piece, body, bytes) : outcome == STAMPED_DONE;
+}
+
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
 {
     route *r = route_to(to);
-    stamped_put_stage outcome = STAMPED_SHUT;
 
     piece->clock = atomic_load_explicit(&remote_port.header->clock, memory_order_relaxed);
     piece->credit = r->credit > 0 ? (uint64_t)r->credit : 0;
     piece->peer = to;
     piece->number = r->sent;
     piece->session = session;
-    if (r->neighbour != NULL) {
-        outcome = put(&r->writer, piece, body, bytes);
-        if (outcome == STAMPED_DONE) {
-            cairn_futex_wake(&r->neighbour->sleeps);
-        }
-    }
-    if (outcome == STAMPED_SHUT) {
-        outcome = put(&up, piece, body, bytes);
-        must_flush = must_flush || outcome == STAMPED_DONE;
-    }
-    if (outcome != STAMPED_DONE) {
+    if (!put_by_any_way(r, piece, body, bytes, may_lend)) {
         return false;
     }
     r->sent++;

@@ -1,10 +1,11 @@
-/* A rank with a core of its own spins while it waits for a neighbour, as Open MPI does, and sleeps
- * only after a while. For any other rank it sleeps at once, because its companion needs the core to
- * poll. */
+/* A rank with a core of its own spins while it waits for a lane, as Open MPI does, and sleeps only
+ * after a while. For a piece through the companions it sleeps at once, because its own needs the core
+ * to poll. The fabric wakes nobody, so with an endpoint a sleep is a share of the wait so far. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/os/time.h"
 #include "rank/channel/bell.h"
+#include "transparent/remote/direct.h"
 
 #include <sched.h>
 
@@ -19,6 +20,11 @@
 #define LONG_SECONDS   1.0
 #define SLEEP_SPACE_NS 1000000L /* a reader may miss a writer that starts to wait for space */
 #define SLEEP_IDLE_NS  200000L  /* another thread may complete a request without a message */
+
+#define FABRIC_SLEEP_MIN_NS 20000L
+#define FABRIC_SLEEP_MAX_NS 5000000L
+#define FABRIC_SLEEP_SHARE  (1.0 / 32)
+#define FABRIC_RING_SECONDS 0.002 /* of waiting for the fabric, before the companion is rung too */
 
 #define CLOCK_MISSES     16U   /* polls in a row that read the clock once, if they are dense */
 #define DENSE_SECONDS    20e-6 /* between the polls of a program that does nothing else */
@@ -68,7 +74,7 @@ static void restart(waiter *w)
 }
 
 /* Announces the sleep, and returns for one more poll. The next call sleeps. */
-static void sleep_soon(waiter *w, long nanoseconds)
+static void sleep_soon(waiter *w, long nanoseconds, bool rings)
 {
     port_header *header = remote_port.header;
 
@@ -80,8 +86,8 @@ static void sleep_soon(waiter *w, long nanoseconds)
         w->is_armed = true;
         return;
     }
-    routes_settle(true);
-    if (header->needs_polling) {
+    routes_settle(rings);
+    if (rings) {
         remote_ring_companion();
     }
     if (atomic_load(&header->sleeps) != 0) { /* or the companion has taken the core, and is done */
@@ -89,6 +95,13 @@ static void sleep_soon(waiter *w, long nanoseconds)
     }
     w->has_slept = true;
     wait_end(w);
+}
+
+/* The companion looks for messages of other hosts only now and then, unless it is rung. */
+static bool needs_companion(uint32_t awaited, double elapsed)
+{
+    return remote_port.header->needs_polling &&
+           (!fabric_is_open() || elapsed > FABRIC_RING_SECONDS || routes_are_relayed(awaited));
 }
 
 static void rest(waiter *w, bool may_spin, long longest_ns)
@@ -111,7 +124,12 @@ static void rest(waiter *w, bool may_spin, long longest_ns)
     long nanoseconds = elapsed < LONG_SECONDS || is_asked ? SLEEP_NS : SLEEP_LONG_NS;
 
     nanoseconds = outbox_is_empty() ? nanoseconds : SLEEP_SPACE_NS;
-    sleep_soon(w, nanoseconds < longest_ns ? nanoseconds : longest_ns);
+    if (fabric_is_open()) {
+        const long share = FABRIC_SLEEP_MIN_NS + (long)(elapsed * FABRIC_SLEEP_SHARE * 1e9);
+
+        nanoseconds = share < FABRIC_SLEEP_MAX_NS ? share : FABRIC_SLEEP_MAX_NS;
+    }
+    sleep_soon(w, nanoseconds < longest_ns ? nanoseconds : longest_ns, needs_companion(w->awaited, elapsed));
 }
 
 static bool has_own_core_for(uint32_t awaited)
@@ -122,7 +140,8 @@ static bool has_own_core_for(uint32_t awaited)
 void wait_step(waiter *w)
 {
     const bool may_spin = has_own_core_for(w->awaited);
-    const bool needs_one = w->wanted != NULL && (w->wanted->is_described || w->wanted->from != BACK_ANY);
+    const bool needs_one = w->wanted != NULL && (w->wanted->is_described || w->wanted->from != BACK_ANY) &&
+                           remote_port.addresses[w->awaited].pid != 0;
     const uint32_t round = ++w->rounds;
     const bool is_full = !may_spin || w->is_armed || w->has_slept || (round % FULL_ROUND == 0);
     bool has_moved = outbox_push();
@@ -155,8 +174,8 @@ void wait_hit(void)
     }
 }
 
-/* The companion looks for messages of other hosts only now and then, unless it is rung. A program
- * that computes between its polls keeps the core, since a yield may cost it a time slice. */
+/* A program that computes between its polls keeps the core, since a yield may cost it a time
+ * slice. */
 void wait_missed(const back_sending *offer)
 {
     const port_header *header = remote_port.header;
@@ -168,17 +187,19 @@ void wait_missed(const back_sending *offer)
     }
     const double now = cairn_monotonic();
     const bool is_dense = now - polls.clocked_at < DENSE_SECONDS * (polls.misses - polls.clocked_misses);
-    const bool rings = header->needs_polling && now >= polls.ring_at;
 
     polls.since = polls.since > 0 ? polls.since : now;
+    const bool rings = now >= polls.ring_at && needs_companion(BACK_ANY, now - polls.since);
+
     flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now});
     if (is_dense) {
         (void)stacks_answer(now);
     }
     if (rings) {
         const double pause = (now - polls.since) / 4;
+        const double longest = routes_are_relayed(BACK_ANY) ? RING_MAX_SECONDS : FABRIC_RING_SECONDS;
 
-        polls.ring_at = now + RING_MIN_SECONDS + (pause < RING_MAX_SECONDS ? pause : RING_MAX_SECONDS);
+        polls.ring_at = now + RING_MIN_SECONDS + (pause < longest ? pause : longest);
         remote_ring_companion();
     }
     if (is_dense && (rings || header->is_oversubscribed)) {

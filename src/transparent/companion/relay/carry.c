@@ -10,10 +10,11 @@
 #include "foundation/base/array.h"
 #include "rank/channel/bell.h"
 
-#define WINDOW_BYTES  (4U << 20)
-#define CONFIRM_BYTES (WINDOW_BYTES / 4)
-#define PIECE_COST    128U         /* beside its bytes */
-#define DOWN_FIRST    (256U << 10) /* the limit of `down`, which doubles when it is full */
+#define WINDOW_BYTES   (4U << 20)
+#define CONFIRM_BYTES  (WINDOW_BYTES / 4)
+#define PIECE_COST     128U         /* beside its bytes */
+#define DOWN_FIRST     (256U << 10) /* the limit of `down`, which doubles when it is full */
+#define NOTICE_SECONDS 10.0         /* a rollback comes sooner, if a rank's death has caused the notice */
 
 enum { TAG_PIECE = CAIRN_RELAY_FIRST_TAG, TAG_CONFIRM };
 
@@ -33,6 +34,7 @@ void relay_reset(cairn_relay *relay)
     relay->first_send = 0;
     relay->send_count = 0;
     relay->has_stack = false;
+    relay->notice[0] = '\0';
     relay->cursor = 0;
     relay->down = (stamped_writer){.lane = relay->own.down, .limit = DOWN_FIRST};
     memset(relay->accounts, 0, relay->count * sizeof *relay->accounts);
@@ -85,6 +87,10 @@ static cairn_status send_piece(cairn_relay *relay, const port_piece *piece, cons
 
         (void)snprintf(label, sizeof label, "%.*s", (int)(record->bytes - sizeof *piece), (const char *)(piece + 1));
         cairn_event_labelled(relay->process, label);
+    } else if (piece->kind == PIECE_NOTICE) {
+        (void)snprintf(relay->notice, sizeof relay->notice, "%.*s", (int)(record->bytes - sizeof *piece),
+                       (const char *)(piece + 1));
+        relay->notice_due = piece->word != 0 ? cairn_monotonic() + NOTICE_SECONDS : 0;
     } else if (piece->kind == PIECE_STACK) {
         if (piece->word == relay->own.header->stack_request) {
             cairn_pack_bytes(&relay->stack, piece + 1, record->bytes - sizeof *piece);
@@ -130,6 +136,17 @@ static cairn_status forward(cairn_relay *relay)
         status = send_piece(relay, piece, &record);
     }
     return status == CAIRN_OK ? finish_sends(relay) : status;
+}
+
+bool cairn_relay_take_notice(cairn_relay *relay, char text[CAIRN_RELAY_NOTICE_BYTES])
+{
+    if (relay->notice[0] == '\0' ||
+        (relay->own.header->phase != PORT_FINALIZED && cairn_monotonic() < relay->notice_due)) {
+        return false;
+    }
+    memcpy(text, relay->notice, sizeof relay->notice);
+    relay->notice[0] = '\0';
+    return true;
 }
 
 /* With the port's random key, a reply that a snapshot has brought back fits no request. */

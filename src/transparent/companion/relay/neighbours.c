@@ -3,6 +3,7 @@
 #include "transparent/companion/relay/parts.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/idle.h"
@@ -12,7 +13,8 @@
 
 typedef struct rank_address {
     uint64_t host;
-    uint64_t place; /* the host and its namespace of pids; 0: the rank uses no lanes */
+    uint64_t place;  /* the host and its namespace of pids; 0: the rank uses no lanes */
+    uint64_t passed; /* the newest attempt that it can no longer record */
     port_address address;
 } rank_address;
 
@@ -29,6 +31,9 @@ void relay_stamp(cairn_relay *relay, uint64_t attempt)
     const port_layout *layout = &relay->own.layout;
 
     relay->stamp = attempt;
+    if (attempt > relay->own.header->stamp) {
+        relay->own.header->stamp = attempt;
+    }
     for (size_t i = 0; i < relay->neighbour_count; i++) {
         relay_neighbour *other = &relay->neighbours[i];
 
@@ -86,12 +91,28 @@ static void list_lanes(cairn_relay *relay)
     }
 }
 
-cairn_status relay_meet(cairn_relay *relay)
+/* A trace has only the messages that pass the companions. */
+static cairn_status prepare_fabric(cairn_relay *relay, uint64_t key)
+{
+    port_header *header = relay->own.header;
+
+    cairn_close(&relay->fabric_fd);
+    const cairn_status status = header->is_traced ? CAIRN_OK : relay_fabric_settings(relay, &relay->fabric_fd);
+
+    if (status == CAIRN_OK && relay->fabric_fd >= 0 && relay->neighbour_count + 1 < relay->count) {
+        header->fabric_fd = relay->fabric_fd;
+        header->lane_key = key | UINT64_C(1) << 63U;
+    }
+    return status;
+}
+
+cairn_status relay_meet(cairn_relay *relay, uint64_t passed)
 {
     port_header *header = relay->own.header;
     const bool has_lanes = !header->is_traced && !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
     const rank_address own = {.host = cairn_place_host(),
                               .place = has_lanes ? cairn_place() : 0,
+                              .passed = passed,
                               .address = {.key = header->key, .pid = getpid(), .fd = relay->externals[RELAY_PORT].fd}};
     rank_address *all = NULL;
     cairn_status status = exchange(relay, &own, &all);
@@ -101,9 +122,13 @@ cairn_status relay_meet(cairn_relay *relay)
     for (uint32_t i = 0; all != NULL && i < relay->count && status == CAIRN_OK; i++) {
         relay->local_rank += all[i].host == own.host && i < relay->rank;
         relay->local_count += all[i].host == own.host;
+        header->stamp = all[i].passed > header->stamp ? all[i].passed : header->stamp; /* all start equal */
         if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].address)) {
             status = RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the ranks of this host");
         }
+    }
+    if (status == CAIRN_OK && all != NULL) {
+        status = prepare_fabric(relay, all[0].address.key);
     }
     free(all);
     if (status == CAIRN_OK) {

@@ -52,6 +52,7 @@ struct cairn_relay {
     size_t neighbour_count, neighbour_capacity;
     uint32_t local_rank, local_count; /* among the ranks of this host */
     uint64_t stamp;
+    int fabric_fd;
     bool polls_link; /* the frames of some companion wake nobody */
 
     /* carry.c */
@@ -65,6 +66,8 @@ struct cairn_relay {
     bool has_moved; /* since the last wait */
     cairn_pack stack;
     bool has_stack;
+    char notice[CAIRN_RELAY_NOTICE_BYTES];
+    double notice_due;
 
     /* state.c: what was loaded, until cairn_relay_begin applies it */
     char *loaded;
@@ -92,7 +95,7 @@ cairn_status relay_fabric_settings(cairn_relay *relay, int *fd);
 /* --- neighbours.c --- */
 /* Finds the ranks of this host, and fills in the port's addresses and its list of lanes.
  * Collective. */
-cairn_status relay_meet(cairn_relay *relay);
+cairn_status relay_meet(cairn_relay *relay, uint64_t passed);
 void relay_forget_neighbours(cairn_relay *relay);
 void relay_stamp(cairn_relay *relay, uint64_t attempt);
 

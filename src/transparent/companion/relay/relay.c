@@ -88,6 +88,7 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
                            .rank = cairn_id(process),
                            .count = cairn_count(process),
                            .accounts = accounts,
+                           .fabric_fd = -1,
                            .program = {.fd = -1},
                            .externals = {{PORT_EXTERNAL, -1}, {PORT_EXTERNAL + RELAY_BELL, cairn_idle_bell(process)}}};
     cairn_status status = relay->externals[RELAY_BELL].fd < 0
@@ -121,6 +122,7 @@ void cairn_relay_close(cairn_relay *relay)
     relay_reset(relay);
     relay_forget_neighbours(relay);
     cairn_pid_close(&relay->program);
+    cairn_close(&relay->fabric_fd);
     cairn_close(&relay->externals[RELAY_PORT].fd);
     free(relay->neighbours);
     free(relay->sends);
@@ -171,7 +173,7 @@ cairn_status cairn_relay_begin(cairn_relay *relay)
     cairn_status status = relay_apply_loaded(relay);
 
     if (status == CAIRN_OK) {
-        status = relay_meet(relay);
+        status = relay_meet(relay, passed_attempt(relay->process));
     }
     if (status != CAIRN_OK) {
         return status;

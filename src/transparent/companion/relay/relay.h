@@ -12,7 +12,8 @@
 
 typedef struct cairn_relay cairn_relay;
 
-#define CAIRN_RELAY_FIRST_TAG 16 /* lower tags are not the relay's */
+#define CAIRN_RELAY_FIRST_TAG    16 /* lower tags are not the relay's */
+#define CAIRN_RELAY_NOTICE_BYTES 384
 
 /* Protects the state "messages". Not collective. */
 cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_error *error);
@@ -44,6 +45,9 @@ cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *messag
 cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t count);
 /* All that the program has sent has left this rank. */
 bool cairn_relay_is_drained(const cairn_relay *relay);
+
+/* Takes a warning of the program's back, if one is due. */
+bool cairn_relay_take_notice(cairn_relay *relay, char text[CAIRN_RELAY_NOTICE_BYTES]);
 
 /* Asks the program for its stack, or with 0 ceases to. */
 void cairn_relay_request_stack(cairn_relay *relay, uint32_t request);
