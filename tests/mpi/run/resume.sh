@@ -163,6 +163,13 @@ install -m 600 "$top/tests/released/invocation.json" "$dir"
 run "$cairn" resume "$dir" -n 2
 launches 'in /' CAIRN_INTERVAL=600 CAIRN_TRACE=1 OMP_NUM_THREADS=3
 
+what="a stored carrier"
+install -m 600 "$top/tests/released/invocation-carrier.json" "$dir/invocation.json"
+run "$cairn" resume "$dir" -n 2
+launches CAIRN_INTERVAL=600
+lacks 'launcher fork'
+expect_text "$err" "MPICH has carried .* Open MPI does; --mpirun-args '-launcher fork' is dropped" "$what"
+
 what="a finished run"
 run env STATUS=0 "$cairn" resume "$dir"
 expect_code 0 "$what"
