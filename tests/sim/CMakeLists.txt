@@ -84,6 +84,8 @@ simulator(commit 1000 1000 ${paxos_core} $<TARGET_OBJECTS:cairn_extras_tables_re
 if(CAIRN_TRANSPARENT)
   cairn_objects(stamped transparent_port /stamped)
   simulator(lanes 500 2000 ${stamped})
+  cairn_objects(kept transparent_port /kept)
+  simulator(kept 500 10000 ${kept})
   cairn_objects(journal_core transparent_journal /core/)
   simulator(journal 500 10000 ${journal_core})
   sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)

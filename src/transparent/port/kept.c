@@ -258,3 +258,11 @@ void kept_replied(kept_pair *pair, uint32_t taken)
     pair->awaits_reply = false;
     acknowledge(pair, taken);
 }
+
+kept_turn kept_piece_turn(uint32_t number, uint32_t taken)
+{
+    if (number == taken) {
+        return KEPT_DUE;
+    }
+    return is_before(number, taken) ? KEPT_PAST : KEPT_EARLY;
+}

@@ -138,13 +138,6 @@ void kept_took(kept_pair *pair, const kept_frame *frame);
 /* These two have come through the companions, with the present key. */
 void kept_reminded(kept_pair *pair);
 void kept_replied(kept_pair *pair, uint32_t taken);
-
-static inline kept_turn kept_piece_turn(uint32_t number, uint32_t taken)
-{
-    if (number == taken) {
-        return KEPT_DUE;
-    }
-    return (int32_t)(number - taken) < 0 ? KEPT_PAST : KEPT_EARLY;
-}
+kept_turn kept_piece_turn(uint32_t number, uint32_t taken);
 
 #endif
