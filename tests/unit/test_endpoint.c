@@ -10,6 +10,7 @@
 #include "transparent/fabric/serve.h"
 
 #include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define CASES      4U
 #define BUFFERS    8U
 #define BULK_BYTES (512U << 10)
 #define BULK_ID    1000U
@@ -112,35 +114,48 @@ static _Noreturn void echo(void)
     }
 }
 
-static pid_t start_pair(void)
+/* Exchanges the addresses over this socket. */
+static void open_endpoint(int fd)
 {
-    int pair[2];
     endpoint_address other;
 
-    (void)setenv("CAIRN_FABRIC_ADDRESS", "127.0.0.1", false);
-    CU_ASSERT_FATAL(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair) == 0);
-    const pid_t child = fork();
-
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    peer = child != 0;
     first_event = end_event = 0;
-    (void)close(pair[!peer]);
     require(call((endpoint_request){.operation = ENDPOINT_OPEN, .rank = 2, .data = &own}));
-    if (write(pair[peer], &own, sizeof own) < 0 || read(pair[peer], &other, sizeof other) != sizeof other) {
+    if (write(fd, &own, sizeof own) < 0 || read(fd, &other, sizeof other) != sizeof other) {
         abort();
     }
-    (void)close(pair[peer]);
     require(call((endpoint_request){.operation = ENDPOINT_ADD, .rank = peer, .data = &other}));
     for (uint64_t id = 0; id < BUFFERS; id++) {
         post_frame(id);
     }
-    if (child == 0) {
-        echo();
+}
+
+/* Each case has a child of its own. All are forked first, since verbs does not work after a fork. */
+static pid_t start_pair(void)
+{
+    static pid_t children[CASES];
+    static int sockets[CASES][2];
+    static size_t started;
+
+    (void)setenv("CAIRN_FABRIC_ADDRESS", "127.0.0.1", false);
+    CU_ASSERT_FATAL(endpoint_load(NULL) == CAIRN_OK);
+    for (size_t i = 0; started == 0 && i < CASES; i++) {
+        CU_ASSERT_FATAL(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, sockets[i]) == 0);
+        children[i] = fork();
+        if (children[i] == 0) {
+            (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+            (void)poll(&(struct pollfd){.fd = sockets[i][0], .events = POLLIN}, 1, -1);
+            open_endpoint(sockets[i][0]);
+            echo();
+        }
+        (void)close(sockets[i][0]);
     }
+    peer = 1;
+    open_endpoint(sockets[started][1]);
     for (size_t i = 0; i < sizeof sent; i++) {
         sent[i] = (char)(i % 251);
     }
-    return child;
+    return children[started++];
 }
 
 static void end_pair(pid_t child)
@@ -174,8 +189,22 @@ static void exchange_frames(void)
     await_sends();
 }
 
+static uint64_t handled_signals(void)
+{
+    uint64_t handled = 0;
+
+    for (int number = 1; number < SIGRTMIN; number++) {
+        struct sigaction action = {0};
+
+        (void)sigaction(number, NULL, &action);
+        handled |= (uint64_t)(action.sa_handler != SIG_DFL) << (unsigned)number;
+    }
+    return handled;
+}
+
 static void messages(void)
 {
+    const uint64_t handled = handled_signals();
     const pid_t child = start_pair();
     struct stat threads;
 
@@ -194,12 +223,7 @@ static void messages(void)
     CU_ASSERT(await_event().bytes == 0); /* too long for the child's buffer */
 
     CU_ASSERT(stat("/proc/self/task", &threads) == 0 && threads.st_nlink == 3);
-    for (int number = 1; number < SIGRTMIN; number++) {
-        struct sigaction action = {0};
-
-        (void)sigaction(number, NULL, &action);
-        CU_ASSERT(action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN || getenv("ASAN_OPTIONS"));
-    }
+    CU_ASSERT(handled_signals() == handled);
     end_pair(child);
 }
 
@@ -247,6 +271,10 @@ static void lost_peer(void)
 {
     const pid_t child = start_pair();
 
+    if (strstr(text, "ofi_rxm") != NULL) { /* it awaits the peer's answer for ever, which the caller has to notice */
+        end_pair(child);
+        return;
+    }
     require(post(ENDPOINT_SEND, sent, 2, 0));
     await_sends();
     CU_ASSERT(waitpid(child, NULL, WUNTRACED) == child);

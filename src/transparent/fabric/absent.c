@@ -1,13 +1,13 @@
-/* Takes the place of endpoint.c in a build without the headers of libfabric. */
+/* Takes the place of endpoint.c and provider.c in a build without the headers of libfabric. */
 #include "transparent/fabric/endpoint.h"
 #include "transparent/fabric/serve.h"
 
-#include <stdio.h>
+cairn_status endpoint_load(cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_NOT_FOUND, "Cairn was built without libfabric");
+}
 
 void endpoint_serve(void *argument)
 {
-    endpoint_request *request = argument;
-    request->outcome = request->operation == ENDPOINT_CLOSE ? ENDPOINT_DONE : ENDPOINT_FAILED;
-    if (request->outcome == ENDPOINT_FAILED)
-        (void)snprintf(request->text, ENDPOINT_TEXT_BYTES, "Cairn was built without libfabric");
+    ((endpoint_request *)argument)->outcome = ENDPOINT_FAILED;
 }

@@ -21,8 +21,15 @@ __attribute__((visibility("default"))) FILE *fopen(const char *path, const char 
 
 int main(void)
 {
-    if (guest_is_hosted())
+    cairn_error error;
+
+    if (endpoint_load(&error) != CAIRN_OK) {
+        (void)fprintf(stderr, "%s\n", error.text);
+        return CAIRN_EXIT_FAILURE;
+    }
+    if (guest_is_hosted()) {
         guest_serve(endpoint_serve);
+    }
     char text[ENDPOINT_TEXT_BYTES];
     endpoint_address address;
     endpoint_request request = {

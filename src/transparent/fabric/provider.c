@@ -3,7 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
-#include "transparent/fabric/endpoint.h"
+#include "transparent/fabric/serve.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -68,7 +68,15 @@ static const char *const synonyms[][2] = {
     {"FI_TCP_PORT_HIGH_RANGE", "FI_NET_PORT_HIGH_RANGE"},
 };
 
-static void set_variables(uint32_t ranks)
+/* NULL: the choice is automatic. */
+static const char *named_provider(void)
+{
+    const char *name = cairn_config_text(CONFIG_FABRIC);
+
+    return name == NULL || name[0] == '\0' || strcmp(name, "auto") == 0 ? NULL : name;
+}
+
+static void set_variables(void)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++)
         (void)setenv(settings[i].name, settings[i].value, settings[i].is_forced);
@@ -80,12 +88,12 @@ static void set_variables(uint32_t ranks)
     const char *filter = getenv("FI_PROVIDER");
     char text[256];
 
-    if (filter != NULL && strstr(filter, "tcp") != NULL && strstr(filter, "net") == NULL) {
+    if (named_provider() != NULL) {
+        (void)unsetenv("FI_PROVIDER");
+    } else if (filter != NULL && strstr(filter, "tcp") != NULL && strstr(filter, "net") == NULL) {
         (void)snprintf(text, sizeof text, "%s,net", filter);
         (void)setenv("FI_PROVIDER", text, true);
     }
-    (void)snprintf(text, sizeof text, "%u", ranks);
-    (void)setenv("FI_UNIVERSE_SIZE", text, false);
 }
 
 static bool find(void *handle, const char *name, void *function)
@@ -95,8 +103,9 @@ static bool find(void *handle, const char *name, void *function)
     return symbol != NULL;
 }
 
-static cairn_status load(cairn_error *error)
+cairn_status endpoint_load(cairn_error *error)
 {
+    set_variables();
     void *handle = dlopen(LIBRARY, RTLD_NOW);
 #define FIND(name) find(handle, "fi_" #name, (void *)&library.name)
     if (!handle || !FIND(version) || !FIND(getinfo) || !FIND(dupinfo) || !FIND(freeinfo) || !FIND(fabric) ||
@@ -197,25 +206,17 @@ static bool try_provider(const char *name, provider_attempt *attempt, cairn_erro
 
 cairn_status provider_choose(uint32_t ranks, provider_attempt *attempt, cairn_error *error)
 {
-    const char *named = cairn_config_text(CONFIG_FABRIC);
-
-    if (named != NULL && (named[0] == '\0' || strcmp(named, "auto") == 0)) {
-        named = NULL;
-    }
-    if (named != NULL) {
-        (void)unsetenv("FI_PROVIDER");
-    }
+    const char *named = named_provider();
     const char *filter = getenv("FI_PROVIDER");
+    char number[16];
 
+    (void)snprintf(number, sizeof number, "%u", ranks);
+    (void)setenv("FI_UNIVERSE_SIZE", number, false);
     if (cairn_config_equals(CONFIG_FABRIC_ADDRESS, "")) {
         (void)cairn_fail(error, CAIRN_E_IO, "the hosts have no network in common");
     } else {
         (void)cairn_fail(error, CAIRN_E_IO, "libfabric has no suitable provider%s%s%s%s", named ? " named " : "",
                          named ? named : "", filter ? " with FI_PROVIDER=" : "", filter ? filter : "");
-    }
-    set_variables(ranks);
-    if (load(error) != CAIRN_OK) {
-        return CAIRN_E_IO;
     }
     if (named != NULL && strcmp(named, "tcp") != 0) {
         return try_provider(named, attempt, error) ? CAIRN_OK : CAIRN_E_IO;

@@ -1,4 +1,4 @@
-/* Loading libfabric, and choosing among its providers and devices. */
+/* Choosing among the providers and devices of libfabric, once endpoint_load (serve.h) has loaded it. */
 #ifndef CAIRN_FABRIC_PROVIDER_H
 #define CAIRN_FABRIC_PROVIDER_H
 
