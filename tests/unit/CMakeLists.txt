@@ -108,6 +108,7 @@ if(TARGET unit_image_restore)
   cairn_without_sanitizers(test_guest)
   cairn_without_sanitizers(test_plugin)
   target_link_libraries(test_guest PRIVATE cairn_guest Threads::Threads)
+  target_sources(subject_guest PRIVATE ${PROJECT_SOURCE_DIR}/src/transparent/journal/intercept/filter.c)
   target_link_libraries(subject_guest PRIVATE cairn_guest_host)
   target_compile_definitions(unit_tree_guest PRIVATE CAIRN_GUEST="$<TARGET_FILE:test_guest>"
                              CAIRN_PLUGIN="$<TARGET_FILE:test_plugin>" CAIRN_HAVE_FABRIC=$<BOOL:${CAIRN_FABRIC_FOUND}>)

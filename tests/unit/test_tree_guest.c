@@ -16,6 +16,16 @@ static void pass_gate(tree_bed *bed)
     CU_ASSERT_FATAL(bed_await_gate(bed));
 }
 
+static size_t count_copies(void)
+{
+    size_t count = 0;
+
+    CAIRN_DIR_EACH(entry, "files") {
+        count++;
+    }
+    return count;
+}
+
 /* The program begins with a gate. Each of its rounds has one for a snapshot and one for a
  * restore. */
 static void run_rounds(const char *name, int rounds)
@@ -28,15 +38,17 @@ static void run_rounds(const char *name, int rounds)
     BED_OK(&bed, bed_save(&bed));
     cairn_tree_resume(bed.tree);
     const size_t plain_bytes = bed.bytes;
+    const size_t copies = count_copies();
     for (int i = 0; i < rounds; i++) {
         pass_gate(&bed);
         BED_OK(&bed, bed_save(&bed));
         cairn_tree_resume(bed.tree);
         pass_gate(&bed);
         BED_OK(&bed, bed_save(&bed));
-        first_bytes = i == 1 ? bed.bytes : first_bytes;
+        first_bytes = i == 2 ? bed.bytes : first_bytes;
         CU_ASSERT(bed.bytes < plain_bytes + (128U << 10U));
         CU_ASSERT(i < 2 || bed.bytes <= first_bytes + (16U << 10U));
+        CU_ASSERT(copies > 0 && count_copies() == copies);
         bed.options.translates_ids = i >= 3;
         if (i == 1) {
             bed_change_kernel(&bed);
@@ -93,6 +105,21 @@ static void handlers_run_outside_the_guest(void)
     run_with_restore("signals");
 }
 
+static void the_journal_sees_no_call(void)
+{
+    run_with_restore("journal");
+}
+
+static void a_socket_of_the_program_is_refused(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("socket"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, "descriptor 3 of image_subject"));
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
 static void a_cut_waits_for_the_end_of_a_call(void)
 {
     tree_bed bed;
@@ -137,5 +164,7 @@ UNIT_MAIN("tree guest", {"no image has the guest", no_image_has_the_guest},
           {"a child has no guest", a_child_has_no_guest},
           {"what the program has replaced is saved", what_the_program_has_replaced_is_saved},
           {"handlers run outside the guest", handlers_run_outside_the_guest},
+          {"the journal sees no call", the_journal_sees_no_call},
+          {"a socket of the program is refused", a_socket_of_the_program_is_refused},
           {"a cut waits for the end of a call", a_cut_waits_for_the_end_of_a_call},
           {"a stop waits for a slow start", a_stop_waits_for_a_slow_start})

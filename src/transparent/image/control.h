@@ -182,6 +182,7 @@ typedef struct cairn_tree_control {
     } script;                            /* as in cairn_tree_options */
     _Atomic int32_t is_script_after_all; /* the refusal is that of a launcher */
     _Atomic int32_t starting_guests;     /* cairn_agent_note_guest_start */
+    int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -4,10 +4,14 @@
 #include "../guest/request.h"
 #include "../subject/subject.h"
 #include "transparent/fabric/endpoint.h"
+#include "transparent/image/agent/agent.h"
+#include "transparent/image/guest_table.h"
+#include "transparent/journal/intercept/filter.h"
 
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 static char text[500];
@@ -222,6 +226,8 @@ static void case_signals_in_calls(void)
 {
     start();
     (void)join_thread(start_thread(take_signals, NULL));
+    cairn_agent_guest_table()->has_fsgsbase = false; /* as before Linux 5.9 */
+    (void)join_thread(start_thread(take_signals, NULL));
     gate();
 }
 
@@ -241,6 +247,31 @@ static void case_cuts(void)
 {
     (void)join_thread(start_thread(spin, (void *)map_external(0)));
     gate();
+}
+
+/* Without a listener, each call that the journal's filter stops fails. */
+static void case_journal(void)
+{
+    const pid_t child = fork();
+
+    if (child == 0) {
+        CHECK(close(jn_filter_with_listener(false, false, false)) == 0);
+        start();
+        (void)call(TEST_ACQUIRE, 0, NULL);
+        (void)call(TEST_USE, 0, NULL);
+        (void)call(TEST_MISBEHAVE, 0, NULL);
+        _exit(socket(AF_INET, SOCK_STREAM, 0) >= 0 || errno != ENOSYS);
+    }
+    CHECK(reap(child) == 0);
+    gate();
+}
+
+static void case_own_socket(void)
+{
+    start();
+    const int own = dup((int)call(TEST_ACQUIRE, 0, NULL).value);
+    gate();
+    CHECK(close(own) == 0);
 }
 
 static void case_slow(void)
@@ -271,9 +302,10 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {
-        {"restores", case_restores},        {"endings", case_endings}, {"fork", case_fork}, {"replaced", case_replaced},
-        {"signals", case_signals_in_calls}, {"cuts", case_cuts},       {"slow", case_slow}, {"fabric", case_fabric}};
+    } cases[] = {{"restores", case_restores}, {"endings", case_endings},          {"fork", case_fork},
+                 {"replaced", case_replaced}, {"signals", case_signals_in_calls}, {"cuts", case_cuts},
+                 {"slow", case_slow},         {"journal", case_journal},          {"socket", case_own_socket},
+                 {"fabric", case_fabric}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -100,7 +100,7 @@ bool guest_start(const char *path, const char *const *environment, char *text, s
     const int error_number = errno;
     uint64_t mask = 0;
 
-    if (cairn_agent_guest_table == NULL) {
+    if (cairn_agent_guest_table == NULL || cairn_agent_guest_table() == NULL) {
         (void)snprintf(text, capacity, "the program was started by an older release of Cairn");
         return false;
     }

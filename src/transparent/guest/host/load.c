@@ -106,6 +106,7 @@ static uint64_t push_text(char **texts, const char *text)
 /* A missing symbol is then an error of dlopen, and not the end of the process at a later call. */
 static const char bind_now[] = "LD_BIND_NOW=1";
 
+/* The loader expects MAP_GROWSDOWN if a library asks for an executable stack. */
 static long make_stack(const char *const paths[2], const char *const *environment, const Elf64_Ehdr *loader,
                        uint64_t base)
 {
@@ -124,7 +125,7 @@ static long make_stack(const char *const paths[2], const char *const *environmen
         text_bytes += strlen(*variable) + 1;
     }
     const long bottom = guest_map(0, STACK_BYTES + (words * sizeof(uint64_t)) + text_bytes, PROT_READ | PROT_WRITE,
-                                  MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
+                                  MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_GROWSDOWN, -1, 0);
     if (bottom < 0) {
         return bottom;
     }

@@ -8,7 +8,7 @@
  *     verbs.c   descriptors that the RDMA driver returns
  *
  * The last four run with the guest's thread pointer: they must not use errno or other thread-local
- * storage. Failures are negative errnos. */
+ * storage. Their failures are negative errnos. */
 #ifndef CAIRN_GUEST_HOST_PARTS_H
 #define CAIRN_GUEST_HOST_PARTS_H
 

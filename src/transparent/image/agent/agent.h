@@ -44,7 +44,8 @@ bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */
 pid_t cairn_agent_pid(void);
 
-/* For the host of a guest (image/guest_table.h). The agents of older images lack these. */
+/* For the host of a guest (image/guest_table.h). The agents of older images lack these. The table
+ * is NULL in a tree that cannot have guests. */
 struct cairn_guest_table *cairn_agent_guest_table(void);
 /* A stop waits longer for a process between these two calls. */
 void cairn_agent_note_guest_start(bool is_starting);

@@ -9,6 +9,9 @@ cairn_guest_table cairn_guest;
 
 cairn_guest_table *cairn_agent_guest_table(void)
 {
+    if (cairn_agent_attach() != NULL && cairn_self.control->forbids_guests) {
+        return NULL;
+    }
     cairn_guest.vdso = cairn_cut_vdso();
     cairn_shown_process.guest_table = (uint64_t)&cairn_guest;
     cairn_shown_process.has_guest_table = true;

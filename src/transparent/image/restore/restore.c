@@ -102,6 +102,7 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
     memcpy(control->clocks, image->tree->clocks, sizeof control->clocks);
     cairn_restore_request_namespace(restore);
     restore->tree->has_old_agents = restore->origin.processes == NULL;
+    restore->tree->control->forbids_guests = restore->tree->has_old_agents;
     cairn_pack_bytes(&restore->tree->first_cpu, image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU]);
     if (!cairn_pack_ok(&restore->tree->first_cpu)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory to restore the program");
