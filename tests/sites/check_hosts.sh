@@ -37,6 +37,22 @@ expect_line ok speed 'by all hosts together'
 expect_trials 2
 expect_verdicts ''
 
+if [ -d "$build/libexec/cairn" ]; then
+    expect_line ok fabric 'go directly, by (net|tcp)'
+    expect_line ok fronts 'takes programs of'
+
+    CAIRN_FABRIC=nonesuch check "libfabric lacks the provider" --mode transparent --timeout "$patience" "$dir"
+    expect_line weaker fabric 'through the companions.* no suitable provider named nonesuch'
+    expect_verdicts 'weaker fabric'
+
+    on two iptables -A INPUT -p tcp --dport 20000:20099 -j DROP
+    check "a firewall drops the programs' connections" --mode transparent --timeout 40 \
+        --mpirun-args '-x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099' "$dir"
+    expect_line weaker fabric 'cannot connect'
+    expect_verdicts 'weaker fabric'
+    heal two
+fi
+
 on two iptables -A INPUT -p udp -j DROP
 on two iptables -A INPUT -p tcp --dport 20000:20099 -j DROP
 CAIRN_LIVENESS_PORTS=20000-20099 check "DIR is not shared, and a host has a firewall" --mode named "$room/local/dir"

@@ -19,10 +19,15 @@
 #define PROBE_PREFIX       "cairn-probe: "
 #define PROBE_NO_DIRECTORY "none"
 
-/* cairn-trial DIR [FILES], and cairn-trial-plain, which knows nothing of Cairn. FILES begins the
+/* cairn-trial DIR [FILES [SECONDS]], and cairn-trial-plain, which knows nothing of Cairn. FILES begins the
  * paths of files that must roll back. It waits for snapshot 1, and then a rank kills
  * itself. Its messages go to standard error, which does not roll back. */
 #define TRIAL_BEGAN    "cairn-trial: began"
 #define TRIAL_FINISHED "cairn-trial: finished"
+/* With SECONDS, the ranks then exchange messages in a ring until all go directly, or for that long.
+ * Each prints one of these, unless the next rank shares its memory. */
+#define TRIAL_DIRECT      "cairn-trial: direct: " /* the provider and the device follow */
+#define TRIAL_UNCONNECTED "cairn-trial: not connected"
+#define TRIAL_RELAYED     "cairn-trial: relayed"
 
 #endif

@@ -48,6 +48,14 @@ bool direct_reaches(uint32_t rank)
     return rank == BACK_ANY ? pairs.lately_relayed == 0 : pairs.peers[rank].pair.is_open;
 }
 
+cairn_route direct_route(uint32_t rank)
+{
+    if (!pairs_review()) {
+        return CAIRN_ROUTE_COMPANIONS;
+    }
+    return pairs.peers[rank].pair.is_open ? CAIRN_ROUTE_FABRIC : CAIRN_ROUTE_PENDING;
+}
+
 bool direct_is_busy(void)
 {
     return pairs_are_busy() || fabric_is_sending();

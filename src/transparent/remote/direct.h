@@ -2,6 +2,7 @@
 #ifndef CAIRN_MPI_REMOTE_DIRECT_H
 #define CAIRN_MPI_REMOTE_DIRECT_H
 
+#include "transparent/chooser/front.h"
 #include "transparent/remote/fabric.h"
 
 typedef struct direct_user {
@@ -19,6 +20,8 @@ void direct_close(void);
 bool direct_is_in_use(void);
 /* Whether the next piece of this rank, or of BACK_ANY, is expected without the companions' help. */
 bool direct_reaches(uint32_t rank);
+/* Whether the lane works for this rank already, or may yet. */
+cairn_route direct_route(uint32_t rank);
 /* Whether something that this rank has begun needs further polls. */
 bool direct_is_busy(void);
 /* Whether a restore would leave pieces to be repeated. */

@@ -132,6 +132,11 @@ const endpoint_address *fabric_address(void)
     return &address;
 }
 
+const char *fabric_device(void)
+{
+    return text;
+}
+
 const char *fabric_failure(void)
 {
     return has_failed ? text : NULL;

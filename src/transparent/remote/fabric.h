@@ -48,6 +48,8 @@ bool fabric_open(void);
 void fabric_close(void);
 bool fabric_is_open(void);
 const endpoint_address *fabric_address(void);
+/* The provider and the device, while the endpoint is open and has not failed. */
+const char *fabric_device(void);
 /* The cause of a failure since fabric_open, after which all calls fail; or NULL. */
 const char *fabric_failure(void);
 

@@ -193,3 +193,13 @@ void back_discard(back_deferred *deferred)
 {
     (void)deferred;
 }
+
+cairn_route cairn_front_route(uint32_t rank, const char **device)
+{
+    remote_enter();
+    const cairn_route route = remote_port.addresses[rank].pid != 0 ? CAIRN_ROUTE_HOST : direct_route(rank);
+
+    *device = fabric_device();
+    remote_leave();
+    return route;
+}

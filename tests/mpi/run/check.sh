@@ -39,6 +39,7 @@ for topic in launcher mpi memory processors ports visibility lock space speed; d
     expect_line ok $topic
 done
 expect_trials 1
+[ ! -d "$build/libexec/cairn" ] || expect_line ok fabric "stay on one host"
 expect_verdicts
 expect_text "$lines" "^In $dir, on 1 host:" "$what"
 [ ! -s "$err" ] || show=$err fail "$what: it writes to standard error"

@@ -16,12 +16,17 @@
 static const char *const topics[] = {"launcher",  "mpi",        "memory", "kernel", "processors", "ports",
                                      "directory", "visibility", "lock",   "space",  "speed"};
 #define TOPIC_COUNT (CAIRN_COUNT_OF(topics) + SITE_MODE_COUNT)
+/* What the trial of --transparent adds if it succeeds. These follow the others. */
+static const char *const findings[] = {"fabric", "fronts"};
 
 /* Returns NULL for the trial of a mode that is not checked. */
 static const char *topic_at(const check *c, size_t index)
 {
     if (index < CAIRN_COUNT_OF(topics)) {
         return topics[index];
+    }
+    if (index >= TOPIC_COUNT) {
+        return findings[index - TOPIC_COUNT];
     }
     const cairn_probe_mode mode = (cairn_probe_mode)(index - CAIRN_COUNT_OF(topics));
 
@@ -101,7 +106,7 @@ static void sort_hosts(json_t *result)
 /* Sorts the results by topic, the worst first, and lists the topics that have none. */
 static void arrange(const check *c, json_t *results, json_t *untried)
 {
-    for (size_t t = 0; t < TOPIC_COUNT; t++) {
+    for (size_t t = 0; t < TOPIC_COUNT + CAIRN_COUNT_OF(findings); t++) {
         const char *const topic = topic_at(c, t);
         const size_t before = json_array_size(results);
 
@@ -116,7 +121,7 @@ static void arrange(const check *c, json_t *results, json_t *untried)
                 }
             }
         }
-        if (topic != NULL && json_array_size(results) == before) {
+        if (topic != NULL && t < TOPIC_COUNT && json_array_size(results) == before) {
             (void)json_array_append_new(untried, json_string(topic));
         }
     }

@@ -5,6 +5,7 @@
  * itself. The restored ranks take a few more steps, and verify their memory and their files. */
 #include "command/site/protocol.h"
 #include "foundation/base/array.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
@@ -75,11 +76,19 @@ static uint64_t sum(uint64_t own)
     return all;
 }
 
+static void report_route(double seconds)
+{
+    (void)seconds;
+}
+
 static int leave(void)
 {
     return cairn_leave(process, CAIRN_OK, "the trial");
 }
 #else
+#include "transparent/chooser/front.h"
+
+#include <dlfcn.h>
 #include <mpi.h>
 
 static void join(int *argc, char ***argv)
@@ -101,6 +110,35 @@ static uint64_t sum(uint64_t own)
 {
     (void)MPI_Allreduce(MPI_IN_PLACE, &own, 1, MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
     return own;
+}
+
+static void report_route(double seconds)
+{
+    const double deadline = cairn_monotonic() + seconds;
+    const uint32_t next = (rank + 1) % ranks;
+    const char *device = "";
+    cairn_route route = CAIRN_ROUTE_HOST;
+    __typeof__(cairn_front_route) *find_route = NULL;
+
+    *(void **)&find_route = dlsym(RTLD_DEFAULT, "cairn_front_route");
+    if (find_route == NULL) {
+        fail("wrong library", "the program does not use Cairn's MPI");
+    }
+    do {
+        uint64_t token = rank;
+
+        (void)MPI_Sendrecv_replace(&token, 1, MPI_UINT64_T, (int)next, 0, (int)((rank + ranks - 1) % ranks), 0,
+                                   MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+        if ((token + 1) % ranks != rank) {
+            fail("wrong result", "a message differs");
+        }
+        route = next != rank ? find_route(next, &device) : CAIRN_ROUTE_HOST;
+    } while (sum(route == CAIRN_ROUTE_PENDING && cairn_monotonic() < deadline) > 0);
+    if (route == CAIRN_ROUTE_FABRIC) {
+        (void)fprintf(stderr, TRIAL_DIRECT "%s\n", device);
+    } else if (route != CAIRN_ROUTE_HOST) {
+        (void)fprintf(stderr, "%s\n", route == CAIRN_ROUTE_PENDING ? TRIAL_UNCONNECTED : TRIAL_RELAYED);
+    }
 }
 
 static int leave(void)
@@ -224,6 +262,9 @@ int main(int argc, char **argv)
     }
     if (files != NULL) {
         verify_files();
+    }
+    if (argc > 3) {
+        report_route(cairn_leading_real(argv[3], 0));
     }
     (void)sum(0);
     say(TRIAL_FINISHED);
