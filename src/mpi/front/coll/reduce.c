@@ -34,31 +34,34 @@ static bool has_children(const reduction *r)
     return place_of(r) % 2 == 0 && place_of(r) + 1 < r->size;
 }
 
-/* A binomial tree: the first place of a subtree computes it, in the memory of `o`. */
-static void reduce_slice(schedule *s, const reduction *r, range slice, operands o)
+/* A binomial tree: the first place of a subtree computes it. MPI puts a result where its second operand
+ * was, so the children's operands arrive in the two buffers in turn, and the root's last one in `out`. */
+static void reduce_slice(schedule *s, const reduction *r, range slice, void *const buffers[2])
 {
     const int place = place_of(r);
-    const void *in = types_at(r->in, slice.first, r->type);
+    const bool has_result = place == 0 && r->rank == r->root;
+    const void *sum = types_at(r->in, slice.first, r->type);
     void *out = r->rank == r->root ? types_at(r->out, slice.first, r->type) : NULL;
     int bit = 1;
 
-    if (has_children(r)) {
-        schedule_copy(s, in, slice.count, r->type, o.sum, slice.count, r->type);
-    } else {
-        o.sum = (void *)(uintptr_t)in;
-    }
     for (; bit < r->size && (place & bit) == 0; bit *= 2) {
         if (place + bit < r->size) {
-            schedule_receive(s, o.other, slice.count, r->type, rank_at(r, place + bit));
+            const bool is_last = has_result && bit >= r->size - bit;
+            void *next = is_last && sum != out ? out : buffers[sum == buffers[0] ? 1 : 0];
+
+            schedule_receive(s, next, slice.count, r->type, rank_at(r, place + bit));
             schedule_then(s);
-            operands_add(s, &o, (range){0, slice.count}, false);
+            schedule_reduce(s, sum, next, slice.count, r->type, r->op);
+            sum = next;
         }
     }
-    if (place == 0 && r->rank == r->root) {
-        schedule_copy(s, o.sum, slice.count, r->type, out, slice.count, r->type);
+    if (has_result) {
+        if (sum != out) {
+            schedule_copy(s, sum, slice.count, r->type, out, slice.count, r->type);
+        }
         return;
     }
-    schedule_send(s, o.sum, slice.count, r->type, place == 0 ? r->root : rank_at(r, place - bit));
+    schedule_send(s, sum, slice.count, r->type, place == 0 ? r->root : rank_at(r, place - bit));
     if (r->rank == r->root) {
         schedule_then(s);
         schedule_receive(s, out, slice.count, r->type, r->top);
@@ -71,18 +74,18 @@ static void reduce_in_slices(schedule *s, const reduction *r, int64_t each)
     /* A leaf that sends from the program's buffer need not wait, so its MPI_Ireduce returns at
      * once. */
     const bool waits = has_children(r) || r->rank == r->root || types_flat(r->type) == 0;
-    operands o = {.type = r->type, .op = r->op};
+    void *buffers[2] = {NULL, NULL};
 
     if (has_children(r)) {
-        o.sum = schedule_room(s, each, r->type);
-        o.other = schedule_room(s, each, r->type);
+        buffers[0] = schedule_room(s, each, r->type);
+        buffers[1] = schedule_room(s, each, r->type);
     }
-    reduce_slice(s, r, (range){0, each}, o);
+    reduce_slice(s, r, (range){0, each}, buffers);
     for (int64_t i = 1; i * each < r->count; i++) {
         if (waits) {
             schedule_then(s);
         }
-        reduce_slice(s, r, operands_segment(r->count, each, i), o);
+        reduce_slice(s, r, operands_segment(r->count, each, i), buffers);
     }
 }
 
