@@ -14,8 +14,8 @@
 #define ENDPOINT_PROGRAM       "cairn-fabric" /* in the directory of Cairn's libraries */
 #define ENDPOINT_ADDRESS_BYTES 256U
 #define ENDPOINT_TEXT_BYTES    256U
-#define ENDPOINT_FRAME_MAX     (16U << 10)
-#define ENDPOINT_COPIED_MAX    128U /* a frame up to this size is copied during the call */
+#define ENDPOINT_FRAME_MAX     (65U << 10) /* 64 KiB and headers: Open MPI's eager limit over TCP */
+#define ENDPOINT_COPIED_MAX    128U        /* a frame up to this size is copied during the call */
 #define ENDPOINT_TAG_BITS      44U
 
 typedef enum endpoint_operation {

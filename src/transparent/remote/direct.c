@@ -84,9 +84,9 @@ static void invite(peer *p)
     }
 }
 
-static void keep(peer *p, const port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
+static void keep(peer *p, const port_piece *piece, const void *body, uint32_t bytes)
 {
-    const bool is_lent = may_lend && fabric_is_bulk(bytes);
+    const bool is_lent = fabric_is_bulk(bytes);
     outgoing *const out = memory_alloc(sizeof *out + (is_lent ? 0 : bytes));
 
     *out = (outgoing){.kept = {.number = piece->number, .bytes = bytes, .is_lent = is_lent},
@@ -98,7 +98,7 @@ static void keep(peer *p, const port_piece *piece, const void *body, uint32_t by
     kept_add(&pairs.own, &p->pair, &out->kept);
 }
 
-kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
+kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes)
 {
     const bool is_usable = pairs_review();
 
@@ -109,7 +109,7 @@ kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes, b
     const kept_way way = kept_choose(&pairs.own, &p->pair);
 
     if (way == KEPT_DIRECT) {
-        keep(p, piece, body, bytes, may_lend);
+        keep(p, piece, body, bytes);
     } else if (way == KEPT_RELAYED && is_usable && !pairs.own.is_finishing &&
                remote_port.addresses[piece->peer].pid == 0) {
         invite(p);

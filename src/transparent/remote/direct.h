@@ -28,7 +28,7 @@ bool direct_is_busy(void);
 bool direct_keeps_pieces(void);
 
 /* Sends a numbered piece to piece->peer, if it returns KEPT_DIRECT. */
-kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes, bool may_lend);
+kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes);
 /* Whether this piece, or an earlier one, is still kept. */
 bool direct_holds(uint32_t to, uint32_t number);
 /* Rises whenever a lent piece ceases to be kept. */

@@ -1,12 +1,11 @@
 /* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow
  * each other without a gap, so PIECE_MORE always continues the latest one.
  *
- * The lane between hosts keeps a long sending in the program's buffer, and a short one as a copy. */
+ * The lane between hosts keeps a bulk in the program's buffer, which is lent until it is acknowledged. */
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
-#define COPIES_MAX (4U << 20)  /* bytes */
-#define COPIED_MAX (64U << 10) /* Open MPI buffers no longer message between hosts either */
+#define COPIES_MAX (4U << 20) /* bytes */
 
 typedef struct queue {
     back_sending *first, *last;
@@ -30,16 +29,15 @@ static bool put_pieces(back_sending *s)
     const uint32_t longest = routes_prepare(s->to, s->left, s->is_requested);
     bool has_put = false;
 
-    s->may_lend = s->may_lend || s->left > COPIED_MAX;
     while (s->state == SENDING_QUEUED) {
         const uint32_t bytes = s->left < longest ? (uint32_t)s->left : longest;
         port_piece piece = {.kind = (uint16_t)s->kind, .word = s->word, .value = s->value};
 
-        if (!routes_put(s->to, &piece, s->data, bytes, s->may_lend)) {
+        if (!routes_put(s->to, &piece, s->data, bytes)) {
             break;
         }
         has_put = true;
-        if (s->may_lend && fabric_is_bulk(bytes)) {
+        if (fabric_is_bulk(bytes)) {
             s->has_lent = true;
             s->last = piece.number;
         }

@@ -44,9 +44,9 @@ uint16_t routes_session(void);
 bool routes_are_relayed(uint32_t rank);
 /* Prepares for a message of this length, and returns the longest body of its pieces. */
 uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested);
-/* Numbers a piece and puts it. false: there is no space yet. With `may_lend` the body must stay as it
+/* Numbers a piece and puts it. false: there is no space yet. A bulk (fabric.h) must stay as it
  * is while direct_holds says so. */
-bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes, bool may_lend);
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes);
 /* Puts a piece as it is on the way through the companions. false: there is no space yet. */
 bool routes_relay(const port_piece *piece, const void *body, uint32_t bytes);
 /* Lets the companion forward what has been put for it: now, or at routes_settle. */
@@ -69,8 +69,8 @@ struct back_sending {
     uint64_t value;
     const char *data;
     size_t left;
-    uint32_t last; /* if has_lent: the number of the last piece that may be lent */
-    bool may_lend, has_lent;
+    uint32_t last; /* if has_lent: the number of its last bulk */
+    bool has_lent;
     bool is_copy;      /* the outbox frees it */
     bool is_requested; /* the payload of an offer */
 };

@@ -185,9 +185,9 @@ bool routes_relay(const port_piece *piece, const void *body, uint32_t bytes)
     return is_put;
 }
 
-static bool put_by_any_way(route *r, const port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
+static bool put_by_any_way(route *r, const port_piece *piece, const void *body, uint32_t bytes)
 {
-    const kept_way way = r->was_distant ? direct_put(piece, body, bytes, may_lend) : KEPT_RELAYED;
+    const kept_way way = r->was_distant ? direct_put(piece, body, bytes) : KEPT_RELAYED;
 
     if (way != KEPT_RELAYED) {
         return way == KEPT_DIRECT;
@@ -200,7 +200,7 @@ static bool put_by_any_way(route *r, const port_piece *piece, const void *body, 
     return outcome == STAMPED_SHUT ? routes_relay(piece, body, bytes) : outcome == STAMPED_DONE;
 }
 
-bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes, bool may_lend)
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes)
 {
     route *r = route_to(to);
 
@@ -209,7 +209,7 @@ bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes
     piece->peer = to;
     piece->number = r->sent;
     piece->session = session;
-    if (!put_by_any_way(r, piece, body, bytes, may_lend)) {
+    if (!put_by_any_way(r, piece, body, bytes)) {
         return false;
     }
     r->sent++;

@@ -222,7 +222,8 @@ static bool has_neighbour(const uint32_t *ranks, uint32_t count)
 /* A segment is named by its offset and its entry. */
 void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment)
 {
-    const bool is_useful = !remote_is_alone() && bytes <= SEGMENT_BYTES_MAX && map_host() && has_neighbour(ranks, count);
+    const bool is_useful =
+        !remote_is_alone() && bytes <= SEGMENT_BYTES_MAX && map_host() && has_neighbour(ranks, count);
     window_entry *entry = is_useful ? reserve(0, 1, bytes, SEGMENTS_MAX) : NULL;
 
     if (entry == NULL) {
