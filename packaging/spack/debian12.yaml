@@ -8,6 +8,7 @@ packages:
   hdf5: {buildable: false, externals: [{spec: hdf5@1.10.8~mpi, prefix: /usr}]}
   hwloc: {buildable: false, externals: [{spec: hwloc@2.9.0, prefix: /usr}]}
   jansson: {buildable: false, externals: [{spec: jansson@2.14, prefix: /usr}]}
+  libfabric: {buildable: false, externals: [{spec: libfabric@1.17.0, prefix: /usr}]}
   libmicrohttpd: {buildable: false, externals: [{spec: libmicrohttpd@0.9.75, prefix: /usr}]}
   liburing: {buildable: false, externals: [{spec: liburing@2.3, prefix: /usr}]}
   mpi: {buildable: false, require: openmpi}

@@ -34,6 +34,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME cairn)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION science)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS ${mpi_runtime})
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_RECOMMENDS libfabric1) # cairn-fabric loads it by dlopen
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SUGGESTS "libcairn-dev, slurm-client")
 set(CPACK_COMPONENT_RUNTIME_DESCRIPTION "${what_cairn_does}
 This package has the command cairn, which runs jobs, and on x86-64 checkpoints unmodified programs; \

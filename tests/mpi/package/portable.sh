@@ -12,7 +12,7 @@ cd "$top" || exit
 # Only these headers are taken from this machine, so that none of its C library's gets in.
 mkdir "$room/include"
 for header in jansson.h jansson_config.h xxhash.h zlib.h zconf.h zstd.h zstd_errors.h liburing.h liburing \
-    microhttpd.h otf2 hwloc.h hwloc curl elfutils dwarf.h gelf.h libelf.h; do
+    microhttpd.h otf2 hwloc.h hwloc curl elfutils dwarf.h gelf.h libelf.h rdma; do
     cp -rs -t "$room/include" /usr/include/{,"$(gcc -print-multiarch)"/}"$header" 2>/dev/null
     [ -e "$room/include/$header" ] || skip "the header $header is missing"
 done

@@ -30,6 +30,12 @@ class Cairn(CMakePackage):
         description="Also checkpoint programs of the other family of MPI (Open MPI or MPICH)",
         when="+transparent",
     )
+    variant(
+        "fabric",
+        default=True,
+        description="Send a transparent program's messages between hosts directly",
+        when="+transparent",
+    )
     variant("fortran", default=True, description="Compile the Fortran module")
     variant("uring", default=True, description="Read ahead by io_uring")
     variant("serve", default=True, description="Build cairn serve")
@@ -58,6 +64,7 @@ class Cairn(CMakePackage):
     depends_on("hwloc")
     depends_on("zlib-api")
     depends_on("zstd")
+    depends_on("libfabric@1.11:", when="+fabric")
     depends_on("liburing@2.2:", when="+uring")
     depends_on("libmicrohttpd@0.9.71:", when="+serve")
     depends_on("curl@7.61:", when="+curl")
@@ -78,6 +85,7 @@ class Cairn(CMakePackage):
             self.define(f"CAIRN_{other.upper()}_INCLUDE", headers),
             self.define_from_variant("BUILD_SHARED_LIBS", "shared"),
             self.define("CAIRN_TRANSPARENT", self.spec.satisfies("+transparent")),
+            self.define("CAIRN_WITH_FABRIC", self.spec.satisfies("+fabric")),
             self.define_from_variant("CAIRN_WITH_FORTRAN", "fortran"),
             self.define_from_variant("CAIRN_WITH_URING", "uring"),
             self.define_from_variant("CAIRN_WITH_MICROHTTPD", "serve"),
