@@ -22,6 +22,7 @@ CASE(thread_ids)
 CASE(main_exits)
 CASE(signals)
 CASE(timers)
+CASE(expired_timer)
 CASE(children)
 CASE(shell)
 
@@ -229,6 +230,7 @@ static void another_host(void)
 UNIT_MAIN("image restore", {"memory", memory}, {"sparse memory", sparse}, {"shared memory", shared},
           {"attributes", attributes}, {"held locks", locks}, {"old thread ids", thread_ids}, {"affinities", affinities},
           {"a main thread that has exited", main_exits}, {"signals", signals}, {"timers", timers},
-          {"children", children}, {"system and popen", shell}, {"wrapper scripts", wrapper_scripts},
-          {"one image twice", one_image_twice}, {"at any instruction", at_any_instruction},
-          {"an old kernel", on_an_old_kernel}, {"repeated ids, and a cache of nscd", another_host})
+          {"an expired timer", expired_timer}, {"children", children}, {"system and popen", shell},
+          {"wrapper scripts", wrapper_scripts}, {"one image twice", one_image_twice},
+          {"at any instruction", at_any_instruction}, {"an old kernel", on_an_old_kernel},
+          {"repeated ids, and a cache of nscd", another_host})

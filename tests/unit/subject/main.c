@@ -81,11 +81,12 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(memory),       CASE(sparse),     CASE(shared),         CASE(name_cache),  CASE(attributes),
-                 CASE(locks),        CASE(thread_ids), CASE(affinity),       CASE(main_exits),  CASE(busy),
-                 CASE(signals),      CASE(timers),     CASE(signal_filter),  CASE(children),    CASE(own_kills),
-                 CASE(shell),        CASE(new_ids),    CASE(shared_outside), CASE(inheritance), CASE(thread_timer),
-                 CASE(no_directory), CASE(no_agent),   CASE(undumpable),     CASE(deaf),        {"gate", gate}};
+    } cases[] = {CASE(memory),       CASE(sparse),       CASE(shared),        CASE(name_cache),     CASE(attributes),
+                 CASE(locks),        CASE(thread_ids),   CASE(affinity),      CASE(main_exits),     CASE(busy),
+                 CASE(signals),      CASE(timers),       CASE(expired_timer), CASE(signal_filter),  CASE(children),
+                 CASE(own_kills),    CASE(shell),        CASE(new_ids),       CASE(shared_outside), CASE(inheritance),
+                 CASE(thread_timer), CASE(no_directory), CASE(no_agent),      CASE(undumpable),     CASE(deaf),
+                 {"gate", gate}};
 
     for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

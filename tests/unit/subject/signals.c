@@ -112,6 +112,23 @@ void case_timers(void)
     CHECK(timer_settime(timers[3], 0, &soon, NULL) == 0 && sem_wait(&is_ready) == 0);
 }
 
+/* The kernel starts the timer again only when its signal is taken. */
+void case_expired_timer(void)
+{
+    struct itimerval now;
+    sigset_t set;
+    sigset_t pending;
+
+    CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGALRM) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+    CHECK(setitimer(ITIMER_REAL, &(struct itimerval){{0, 1000}, {0, 1}}, NULL) == 0);
+    while (sigpending(&pending) == 0 && !sigismember(&pending, SIGALRM)) {
+        (void)usleep(1000);
+    }
+    gate();
+    CHECK(getitimer(ITIMER_REAL, &now) == 0 && now.it_interval.tv_usec == 1000);
+    CHECK(sigwaitinfo(&set, NULL) == SIGALRM && sigwaitinfo(&set, NULL) == SIGALRM);
+}
+
 /* At the first gate another process sends all three signals, and at the second the owner sends
  * SIGUSR1. */
 void case_signal_filter(void)

@@ -45,6 +45,7 @@ void case_main_exits(void);
 void case_busy(void);
 void case_signals(void);
 void case_timers(void);
+void case_expired_timer(void);
 void case_signal_filter(void);
 void case_children(void);
 void case_own_kills(void);

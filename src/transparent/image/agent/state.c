@@ -181,6 +181,10 @@ void cairn_state_restore_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
     cairn_settings_restore(NULL);
     cairn_frames_restore();
+    /* A periodic timer shows 0 while its SIGALRM is pending, and that value would turn it off. */
+    if (!timerisset(&interval_timers[ITIMER_REAL].it_value)) {
+        interval_timers[ITIMER_REAL].it_value = interval_timers[ITIMER_REAL].it_interval;
+    }
     for (int which = ITIMER_REAL; which <= ITIMER_PROF; which++) {
         cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_setitimer, which, &interval_timers[which]),
                             "cannot set an interval timer");
