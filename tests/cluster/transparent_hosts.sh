@@ -9,45 +9,14 @@
 . "$(dirname "$0")/transparent/melt.sh"
 melt=(sh ./follow "${melt[@]}")
 run_undisturbed
-# shellcheck source=hosts.sh
-. "$(dirname "$0")/hosts.sh"
-require_cluster
-clean_up_more() {
-    end_hosts
-}
+# shellcheck source=transparent/nodes.sh
+. "$(dirname "$0")/transparent/nodes.sh"
 nodes=(stone moss fern reed)
 limit=30
 
-make_hosts() {
-    mkdir "$room/remote" && give "$room/remote"
-    remote_user=("${ordinary[@]}" env "HOME=$room/home")
-    hosts_with_ssh "${nodes[@]}"
-    as_user=(nsenter --net --uts --mount --pid --target "${host_of[head]}" -- "${as_user[@]}")
-}
-
-# The user's processes on these hosts, by their ids outside.
-processes_on() {
-    local name id
-    for name; do
-        for id in $(below "${host_of[$name]}"); do
-            ! grep -qs '^Uid:.65534' "/proc/$id/status" || is_dead "$id" || echo "$id"
-        done
-    done
-}
-
-is_empty() {
-    [ -z "$(processes_on "$@")" ]
-}
-
-# signal_hosts SIGNAL HOST...
-signal_hosts() {
-    processes_on "${@:2}" | xargs -r kill "-$1" 2>/dev/null
-}
-
 # start 'HOST:SLOTS...' OPTION...
 start() {
-    tr ' ' '\n' <<<"$1" | sed 's/:/ slots=/' >"$room/hostfile"
-    begin_transparent -n 3 --hostfile "$room/hostfile" --interval off "${@:2}" -- "${melt[@]}"
+    begin_on_hosts "$1" --interval off "${@:2}" -- "${melt[@]}"
 }
 
 new_run() {
@@ -74,23 +43,6 @@ advance() {
 catch_up() {
     open_next_gate
     await "phase $((opened + 1))" is_at_gate
-}
-
-rank_hosts() {
-    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p' | xargs
-}
-
-expect_hosts() {
-    [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
-}
-
-fail_all() {
-    local all
-    mapfile -t all < <(job_processes && processes_on head "${nodes[@]}")
-    kill -KILL "${all[@]}" 2>/dev/null
-    wait "$pid" 2>/dev/null
-    until_true 10 is_empty head "${nodes[@]}" || give_up "$what: processes have survived"
-    cat "$out" >>"$room/shown"
 }
 
 finish_run() {
@@ -187,9 +139,8 @@ host_is_lost() {
 
 # start_script 'HOST:SLOTS...' SCRIPT: its ranks call `pause PHASE`.
 start_script() {
-    tr ' ' '\n' <<<"$1" | sed 's/:/ slots=/' >"$room/hostfile"
     # shellcheck disable=SC2016 # for the inner shell
-    begin_transparent -n 3 --hostfile "$room/hostfile" --interval off -- bash -c 'set -e; rank=$OMPI_COMM_WORLD_RANK
+    begin_on_hosts "$1" --interval off -- bash -c 'set -e; rank=$OMPI_COMM_WORLD_RANK
         pause() { : >"at-$1.$rank"; until [ -e "$HOME/go-$1" ]; do sleep 0.05; done; }
         '"$2"
 }
@@ -198,13 +149,6 @@ start_script() {
 reach_pause() {
     : >"$room/home/go-$(($1 - 1))"
     await "phase $1" ls "$work/at-$1."{0,1,2}
-}
-
-snapshot_on_hosts() {
-    local before
-    before=$(newest_snapshot)
-    kill -USR1 "$(pgrep -P "$pid")"
-    await "a snapshot" has_snapshot_above "$before"
 }
 
 # Ranks 0 and 1 share a directory, and rank 1 reads a file of rank 0. Ranks 0 and 2 use one name.

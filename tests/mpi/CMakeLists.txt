@@ -62,6 +62,12 @@ foreach(file ${programs})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
+if(CAIRN_TRANSPARENT AND CAIRN_FABRIC_FOUND) # for cluster.transparent_direct
+  add_executable(program_stranger transparent/stranger.c)
+  target_link_libraries(program_stranger PRIVATE cairn_endpoint cairn_flags ${CMAKE_DL_LIBS})
+  set_target_properties(program_stranger PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()
+
 # The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
 add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_foundation_base> $<TARGET_OBJECTS:cairn_foundation_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)

@@ -56,6 +56,23 @@ run_transparent() {
     finish
 }
 
+# by_way lanes|fabric|companions COMMAND...: the messages of its run take that way, also on one host.
+by_way() {
+    case $1 in
+    lanes) "${@:2}" ;;
+    fabric) CAIRN_SHARED_MEMORY=0 "${@:2}" ;;
+    companions) CAIRN_SHARED_MEMORY=0 CAIRN_FABRIC=off "${@:2}" ;;
+    esac
+}
+
+# Only a build with libfabric has this program.
+has_fabric() {
+    [ -x "$tools/program_stranger" ]
+}
+
+# The warning of a run that cannot use the fabric.
+fallback='messages between hosts go through the companions'
+
 # --- waiting: each of these gives the test up if the run ends first ---
 
 holds_or_ended() {

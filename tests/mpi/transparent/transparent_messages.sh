@@ -13,16 +13,17 @@ expect_cases() {
 }
 
 first=(flood any cycle away test children litter)
-for lanes in 1 0; do
+for way in lanes fabric companions; do
     fresh
-    CAIRN_SHARED_MEMORY=$lanes run_transparent -n 3 --interval off -- \
+    by_way "$way" run_transparent -n 3 --interval off -- \
         sh -c "$messages ${first[*]} && $messages clean && $messages threads"
-    expect_cases "three programs in a row, lanes $lanes" "${first[@]}" clean threads
+    expect_cases "three programs in a row, $way" "${first[@]}" clean threads
     expect_text "$err" "MPI_Init: another process of this rank has called MPI_Init" "a second program at once"
+    ! has_fabric || expect_no_text "$err" "$fallback" "$way"
 done
 
 fresh
-CAIRN_SHARED_MEMORY=0 begin_transparent -n 2 --interval off -- "$messages" buffered
+by_way companions begin_transparent -n 2 --interval off -- "$messages" buffered
 await "the buffered messages" test -e "$work/received"
 for rank in 0 1; do
     peak=$(awk '$1 == "VmHWM:" { print int($2 / 1024) }' "/proc/$(companion_of "$rank")/status")

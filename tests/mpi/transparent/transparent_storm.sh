@@ -1,32 +1,35 @@
 #!/bin/bash
-# Messages without a pause, each of them checked, across snapshots and deaths: by lanes, and through
-# the companions. A killed job resumes by the other way, as after a new placement of its ranks on
-# hosts. KILLS=N makes it longer.
+# Messages without a pause, each of them checked, across snapshots and deaths: by lanes, by the fabric
+# and through the companions. A killed job resumes by the next way, as after a new placement of its
+# ranks on hosts. KILLS=N makes it longer.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
+# shellcheck source-path=SCRIPTDIR source=storm.bash
+. "$(dirname "$0")/storm.bash"
 
-storm=$(reachable "$build/tests/plain_storm")
 kills=${KILLS:-1}
 
-# begin_storm USES_LANES
 begin_storm() {
-    CAIRN_SHARED_MEMORY=$1 begin_transparent -n 3 --spares "$kills" --interval off -- "$storm" "$work/enough"
+    begin_transparent -n 3 --spares "$kills" --interval off -- "${storm[@]}"
 }
 
-# A line is shown once, so new ones prove that all ranks have got past the last snapshot.
-await_rounds() {
-    await_text "$out" '^round ' $(($(grep -c '^round ' "$out") + 2))
+# With lanes, rank 0's program has mapped its own port, and two parts of each other one.
+way_in_use() {
+    local program
+    program=$(program_of 0)
+    if [ "$(grep -c 'memfd:cairn-disposable' "/proc/$program/maps")" -ge 5 ]; then
+        echo lanes
+    elif grep -q libfabric "/proc/$program/maps"; then
+        echo fabric
+    else
+        echo companions
+    fi
 }
 
-# Rank 0's program has mapped its own port, and two parts of each other one.
-has_lanes() {
-    [ "$(grep -c 'memfd:cairn-disposable' "/proc/$(program_of 0)/maps")" -ge 5 ]
-}
-
-# survive USES_LANES
+# survive WAY
 survive() {
-    begin_storm "$1"
+    by_way "$1" begin_storm
     for ((i = 1; i <= kills; i++)); do
         await_rounds
         take_snapshot
@@ -34,21 +37,21 @@ survive() {
         await_recoveries "$i"
     done
     await_rounds
-    if has_lanes; then [ "$1" = 1 ]; else [ "$1" = 0 ]; fi || fail "lanes are $1, but the program's mappings differ"
+    [ "$(way_in_use)" = "$1" ] || fail "the messages take the way $(way_in_use) instead of $1"
     take_snapshot
+    expect_no_text "$err" "$fallback" "$1"
     kill_job
+    cat "$out" >>"$room/shown"
 }
 
-survive 1
-survive 0
+survive lanes
+! has_fabric || survive fabric
+survive companions
 # Ranks 0 and 1 share a host, and rank 2 has its own.
 as_user+=(PLACEMENT=aab "LD_PRELOAD=$(reachable "$build/tests/preload_placement.so")")
-begin_storm 1
+begin_storm
 await_rounds
-: >"$work/enough"
-finish
-expect_code 0 "the storm"
-expect_text "$out" "^all messages came once, whole and in order$" "the storm"
+end_storm "the storm"
 expect_text "$err" "restarted from snapshot" "the last launch"
 expect_none_left "the storm"
 report
