@@ -34,6 +34,7 @@ cairn_module(foundation/sealed LIBCAIRN USES ${hdf5} ${jansson} ${xxhash} ${zstd
 # protocols
 cairn_module(protocols/clock LIBCAIRN)
 cairn_module(protocols/spanning LIBCAIRN PURE .)
+cairn_module(protocols/flow LIBCAIRN PURE .)
 cairn_module(protocols/heartbeat LIBCAIRN PURE "(summary|beat_relay)")
 cairn_module(protocols/detector LIBCAIRN PURE "(accrual|deadlock|suspicion/)")
 # The check of all samples is most of what the detector's simulator does.

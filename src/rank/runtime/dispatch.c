@@ -222,7 +222,7 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
     }
     if (in_cut) {
         if (is_deferred) { /* its sender may have to go on before it can record */
-            cairn_flow_request(p, n->from, n->sequence, false);
+            fc_fetch(flow_of(p), n->from, n->sequence, false);
         }
         p->hooks->add_to_cut(p, n);
     }
@@ -302,12 +302,10 @@ static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
 
 static void dispatch_flow(cairn_process *p, const cairn_frame *frame)
 {
-    if (frame->envelope->tag < FLOW_PAYLOAD) {
-        cairn_flow_frame(p, frame);
-    } else if (frame->envelope->tag == FLOW_PAYLOAD) {
+    if (frame->envelope->tag == FLOW_PAYLOAD) {
         dispatch_payload(p, frame);
     } else {
-        cairn_cycles_frame(p, frame);
+        cairn_flow_frame(p, frame);
     }
 }
 

@@ -137,7 +137,7 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
         cairn_trace_forget_clock(p->trace);
     }
     if (p->layer != NULL && w->by != BLOCKED_NOT) { /* before the drive, which may end the wait */
-        cairn_flow_waits(p, FLOW_RECEIVES, w->by == BLOCKED_BY_MESSAGE ? w->peer : CAIRN_ANY);
+        cairn_flow_waits(p, FC_RECEIVES, w->by == BLOCKED_BY_MESSAGE ? w->peer : CAIRN_ANY);
     }
     own->waits = true;
     cairn_drive(p);

@@ -10,7 +10,6 @@
  * + frames.c       to other runtimes: one, all, or in fragments
  *   run.c          DIR and the run
  * + flow.c         flow control for libcairnmpi
- * + cycles.c       finding the waits that only flow control causes
  * + channels.c     messages in memory
  *   dispatch.c     taking frames in
  *   standstill.c   a wait that lasts, for `cairn run --watch deadlock`
@@ -53,44 +52,11 @@ struct cairn_request {
     /* receives: the message that is meant for it; still in the channel for a cut. */
     node *got;
     cairn_transfer *transfer; /* sends of long payloads */
-    /* A deferred send. deferred_link NULL: it is none, or its payload is on its way. */
-    cairn_request *next_deferred, **deferred_link;
-    uint64_t sequence;
-    double waits_since;
+    fc_send deferred;
 };
 
-/* The search for cycles of waits (cycles.c). */
-typedef struct cycle_search {
-    struct held_token *tokens; /* not passed on yet, at most one of each origin */
-    uint32_t token_count, token_capacity;
-    uint64_t activity;  /* of the process, when it was looked at last */
-    double waits_since; /* its first wait since that changed; 0: none */
-    double token_at;    /* when this process sent its last one */
-    struct census {
-        uint32_t incarnation;
-        double requested;    /* poll_seconds of the next census; 0: none is requested */
-        double poll_seconds; /* of the one that is open here; 0: none is */
-        uint32_t missing;    /* answers of children */
-        bool is_undecided;   /* this process's own answer */
-        bool all_wait;       /* by the answers so far */
-    } census;
-} cycle_search;
-
-/* The tags of CAIRN_KIND_FLOW. The envelope's sequence is bytes of credit, or a deferred message's. */
-enum flow_frame {
-    FLOW_CREDIT_SHORT,
-    FLOW_CREDIT_LONG,
-    FLOW_FETCH,
-    FLOW_FETCH_UP_TO,
-    FLOW_PAYLOAD,
-    /* cycles.c */
-    FLOW_TOKEN,
-    FLOW_CYCLE,
-    FLOW_CENSUS_REQUEST,
-    FLOW_CENSUS,
-    FLOW_CENSUS_ANSWER,
-    FLOW_ALL_WAIT
-};
+/* The tags of CAIRN_KIND_FLOW: an fc_frame, or the payload of the deferred message with this sequence. */
+enum { FLOW_FRAME, FLOW_PAYLOAD };
 
 /* The receive that waits. A long message that is its next one goes straight into its buffer. */
 typedef struct pending_recv {
@@ -128,8 +94,6 @@ typedef struct runtime {
     cairn_request *posted, **posted_end, *free_requests;
     cairn_request *open_sends; /* recover: not waited for yet */
     pending_recv pending_recv;
-    int64_t unassigned[2]; /* bytes by which this receiver may still widen its windows */
-    cycle_search cycles;
     cairn_wanted *wanted; /* of the receive that waits, or NULL */
     node *free_nodes;
     node **incoming; /* nodes whose payload is still on its way, each with a reference */
@@ -209,28 +173,22 @@ void *cairn_piece_take(cairn_process *p, const cairn_frame *frame, cairn_envelop
 void cairn_pieces_free(cairn_process *p);
 
 /* --- flow.c --- */
-void cairn_flow_tell(cairn_process *p, uint32_t to, enum flow_frame what, uint64_t number, const void *payload,
-                     size_t bytes);
+bool cairn_flow_open(cairn_process *p); /* false: no memory */
 /* All messages are dropped: deferred sends are complete, and the windows are empty. */
 void cairn_flow_reset(cairn_process *p);
 /* Sends all deferred payloads, and requests all that are awaited. */
 void cairn_flow_cut(cairn_process *p);
-void cairn_flow_frame(cairn_process *p, const cairn_frame *frame); /* up to FLOW_FETCH_UP_TO */
-void cairn_flow_add_send(cairn_process *p, cairn_request *r);
-void cairn_flow_remove_send(cairn_process *p, cairn_request *r);
+void cairn_flow_frame(cairn_process *p, const cairn_frame *frame);
 void cairn_flow_add_awaited(cairn_process *p, node *n);
 /* With the list's reference. NULL: that message was dropped. */
 node *cairn_flow_take_awaited(cairn_process *p, uint32_t from, uint64_t sequence);
-void cairn_flow_request(cairn_process *p, uint32_t from, uint64_t sequence, bool and_earlier);
-void cairn_flow_return_credit(cairn_process *p, channel *c, uint64_t bytes);
-/* Doubles the window of this deferred message and sends its payload, unless that is on its way. */
-void cairn_flow_widen(cairn_process *p, uint32_t to, uint64_t sequence);
-/* Sends the payload of a deferred message, and one more window of others. */
-void cairn_flow_overdraw(cairn_process *p, cairn_request *r);
+/* The job waits for this process or CAIRN_ANY, or for this deferred send. */
+void cairn_flow_waits(cairn_process *p, fc_wait how, uint32_t awaited);
+void cairn_flow_send_waits(cairn_process *p, cairn_request *r);
 
-static inline flow_window *flow_window_of(channel *c, uint64_t bytes)
+static inline fc_core *flow_of(const cairn_process *p)
 {
-    return &c->windows[bytes > FLOW_SHORT_BYTES];
+    return &runtime_of(p)->channels.flow;
 }
 
 /* The job's thread may ask this without the gate. */
@@ -238,35 +196,16 @@ static inline bool flow_is_congested(const cairn_process *p, uint32_t to, uint64
 {
     channel *c = table_find(&runtime_of(p)->channels, to);
 
-    return c != NULL && cairn_flow_is_full(flow_window_of(c, bytes)) && to != p->self;
+    return c != NULL && fc_is_full(fc_window_of(&c->flow, bytes)) && to != p->self;
 }
 
-/* A payload of the job's stream goes out. */
-static inline void flow_charge(channel *c, uint64_t bytes)
-{
-    flow_window *w = flow_window_of(c, bytes);
-    const int64_t owed = atomic_load_explicit(&w->owed, memory_order_relaxed);
-
-    atomic_store_explicit(&w->owed, owed + (int64_t)bytes + FLOW_OVERHEAD, memory_order_relaxed);
-}
-
-/* The job has received one. */
+/* The job has received a payload of its stream. */
 static inline void flow_release(cairn_process *p, channel *c, uint64_t bytes)
 {
-    flow_window *w = flow_window_of(c, bytes);
-
-    w->credit += (int64_t)bytes + FLOW_OVERHEAD;
-    if (__builtin_expect(w->credit >= w->size / FLOW_CREDITS_A_WINDOW, 0)) {
-        cairn_flow_return_credit(p, c, bytes);
+    if (fc_release(&c->flow, bytes)) {
+        fc_return_credit(flow_of(p), c->peer, bytes);
     }
 }
-
-/* --- cycles.c --- */
-void cairn_cycles_frame(cairn_process *p, const cairn_frame *frame); /* from FLOW_TOKEN on */
-/* The job waits for this process or CAIRN_ANY, or for this deferred send. */
-enum flow_wait { FLOW_RECEIVES, FLOW_POLLS, FLOW_SENDS };
-void cairn_flow_waits(cairn_process *p, enum flow_wait how, uint32_t awaited);
-void cairn_flow_send_waits(cairn_process *p, cairn_request *r);
 
 /* --- dispatch.c --- */
 /* Take one frame in and consume it. */

@@ -130,6 +130,7 @@ void cairn_move_peer(cairn_process *p, uint32_t k, uint32_t from)
     p->ranks[k] = p->ranks[from];
     p->ranks[from] = CAIRN_NO_RANK;
     p->self = p->self == from ? k : p->self;
+    flow_of(p)->self = p->self;
 }
 
 void cairn_set_rank(cairn_process *p, uint32_t peer, uint32_t rank)
@@ -139,6 +140,9 @@ void cairn_set_rank(cairn_process *p, uint32_t peer, uint32_t rank)
 
 void cairn_set_incarnation(cairn_process *p, uint32_t incarnation)
 {
+    if (incarnation != p->incarnation) { /* the frames of an open census will be dropped */
+        flow_of(p)->census = (struct fc_census){0};
+    }
     p->incarnation = incarnation;
     cairn_allowance_note_failure();
 }

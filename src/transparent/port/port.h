@@ -28,12 +28,12 @@
 typedef enum port_piece_kind {
     PIECE_MESSAGE, /* the start of a message; value: its length */
     PIECE_MORE,    /* continues a message or a payload */
-    PIECE_OFFER,   /* a message without its bytes; value: their number; body: the sender's handle */
-    PIECE_REQUEST, /* for an offer's bytes; value: the sender's handle; body: the receiver's */
-    PIECE_PAYLOAD, /* the start of these bytes; value: the receiver's handle */
-    PIECE_CREDIT,  /* carries nothing but its credit */
-    PIECE_WINDOW,  /* value: the sender's enlarged window */
-    PIECE_PROBE,   /* looks for a cycle of waits (transparent/remote/flow.c) */
+    PIECE_OFFER,   /* a message without its bytes; value: its length; body: the offer's number */
+    PIECE_REQUEST, /* only older images send it */
+    PIECE_PAYLOAD, /* the start of an offer's bytes; value: the offer's number */
+    PIECE_CREDIT,  /* only older images send it */
+    PIECE_WINDOW,  /* the same */
+    PIECE_PROBE,   /* body: a frame of flow control (protocols/flow) */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
     PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
     PIECE_STACK,   /* the same; word: the stack_request; value: the bytes that follow in further pieces */
@@ -48,7 +48,7 @@ typedef enum port_piece_kind {
 typedef struct port_piece {
     uint64_t value;
     uint64_t clock;  /* the sender's Lamport clock */
-    uint64_t credit; /* bytes of the receiver's messages that the sender's program has received */
+    uint64_t credit; /* only older images use it */
     uint32_t peer;   /* in `up` the receiver, in `down` the sender */
     uint32_t number;
     uint32_t word;

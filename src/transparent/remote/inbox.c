@@ -257,21 +257,20 @@ static bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes, f
         (void)start_message(from, piece, wanted);
         break;
     case PIECE_PAYLOAD: {
-        back_deferred *deferred = (back_deferred *)(uintptr_t)piece->value; // NOLINT(performance-no-int-to-ptr): own
+        back_deferred *deferred = flow_arriving(from, piece->value);
 
+        if (deferred == NULL) {
+            fail_damaged();
+        }
         expect(s, deferred->data, deferred->bytes, &deferred->has_arrived);
         has_body = true;
         break;
     }
-    case PIECE_REQUEST:
-    case PIECE_WINDOW:
     case PIECE_PROBE:
         flow_control(from, piece, piece + 1);
         break;
     case PIECE_FINAL:
         final_rounds |= UINT64_C(1) << piece->word % 64;
-        break;
-    case PIECE_CREDIT:
         break;
     default:
         fail_damaged();
@@ -279,7 +278,6 @@ static bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes, f
     if (has_body && !fill(s, piece, bytes, bulk)) {
         return false;
     }
-    flow_credited(from, piece->credit);
     s->pieces++;
     return true;
 }

@@ -62,7 +62,6 @@ void back_finalize(void)
         return; /* a forked child runs its parent's exit handlers */
     }
     background_end();
-    flow_finish();
     stacks_finalizing();
     await_acknowledgements();
     await_all();

@@ -24,6 +24,7 @@
 
 #include "mpi/back.h"
 #include "mpi/front/memory.h"
+#include "protocols/flow/flow.h"
 #include "transparent/remote/attach.h"
 
 /* Messages up to this size are one piece. */
@@ -53,8 +54,6 @@ bool routes_relay(const port_piece *piece, const void *body, uint32_t bytes);
 void routes_flush(void);
 /* The program waits, polls or has received. `rings_itself`: the caller rings the companion next. */
 void routes_settle(bool rings_itself);
-/* Adds to the credit that the next piece for this rank carries, and returns the sum. */
-int64_t routes_add_credit(uint32_t to, int64_t bytes);
 void routes_wake(uint32_t rank);
 
 /* ---------------------------------------------------------------- outbox.c */
@@ -72,7 +71,7 @@ struct back_sending {
     uint32_t last; /* if has_lent: the number of its last bulk */
     bool has_lent;
     bool is_copy;      /* the outbox frees it */
-    bool is_requested; /* the payload of an offer */
+    bool is_requested; /* its receiver waits for it */
 };
 
 void outbox_open(void);
@@ -91,12 +90,12 @@ bool outbox_is_overloaded(void);
 /* ---------------------------------------------------------------- flow.c */
 
 struct back_deferred {
-    back_deferred *next, **link; /* among its sender's offers; link NULL: its bytes are requested */
+    fc_awaited awaited; /* first */
     uint32_t from;
     uint64_t bytes;
-    uint64_t handle; /* the sender's */
     char *data;
-    bool is_prefetched; /* the data is its own */
+    bool is_requested; /* the data is the receive's buffer */
+    bool is_buffered;  /* the data is its own */
     bool has_arrived;
 };
 
@@ -105,14 +104,12 @@ typedef struct flow_stall {
     uint32_t awaited;          /* BACK_ANY if that is unknown, or the program is only polling */
     const back_sending *offer; /* or NULL */
     double now;
+    bool is_polling;
 } flow_stall;
 
 void flow_open(void);
-/* From now on no credit is returned. */
-void flow_finish(void);
 bool flow_is_congested(uint32_t to, size_t bytes);
 void flow_sent(uint32_t to, size_t bytes);
-void flow_credited(uint32_t from, uint64_t credit);
 /* The front has got a message, with its bytes or deferred. */
 void flow_received(const back_message *message);
 void flow_buffered(uint32_t from, size_t bytes, bool begins);
@@ -120,11 +117,13 @@ void flow_buffered(uint32_t from, size_t bytes, bool begins);
 back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, size_t bytes);
 bool flow_has_offers(void);
 back_deferred *flow_offered(uint32_t from, const port_piece *piece, const void *body);
-/* Requests the bytes, unless they are prefetched. */
+/* Call it once for a PIECE_PAYLOAD, with its value. The bytes go to `data`. NULL: no such offer. */
+back_deferred *flow_arriving(uint32_t from, uint64_t number);
+/* Requests the bytes, unless they have begun to arrive. */
 void flow_request(back_deferred *deferred, void *data);
-/* After the bytes have arrived: copies them if they were prefetched, and frees the message. */
+/* After the bytes have arrived: copies them if they were buffered, and frees the message. */
 void flow_fetched(back_deferred *deferred, void *data);
-/* Handles PIECE_REQUEST, PIECE_WINDOW and PIECE_PROBE. */
+/* Handles PIECE_PROBE. */
 void flow_control(uint32_t from, const port_piece *piece, const void *body);
 /* Call it repeatedly during a wait. It ends the deadlocks that windows would cause. */
 void flow_stalled(const flow_stall *stall);

@@ -34,7 +34,6 @@ typedef struct route {
     port_header *neighbour; /* NULL: there is no lane */
     uint32_t epoch;
     uint32_t sent; /* pieces */
-    int64_t credit;
     bool was_distant; /* in any epoch, so pieces may still be kept for it */
 } route;
 
@@ -205,7 +204,6 @@ bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes
     route *r = route_to(to);
 
     piece->clock = atomic_load_explicit(&remote_port.header->clock, memory_order_relaxed);
-    piece->credit = r->credit > 0 ? (uint64_t)r->credit : 0;
     piece->peer = to;
     piece->number = r->sent;
     piece->session = session;
@@ -213,7 +211,6 @@ bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes
         return false;
     }
     r->sent++;
-    r->credit -= (int64_t)piece->credit;
     return true;
 }
 
@@ -254,12 +251,6 @@ void routes_settle(bool rings_itself)
             remote_run_companion();
         }
     }
-}
-
-int64_t routes_add_credit(uint32_t to, int64_t bytes)
-{
-    routes[to].credit += bytes;
-    return routes[to].credit;
 }
 
 void routes_wake(uint32_t rank)

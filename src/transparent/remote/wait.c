@@ -191,7 +191,7 @@ void wait_missed(const back_sending *offer)
     polls.since = polls.since > 0 ? polls.since : now;
     const bool rings = now >= polls.ring_at && needs_companion(BACK_ANY, now - polls.since);
 
-    flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now});
+    flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now, .is_polling = true});
     if (is_dense) {
         (void)stacks_answer(now);
     }

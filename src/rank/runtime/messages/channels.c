@@ -347,7 +347,8 @@ cairn_status cairn_channels_open(cairn_process *p, bool vectors)
     own->posted_end = &own->posted;
     p->ranks = calloc(p->peers, sizeof *p->ranks);
     p->vector = vectors ? calloc(p->count, sizeof *p->vector) : NULL;
-    if (!channel_table_open(&own->channels, p->count) || p->ranks == NULL || (vectors && p->vector == NULL)) {
+    if (!channel_table_open(&own->channels, p->count) || !cairn_flow_open(p) || p->ranks == NULL ||
+        (vectors && p->vector == NULL)) {
         return CAIRN_E_NOMEM;
     }
     for (uint32_t i = 0; i < p->peers; i++) {
@@ -375,5 +376,5 @@ void cairn_channels_free(cairn_process *p)
     }
     channel_table_free(&own->channels);
     free(own->incoming);
-    free(own->cycles.tokens);
+    free(own->channels.flow.tokens);
 }

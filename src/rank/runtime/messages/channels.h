@@ -3,6 +3,7 @@
 #ifndef CAIRN_PROCESS_CHANNELS_H
 #define CAIRN_PROCESS_CHANNELS_H
 
+#include "protocols/flow/flow.h"
 #include "protocols/snapshot/chandy_lamport.h"
 #include "rank/runtime/runtime.h"
 
@@ -19,7 +20,7 @@ typedef struct node {
     bool apart;               /* the payload is memory of its own */
     bool deferred;            /* the envelope came without the payload (flow.h) */
     cairn_transfer *transfer; /* NULL when the payload is whole */
-    struct node *next_awaited;
+    fc_awaited awaited;
 } node;
 
 /* direct: the buffer that the payload is received into; NULL: the node's own. payload, vector:

@@ -21,7 +21,7 @@ static cairn_status wait_for_payload(cairn_process *p, node *n, void *data)
     cairn_status status = p->fatal;
 
     if (status == CAIRN_OK && n->transfer == cairn_transfer_pending()) {
-        cairn_flow_request(p, n->from, n->sequence, false);
+        fc_fetch(flow_of(p), n->from, n->sequence, false);
     }
     while (n->transfer != NULL) {
         if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
@@ -61,9 +61,9 @@ cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
     return CAIRN_OK;
 }
 
-static bool is_detached(const runtime *own, const node *n)
+static bool awaits_detached(const channel *c)
 {
-    return n != NULL && n->deferred && n->sequence <= table_find(&own->channels, n->from)->consumed[0];
+    return c->flow.awaited != NULL && c->flow.awaited->sequence <= c->consumed[0];
 }
 
 static bool is_settled(const cairn_process *p)
@@ -71,12 +71,14 @@ static bool is_settled(const cairn_process *p)
     const runtime *own = runtime_of(p);
 
     for (uint32_t i = 0; i < own->channels.count; i++) {
-        if (is_detached(own, own->channels.used[i].awaited)) {
+        if (awaits_detached(&own->channels.used[i])) {
             return false;
         }
     }
     for (size_t i = 0; i < own->incoming_count; i++) {
-        if (is_detached(own, own->incoming[i])) {
+        const node *n = own->incoming[i];
+
+        if (n->deferred && n->sequence <= table_find(&own->channels, n->from)->consumed[0]) {
             return false;
         }
     }
@@ -89,8 +91,8 @@ void cairn_flow_settle(cairn_process *p)
     waiting w = {0};
 
     for (const channel *c = own->channels.used; c < own->channels.used + own->channels.count; c++) {
-        if (is_detached(own, c->awaited)) {
-            cairn_flow_request(p, c->peer, c->consumed[0], true);
+        if (awaits_detached(c)) {
+            fc_fetch(flow_of(p), c->peer, c->consumed[0], true);
         }
     }
     while (p->gone == 0 && !is_settled(p) && cairn_pause(p, &w) == CAIRN_OK) {

@@ -1,59 +1,35 @@
-/* Flow control (flow.h): credit and deferred payloads. */
+/* Flow control (flow.h): the driver of its core. */
 #include "rank/runtime/runtime_parts.h"
+
+#include "foundation/base/invariant.h"
 
 #include <string.h>
 
-enum {
-    /* To one receiver, for each of the two lengths. It is divided among all processes at first, and
-     * as much again goes to those that do send. */
-    ALL_WINDOWS_BYTES = 16 << 20,
-    WINDOW_MIN = 256 << 10
-};
-
-void cairn_flow_tell(cairn_process *p, uint32_t to, enum flow_frame what, uint64_t number, const void *payload,
-                     size_t bytes)
+static cairn_request *request_of(fc_send *send)
 {
-    const cairn_outgoing frame = {
-        .kind = CAIRN_KIND_FLOW, .tag = what, .number = number, .payload = payload, .bytes = bytes};
-    const cairn_status status = cairn_send_frame(p, to, &frame);
+    return (cairn_request *)(void *)((char *)send - offsetof(cairn_request, deferred));
+}
+
+static fc_peer *peer_of(void *context, uint32_t rank)
+{
+    return &channel_of(context, rank)->flow;
+}
+
+static void send_frame(void *context, uint32_t to, const fc_frame *frame)
+{
+    const cairn_outgoing out = {.kind = CAIRN_KIND_FLOW, .tag = FLOW_FRAME, .payload = frame, .bytes = sizeof *frame};
+    const cairn_status status = cairn_send_frame(context, to, &out);
 
     if (status != CAIRN_OK) {
-        cairn_set_fatal(p, status, "flow control: sending to rank %u", to);
+        cairn_set_fatal(context, status, "flow control: sending to rank %u", to);
     }
 }
 
-static flow_window *window_of_send(const cairn_process *p, const cairn_request *r)
+static void send_payload(void *context, fc_send *send, bool is_fetched)
 {
-    return flow_window_of(channel_of(p, r->peer), r->capacity);
-}
-
-/* ---------------------------------------------------------------- the sender */
-
-void cairn_flow_add_send(cairn_process *p, cairn_request *r)
-{
-    flow_window *w = window_of_send(p, r);
-
-    r->transfer = cairn_transfer_pending();
-    r->deferred_link = w->last_link;
-    *w->last_link = r;
-    w->last_link = &r->next_deferred;
-}
-
-void cairn_flow_remove_send(cairn_process *p, cairn_request *r)
-{
-    // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): this takes r off the list that callers go through
-    *r->deferred_link = r->next_deferred;
-    if (r->next_deferred != NULL) {
-        r->next_deferred->deferred_link = r->deferred_link;
-    } else {
-        window_of_send(p, r)->last_link = r->deferred_link;
-    }
-    r->deferred_link = NULL;
-}
-
-static void send_payload(cairn_process *p, cairn_request *r)
-{
-    const cairn_envelope e = {.sequence = r->sequence,
+    cairn_process *p = context;
+    cairn_request *r = request_of(send);
+    const cairn_envelope e = {.sequence = send->sequence,
                               .bytes = r->capacity,
                               .incarnation = p->incarnation,
                               .tag = FLOW_PAYLOAD,
@@ -61,11 +37,10 @@ static void send_payload(cairn_process *p, cairn_request *r)
                               .vector = (uint16_t)(p->vector != NULL ? p->count : 0),
                               .magic = CAIRN_MAGIC};
 
-    cairn_flow_remove_send(p, r);
+    (void)is_fetched;
     if (!cairn_link_takes(p->link, r->peer)) {
         return; /* the request ends with the loss of its receiver */
     }
-    flow_charge(channel_of(p, r->peer), r->capacity);
     const cairn_status status = cairn_link_send_message(p->link, r->peer, &e, p->vector, r->data, &r->transfer);
 
     r->done = r->transfer == NULL;
@@ -74,141 +49,89 @@ static void send_payload(cairn_process *p, cairn_request *r)
     }
 }
 
-static void fill_window(cairn_process *p, flow_window *w)
+bool cairn_flow_open(cairn_process *p)
 {
-    while (w->deferred != NULL && !cairn_flow_is_full(w)) {
-        send_payload(p, w->deferred);
-    }
+    static const fc_driver driver = {.peer = peer_of, .send_frame = send_frame, .send_payload = send_payload};
+
+    *flow_of(p) = (fc_core){.driver = &driver,
+                            .context = p,
+                            .self = p->self,
+                            .count = p->count,
+                            .activity = &p->activity,
+                            .tokens = calloc(p->count, sizeof(fc_held))};
+    return flow_of(p)->tokens != NULL;
 }
 
-static void send_up_to(cairn_process *p, uint32_t to, uint64_t sequence)
+void cairn_flow_frame(cairn_process *p, const cairn_frame *frame)
 {
-    flow_window *both = channel_of(p, to)->windows;
+    fc_frame copy;
 
-    for (flow_window *w = both; w < both + 2; w++) {
-        while (w->deferred != NULL && w->deferred->sequence <= sequence) {
-            send_payload(p, w->deferred);
-        }
-    }
-}
-
-/* NULL: its payload is on its way. */
-static cairn_request *find_send(const cairn_process *p, uint32_t to, uint64_t sequence)
-{
-    const flow_window *both = channel_of(p, to)->windows;
-
-    for (const flow_window *w = both; w < both + 2; w++) {
-        for (cairn_request *r = w->deferred; r != NULL && r->sequence <= sequence; r = r->next_deferred) {
-            if (r->sequence == sequence) {
-                return r;
-            }
-        }
-    }
-    return NULL;
-}
-
-/* Messages that a snapshot has put back were never charged. */
-static void take_credit(cairn_process *p, flow_window *w, int64_t credit)
-{
-    w->owed = w->owed > credit ? w->owed - credit : 0;
-    fill_window(p, w);
-}
-
-void cairn_flow_overdraw(cairn_process *p, cairn_request *r)
-{
-    flow_window *w = window_of_send(p, r);
-
-    send_payload(p, r);
-    take_credit(p, w, w->owed);
-}
-
-void cairn_flow_widen(cairn_process *p, uint32_t to, uint64_t sequence)
-{
-    cairn_request *r = find_send(p, to, sequence);
-
-    if (r != NULL) {
-        flow_window *w = window_of_send(p, r);
-
-        w->limit = 2 * (w->owed > w->limit ? w->owed : w->limit);
-        send_payload(p, r);
-        fill_window(p, w);
+    memcpy(&copy, frame->payload, sizeof copy);
+    fc_take_frame(flow_of(p), frame->from, &copy);
+    if (copy.kind <= FC_FETCH_UP_TO) {
+        CAIRN_CHECK_CORE(fc_check, peer_of(p, frame->from));
     }
 }
 
 /* ---------------------------------------------------------------- the receiver */
 
-/* A window that is used doubles, so that the neighbours in a large job get as much as in a small one. */
-void cairn_flow_return_credit(cairn_process *p, channel *c, uint64_t bytes)
-{
-    const bool is_long = bytes > FLOW_SHORT_BYTES;
-    flow_window *w = &c->windows[is_long];
-    int64_t *unassigned = &runtime_of(p)->unassigned[is_long];
-    const int64_t more = w->size < FLOW_WINDOW_MAX - w->size ? w->size : FLOW_WINDOW_MAX - w->size;
-
-    if (more <= *unassigned && c->peer != p->self) {
-        *unassigned -= more;
-        w->size += more;
-    }
-    cairn_flow_tell(p, c->peer, is_long ? FLOW_CREDIT_LONG : FLOW_CREDIT_SHORT, (uint64_t)w->credit, &w->size,
-                    sizeof w->size);
-    w->credit = 0;
-}
-
 void cairn_flow_add_awaited(cairn_process *p, node *n)
 {
-    channel *c = channel_of(p, n->from);
-
     n->deferred = true;
     n->transfer = cairn_transfer_pending();
-    n->next_awaited = NULL;
+    n->awaited.sequence = n->sequence;
     n->references++;
-    *(c->awaited != NULL ? &c->awaited_last->next_awaited : &c->awaited) = n;
-    c->awaited_last = n;
+    fc_await(peer_of(p, n->from), &n->awaited);
 }
 
 node *cairn_flow_take_awaited(cairn_process *p, uint32_t from, uint64_t sequence)
 {
-    channel *c = channel_of(p, from);
-    node *before = NULL;
-    node *n = c->awaited;
+    fc_awaited *awaited = fc_take_awaited(peer_of(p, from), sequence);
 
-    for (; n != NULL && n->sequence != sequence; n = n->next_awaited) {
-        before = n;
-    }
-    if (n != NULL) {
-        *(before != NULL ? &before->next_awaited : &c->awaited) = n->next_awaited;
-        c->awaited_last = c->awaited_last == n ? before : c->awaited_last;
-    }
-    return n;
+    return awaited != NULL ? (node *)(void *)((char *)awaited - offsetof(node, awaited)) : NULL;
 }
 
-void cairn_flow_request(cairn_process *p, uint32_t from, uint64_t sequence, bool and_earlier)
+void cairn_flow_buffers(cairn_process *p, uint32_t from, uint64_t bytes, bool begins)
 {
-    cairn_flow_tell(p, from, and_earlier ? FLOW_FETCH_UP_TO : FLOW_FETCH, sequence, NULL, 0);
-}
-
-void cairn_flow_frame(cairn_process *p, const cairn_frame *frame)
-{
-    const cairn_envelope *e = frame->envelope;
-
-    if (e->tag == FLOW_FETCH_UP_TO) {
-        send_up_to(p, frame->from, e->sequence);
-    } else if (e->tag == FLOW_FETCH) {
-        cairn_request *r = find_send(p, frame->from, e->sequence);
-
-        if (r != NULL) {
-            send_payload(p, r);
-        }
+    cairn_enter(p);
+    if (begins) {
+        fc_retain(peer_of(p, from), bytes);
     } else {
-        flow_window *w = &channel_of(p, frame->from)->windows[e->tag == FLOW_CREDIT_LONG];
-        int64_t size;
-
-        memcpy(&size, frame->payload, sizeof size);
-        if (size > w->limit) {
-            w->limit = size;
-        }
-        take_credit(p, w, (int64_t)e->sequence);
+        flow_release(p, channel_of(p, from), bytes);
+        p->activity++;
     }
+    cairn_exit_call(p);
+}
+
+/* ---------------------------------------------------------------- waits */
+
+/* What is here or on its way may end the wait. */
+static bool may_end_wait(const cairn_process *p, uint32_t awaited)
+{
+    const runtime *own = runtime_of(p);
+    const channel *c = awaited < p->count ? table_find(&own->channels, awaited) : NULL;
+
+    return own->incoming_count > 0 || (c != NULL && (c->box[0].first != NULL || c->held.first != NULL));
+}
+
+void cairn_flow_waits(cairn_process *p, fc_wait how, uint32_t awaited)
+{
+    if (fc_needs_time(flow_of(p)) && !may_end_wait(p, awaited)) {
+        fc_waits(flow_of(p), how, awaited, cairn_monotonic());
+    }
+}
+
+void cairn_flow_polls(cairn_process *p, uint32_t from)
+{
+    cairn_enter(p);
+    cairn_flow_waits(p, FC_POLLS, from);
+    cairn_exit_call(p);
+}
+
+/* Flow control must neither time a send out nor delay a stop. */
+void cairn_flow_send_waits(cairn_process *p, cairn_request *r)
+{
+    fc_send_waits(flow_of(p), &r->deferred, cairn_monotonic(), p->stopped ? 0.0 : p->deadline / 2);
 }
 
 /* ---------------------------------------------------------------- all channels at once */
@@ -217,69 +140,44 @@ void cairn_flow_cut(cairn_process *p)
 {
     const channel_table *table = &runtime_of(p)->channels;
 
-    for (const channel *c = table->used; c < table->used + table->count; c++) {
-        send_up_to(p, c->peer, UINT64_MAX);
-        if (c->awaited != NULL) {
-            cairn_flow_request(p, c->peer, c->awaited_last->sequence, true);
+    for (channel *c = table->used; c < table->used + table->count; c++) {
+        fc_send_up_to(flow_of(p), &c->flow, UINT64_MAX);
+        if (c->flow.awaited != NULL) {
+            fc_fetch(flow_of(p), c->peer, c->flow.last_awaited->sequence, true);
         }
     }
 }
 
-/* A replacement rank knows nothing of what its predecessor was granted. */
-static void forget_grants(runtime *own)
-{
-    const channel_table *table = &own->channels;
-
-    own->unassigned[0] = own->unassigned[1] = ALL_WINDOWS_BYTES;
-    for (channel *c = table->used; c < table->used + table->count; c++) {
-        c->windows[0].size = c->windows[1].size = table->window;
-    }
-}
-
+/* A replacement rank knows nothing of what its predecessor was granted, so all windows start anew. */
 void cairn_flow_reset(cairn_process *p)
 {
-    const channel_table *table = &runtime_of(p)->channels;
+    channel_table *table = &runtime_of(p)->channels;
 
-    forget_grants(runtime_of(p));
+    if (table->flow.first_window > 0) {
+        fc_begin(&table->flow);
+    }
     for (channel *c = table->used; c < table->used + table->count; c++) {
-        for (flow_window *w = c->windows; w < c->windows + 2; w++) {
-            for (cairn_request *r = w->deferred; r != NULL; r = r->next_deferred) {
-                r->done = true;
-                r->deferred_link = NULL;
+        for (const fc_window *w = c->flow.windows; w < c->flow.windows + 2; w++) {
+            while (w->deferred != NULL) {
+                request_of(w->deferred)->done = true;
+                fc_cancel(&c->flow, w->deferred);
             }
-            w->deferred = NULL;
-            w->last_link = &w->deferred;
-            w->owed = 0;
-            w->credit = 0;
         }
-        while (c->awaited != NULL) {
-            release(p, cairn_flow_take_awaited(p, c->peer, c->awaited->sequence));
+        while (c->flow.awaited != NULL) {
+            release(p, cairn_flow_take_awaited(p, c->peer, c->flow.awaited->sequence));
         }
+        fc_peer_open(&table->flow, &c->flow);
     }
 }
 
 void cairn_flow_begin(cairn_process *p)
 {
     channel_table *table = &runtime_of(p)->channels;
-    const int64_t share = ALL_WINDOWS_BYTES / p->count;
 
     cairn_enter(p);
-    table->window = share > FLOW_WINDOW_MAX ? FLOW_WINDOW_MAX : (share < WINDOW_MIN ? WINDOW_MIN : share);
-    forget_grants(runtime_of(p));
+    fc_begin(&table->flow);
     for (channel *c = table->used; c < table->used + table->count; c++) {
-        c->windows[0].limit = c->windows[1].limit = table->window;
-    }
-    cairn_exit_call(p);
-}
-
-void cairn_flow_buffers(cairn_process *p, uint32_t from, uint64_t bytes, bool begins)
-{
-    cairn_enter(p);
-    if (begins) {
-        flow_window_of(channel_of(p, from), bytes)->credit -= (int64_t)bytes + FLOW_OVERHEAD;
-    } else {
-        flow_release(p, channel_of(p, from), bytes);
-        p->activity++;
+        fc_peer_open(&table->flow, &c->flow);
     }
     cairn_exit_call(p);
 }

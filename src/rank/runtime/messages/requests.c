@@ -38,8 +38,8 @@ static void free_request(cairn_process *p, cairn_request *r)
     if (r->open_link != NULL) {
         forget_send(r);
     }
-    if (r->deferred_link != NULL) {
-        cairn_flow_remove_send(p, r);
+    if (r->deferred.link != NULL) {
+        fc_cancel(&channel_of(p, r->peer)->flow, &r->deferred);
     }
     r->next = own->free_requests;
     own->free_requests = r;
@@ -206,7 +206,7 @@ static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *m
     cairn_status status = CAIRN_OK;
 
     if (!r->receive) {
-        if (r->deferred_link != NULL) {
+        if (r->deferred.link != NULL) {
             cairn_flow_send_waits(p, r);
         }
         for (uint32_t i = waits && !r->done ? transfer_looks(p) : 1; i > 0 && !r->done; i--) {

@@ -57,7 +57,7 @@ static inline __attribute__((always_inline)) cairn_status begin_send(cairn_proce
 
     /* Only now, so that the receiver need not wait for these. */
     if (stream == 0) {
-        flow_charge(c, bytes);
+        fc_charge(&c->flow, bytes);
     }
     cairn_note(p, TRACE_SEND, to, stream, e.sequence);
     return status;
@@ -79,10 +79,15 @@ cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t t
     fill_envelope(p, &e, 0, channel_of(p, r->peer), tag, r->capacity);
     e.flags = CAIRN_FLAG_LONG | CAIRN_FLAG_DEFERRED;
     r->data = (char *)(uintptr_t)data;
-    r->sequence = e.sequence;
-    cairn_flow_add_send(p, r);
+    r->transfer = cairn_transfer_pending();
+    r->deferred = (fc_send){.sequence = e.sequence, .bytes = r->capacity, .to = r->peer};
     cairn_note(p, TRACE_SEND, r->peer, 0, e.sequence);
-    return cairn_link_send(p->link, r->peer, &e, p->vector, NULL);
+    const cairn_status status = cairn_link_send(p->link, r->peer, &e, p->vector, NULL);
+
+    if (status == CAIRN_OK) {
+        fc_defer(flow_of(p), &channel_of(p, r->peer)->flow, &r->deferred);
+    }
+    return status;
 }
 
 static cairn_status wait_transfer(cairn_process *p, cairn_transfer *transfer, uint32_t to, size_t bytes)

@@ -5,7 +5,7 @@
 /* Pages of both arrays become resident only when a channel in them is used. */
 bool channel_table_open(channel_table *table, uint32_t processes)
 {
-    *table = (channel_table){.window = INT64_MAX};
+    *table = (channel_table){0};
     table->of_peer = (channel * _Atomic *)calloc(processes, sizeof(channel * _Atomic));
     table->used = calloc(processes, sizeof *table->used);
     TAILQ_INIT(&table->ready);
@@ -27,11 +27,7 @@ channel *channel_table_add(channel_table *table, uint32_t peer)
     for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
         c->box[s].end = &c->box[s].first;
     }
-    for (flow_window *w = c->windows; w < c->windows + 2; w++) {
-        w->limit = table->window;
-        w->size = table->window;
-        w->last_link = &w->deferred;
-    }
+    fc_peer_open(&table->flow, &c->flow);
     atomic_store_explicit(&table->of_peer[peer], c, memory_order_release);
     return c;
 }

@@ -19,21 +19,20 @@ typedef struct channel {
     uint64_t arrived[CAIRN_STREAMS];
     uint64_t consumed[CAIRN_STREAMS];
     cl_channel snapshot;
-    flow_window windows[2]; /* for short and long messages */
+    fc_peer flow; /* each awaited node has a reference */
     uint32_t peer;
-    bool gone;                    /* its process is lost */
-    queue held;                   /* both streams: behind the marker, this process not recorded yet */
-    node *awaited, *awaited_last; /* deferred, and the payload is not on its way; each with a reference */
-    TAILQ_ENTRY(channel) turn;    /* in channel_table.ready; tqe_prev is NULL if it is not */
+    bool gone;                 /* its process is lost */
+    queue held;                /* both streams: behind the marker, this process not recorded yet */
+    TAILQ_ENTRY(channel) turn; /* in channel_table.ready; tqe_prev is NULL if it is not */
 } channel;
 
 typedef struct channel_table {
     channel *_Atomic *of_peer; /* [processes]; NULL: not used yet */
     channel *used;             /* in the order of first use. There is address space for all */
     uint32_t count;            /* of those */
-    int64_t window;            /* of a new channel; INT64_MAX: no flow control */
     /* The channels whose box has a message of the job's stream. A receive from anybody takes them in turn. */
     TAILQ_HEAD(, channel) ready;
+    fc_core flow;
 } channel_table;
 
 bool channel_table_open(channel_table *table, uint32_t processes); /* false: no memory */
