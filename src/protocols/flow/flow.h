@@ -121,29 +121,29 @@ typedef struct fc_core {
 /* Switches the limits on, or resets the grants after a recovery. Open all peers anew after it. */
 void fc_begin(fc_core *core);
 /* The peer must have no deferred send. */
-void fc_peer_open(const fc_core *core, fc_peer *peer);
-bool fc_check(const fc_peer *peer, const char **broken);
+void fc_peer_open(const fc_core *core, fc_peer *pair);
+bool fc_check(const fc_peer *pair, const char **broken);
 
 /* Call it when the envelope has gone out. The payload follows at once if credit has just come. */
-void fc_defer(fc_core *core, fc_peer *peer, fc_send *send);
+void fc_defer(fc_core *core, fc_peer *pair, fc_send *send);
 /* Removes a deferred send without sending its payload. */
-void fc_cancel(fc_peer *peer, fc_send *send);
+void fc_cancel(fc_peer *pair, fc_send *send);
 /* Sends the deferred payloads up to this sequence, whatever the windows hold. */
-void fc_send_up_to(fc_core *core, fc_peer *peer, uint64_t sequence);
+void fc_send_up_to(fc_core *core, fc_peer *pair, uint64_t sequence);
 
 void fc_return_credit(fc_core *core, uint32_t to, uint64_t bytes);
-void fc_await(fc_peer *peer, fc_awaited *message);
+void fc_await(fc_peer *pair, fc_awaited *message);
 /* Removes the message whose payload begins to arrive. NULL: there is none. */
-fc_awaited *fc_take_awaited(fc_peer *peer, uint64_t sequence);
+fc_awaited *fc_take_awaited(fc_peer *pair, uint64_t sequence);
 void fc_fetch(fc_core *core, uint32_t from, uint64_t sequence, bool and_earlier);
 
 /* These two are for the core's own use. fc_window_frame takes the kinds up to FC_CYCLE. */
 void fc_overdraw(fc_core *core, fc_send *send);
 void fc_window_frame(fc_core *core, uint32_t from, const fc_frame *frame);
 
-static inline fc_window *fc_window_of(fc_peer *peer, uint64_t bytes)
+static inline fc_window *fc_window_of(fc_peer *pair, uint64_t bytes)
 {
-    return &peer->windows[bytes > FC_SHORT_BYTES];
+    return &pair->windows[bytes > FC_SHORT_BYTES];
 }
 
 /* Whether a message must be deferred. Those of a rank to itself never are. */
@@ -154,27 +154,27 @@ static inline bool fc_is_full(const fc_window *w)
 }
 
 /* A message goes out with its payload. */
-static inline void fc_charge(fc_peer *peer, uint64_t bytes)
+static inline void fc_charge(fc_peer *pair, uint64_t bytes)
 {
-    fc_window *w = fc_window_of(peer, bytes);
+    fc_window *w = fc_window_of(pair, bytes);
     const int64_t owed = atomic_load_explicit(&w->owed, memory_order_relaxed);
 
     atomic_store_explicit(&w->owed, owed + (int64_t)bytes + FC_OVERHEAD, memory_order_relaxed);
 }
 
 /* A payload has left the driver's memory. true: call fc_return_credit. */
-static inline bool fc_release(fc_peer *peer, uint64_t bytes)
+static inline bool fc_release(fc_peer *pair, uint64_t bytes)
 {
-    fc_window *w = fc_window_of(peer, bytes);
+    fc_window *w = fc_window_of(pair, bytes);
 
     w->credit += (int64_t)bytes + FC_OVERHEAD;
     return __builtin_expect(w->credit >= w->size / FC_CREDITS_A_WINDOW, 0);
 }
 
 /* The front buffers a payload that is released. It is released again when the program receives it. */
-static inline void fc_retain(fc_peer *peer, uint64_t bytes)
+static inline void fc_retain(fc_peer *pair, uint64_t bytes)
 {
-    fc_window_of(peer, bytes)->credit -= (int64_t)bytes + FC_OVERHEAD;
+    fc_window_of(pair, bytes)->credit -= (int64_t)bytes + FC_OVERHEAD;
 }
 
 /* ---------------------------------------------------------------- cycles.c */

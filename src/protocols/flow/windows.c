@@ -17,9 +17,9 @@ void fc_begin(fc_core *core)
     core->unassigned[0] = core->unassigned[1] = FC_ALL_WINDOWS;
 }
 
-void fc_peer_open(const fc_core *core, fc_peer *peer)
+void fc_peer_open(const fc_core *core, fc_peer *pair)
 {
-    for (fc_window *w = peer->windows; w < peer->windows + 2; w++) {
+    for (fc_window *w = pair->windows; w < pair->windows + 2; w++) {
         w->size = core->first_window > 0 ? core->first_window : INT64_MAX;
         w->limit = w->size;
         w->owed = 0;
@@ -28,9 +28,9 @@ void fc_peer_open(const fc_core *core, fc_peer *peer)
     }
 }
 
-bool fc_check(const fc_peer *peer, const char **broken)
+bool fc_check(const fc_peer *pair, const char **broken)
 {
-    for (const fc_window *w = peer->windows; w < peer->windows + 2; w++) {
+    for (const fc_window *w = pair->windows; w < pair->windows + 2; w++) {
         const fc_send *s = w->deferred;
 
         if (s != NULL && s->next != NULL && s->sequence >= s->next->sequence) {
@@ -47,66 +47,66 @@ bool fc_check(const fc_peer *peer, const char **broken)
 
 /* ---------------------------------------------------------------- the sender */
 
-void fc_cancel(fc_peer *peer, fc_send *send)
+void fc_cancel(fc_peer *pair, fc_send *send)
 {
     *send->link = send->next;
-    *(send->next != NULL ? &send->next->link : &fc_window_of(peer, send->bytes)->end) = send->link;
+    *(send->next != NULL ? &send->next->link : &fc_window_of(pair, send->bytes)->end) = send->link;
     send->link = NULL;
 }
 
-static void send_payload(fc_core *core, fc_peer *peer, fc_send *send, bool is_fetched)
+static void send_payload(fc_core *core, fc_peer *pair, fc_send *send, bool is_fetched)
 {
-    fc_cancel(peer, send);
-    fc_charge(peer, send->bytes);
+    fc_cancel(pair, send);
+    fc_charge(pair, send->bytes);
     core->driver->send_payload(core->context, send, is_fetched);
 }
 
-static void fill_window(fc_core *core, fc_peer *peer, const fc_window *w)
+static void fill_window(fc_core *core, fc_peer *pair, const fc_window *w)
 {
     for (fc_send *s = w->deferred, *next; s != NULL && !fc_is_full(w); s = next) {
         next = s->next;
         if (!s->is_oversize) {
-            send_payload(core, peer, s, false);
+            send_payload(core, pair, s, false);
         }
     }
 }
 
-void fc_defer(fc_core *core, fc_peer *peer, fc_send *send)
+void fc_defer(fc_core *core, fc_peer *pair, fc_send *send)
 {
-    fc_window *w = fc_window_of(peer, send->bytes);
+    fc_window *w = fc_window_of(pair, send->bytes);
 
     send->link = w->end;
     *w->end = send;
     w->end = &send->next;
     if (!send->is_oversize && !fc_is_full(w)) {
-        send_payload(core, peer, send, false);
+        send_payload(core, pair, send, false);
     }
 }
 
-void fc_send_up_to(fc_core *core, fc_peer *peer, uint64_t sequence)
+void fc_send_up_to(fc_core *core, fc_peer *pair, uint64_t sequence)
 {
-    for (const fc_window *w = peer->windows; w < peer->windows + 2; w++) {
+    for (const fc_window *w = pair->windows; w < pair->windows + 2; w++) {
         for (fc_send *s = w->deferred, *next; s != NULL && s->sequence <= sequence; s = next) {
             next = s->next;
-            send_payload(core, peer, s, true);
+            send_payload(core, pair, s, true);
         }
     }
 }
 
 void fc_overdraw(fc_core *core, fc_send *send)
 {
-    fc_peer *peer = core->driver->peer(core->context, send->to);
-    fc_window *w = fc_window_of(peer, send->bytes);
+    fc_peer *pair = core->driver->peer(core->context, send->to);
+    fc_window *w = fc_window_of(pair, send->bytes);
 
-    send_payload(core, peer, send, false);
+    send_payload(core, pair, send, false);
     w->owed = 0;
-    fill_window(core, peer, w);
+    fill_window(core, pair, w);
 }
 
 /* NULL: its payload is on its way. */
-static fc_send *find_send(const fc_peer *peer, uint64_t sequence)
+static fc_send *find_send(const fc_peer *pair, uint64_t sequence)
 {
-    for (const fc_window *w = peer->windows; w < peer->windows + 2; w++) {
+    for (const fc_window *w = pair->windows; w < pair->windows + 2; w++) {
         for (fc_send *s = w->deferred; s != NULL && s->sequence <= sequence; s = s->next) {
             if (s->sequence == sequence) {
                 return s;
@@ -117,38 +117,38 @@ static fc_send *find_send(const fc_peer *peer, uint64_t sequence)
 }
 
 /* The program relies on this much buffering, and is likely to do so again. */
-static void end_cycle(fc_core *core, fc_peer *peer, fc_send *send)
+static void end_cycle(fc_core *core, fc_peer *pair, fc_send *send)
 {
-    fc_window *w = fc_window_of(peer, send->bytes);
+    fc_window *w = fc_window_of(pair, send->bytes);
 
     if (fc_is_full(w)) {
         w->limit = 2 * w->owed;
     }
-    peer->needed_bytes = send->bytes > peer->needed_bytes ? send->bytes : peer->needed_bytes;
-    send_payload(core, peer, send, false);
-    fill_window(core, peer, w);
+    pair->needed_bytes = send->bytes > pair->needed_bytes ? send->bytes : pair->needed_bytes;
+    send_payload(core, pair, send, false);
+    fill_window(core, pair, w);
 }
 
 void fc_window_frame(fc_core *core, uint32_t from, const fc_frame *frame)
 {
-    fc_peer *peer = core->driver->peer(core->context, frame->kind == FC_CYCLE ? frame->receiver : from);
+    fc_peer *pair = core->driver->peer(core->context, frame->kind == FC_CYCLE ? frame->receiver : from);
 
     if (frame->kind <= FC_CREDIT_LONG) {
-        fc_window *w = &peer->windows[frame->kind == FC_CREDIT_LONG];
+        fc_window *w = &pair->windows[frame->kind == FC_CREDIT_LONG];
 
         w->limit = larger(w->limit, frame->size);
         /* Messages that a snapshot has put back, or an overdraft has written off, are not owed. */
         w->owed = larger(w->owed - (int64_t)frame->number, 0);
-        fill_window(core, peer, w);
+        fill_window(core, pair, w);
     } else if (frame->kind == FC_FETCH_UP_TO) {
-        fc_send_up_to(core, peer, frame->number);
+        fc_send_up_to(core, pair, frame->number);
     } else {
-        fc_send *send = find_send(peer, frame->number);
+        fc_send *send = find_send(pair, frame->number);
 
         if (send != NULL && frame->kind == FC_FETCH) {
-            send_payload(core, peer, send, true);
+            send_payload(core, pair, send, true);
         } else if (send != NULL) {
-            end_cycle(core, peer, send);
+            end_cycle(core, pair, send);
         }
     }
 }
@@ -175,24 +175,24 @@ void fc_return_credit(fc_core *core, uint32_t to, uint64_t bytes)
     core->driver->send_frame(core->context, to, &frame);
 }
 
-void fc_await(fc_peer *peer, fc_awaited *message)
+void fc_await(fc_peer *pair, fc_awaited *message)
 {
     message->next = NULL;
-    *(peer->awaited != NULL ? &peer->last_awaited->next : &peer->awaited) = message;
-    peer->last_awaited = message;
+    *(pair->awaited != NULL ? &pair->last_awaited->next : &pair->awaited) = message;
+    pair->last_awaited = message;
 }
 
-fc_awaited *fc_take_awaited(fc_peer *peer, uint64_t sequence)
+fc_awaited *fc_take_awaited(fc_peer *pair, uint64_t sequence)
 {
     fc_awaited *before = NULL;
-    fc_awaited *m = peer->awaited;
+    fc_awaited *m = pair->awaited;
 
     for (; m != NULL && m->sequence != sequence; m = m->next) {
         before = m;
     }
     if (m != NULL) {
-        *(before != NULL ? &before->next : &peer->awaited) = m->next;
-        peer->last_awaited = peer->last_awaited == m ? before : peer->last_awaited;
+        *(before != NULL ? &before->next : &pair->awaited) = m->next;
+        pair->last_awaited = pair->last_awaited == m ? before : pair->last_awaited;
     }
     return m;
 }

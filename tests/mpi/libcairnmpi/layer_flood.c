@@ -1,6 +1,8 @@
-/* Flow control of libcairnmpi, on three ranks. Every message is checked, and rank 0 prints "CASE: ok".
+/* Flow control, on three ranks. Every message is checked, and rank 0 prints "CASE: ok". With PLAIN it
+ * is built without Cairn, for --transparent.
  *
  *   bounded          floods of a slow receiver: no rank's memory grows much
+ *   oversize         one very long message to a rank that waits for another one; only --transparent
  *   buffering FILE   programs that end only if messages are buffered; FILE must not exist
  *   loop             deferred messages at safe points, for snapshots and recoveries
  *   refused          process_vm_readv and membarrier are refused in the middle of the run */
@@ -223,6 +225,28 @@ static void bounded(void)
     require_small(before, "memory: MPI_Bcast");
 }
 
+/* The pages of the buffer are untouched until the receive. */
+static void oversize(void)
+{
+    const long before = peak_bytes();
+    char *data = calloc(FLOOD, 1);
+
+    require(data != NULL, "memory");
+    if (rank == 0) {
+        data[FLOOD - 1] = 1;
+        MPI_Send(data, FLOOD, MPI_BYTE, 1, DATA, MPI_COMM_WORLD);
+    } else if (rank == 1) {
+        receive(2, SIGNAL, 0, 0);
+        require(peak_bytes() - before < GROWTH_MAX, "memory: an oversize message");
+        MPI_Recv(data, FLOOD, MPI_BYTE, 0, DATA, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+        require(data[FLOOD - 1] == 1, "a wrong message");
+    } else {
+        (void)usleep(COMPUTE_US);
+        signal_to(1);
+    }
+    free(data);
+}
+
 /* ---------------------------------------------------------------- buffering */
 
 /* Each part has a window of its own, since a window that was widened stays so. */
@@ -258,6 +282,12 @@ static void signal_behind(int sender, int receiver, int source, bool polls)
     MPI_Barrier(MPI_COMM_WORLD);
 }
 
+#ifdef PLAIN
+#define BUFFERED_COUNT 0 /* there a long MPI_Bsend waits until the receiver is in some MPI call */
+#else
+#define BUFFERED_COUNT (OVER_WINDOW / LONG)
+#endif
+
 /* MPI_Bsend and MPI_Isend return while the receiver makes no call. */
 static void local_sends(const char *path)
 {
@@ -266,7 +296,7 @@ static void local_sends(const char *path)
 
     if (rank == 2) {
         MPI_Buffer_attach(attached, sizeof attached);
-        for (int i = 0; i < COUNT; i++) {
+        for (int i = 0; i < BUFFERED_COUNT; i++) {
             MPI_Bsend(message(i), LONG, MPI_BYTE, 1, DATA, MPI_COMM_WORLD);
         }
         begin_all(1, COUNT, LONG, false);
@@ -278,7 +308,7 @@ static void local_sends(const char *path)
         while (access(path, F_OK) != 0) {
             (void)usleep(POLL_US);
         }
-        receive_all(2, COUNT, LONG);
+        receive_all(2, BUFFERED_COUNT, LONG);
         receive_all(2, COUNT, LONG);
     }
 }
@@ -295,6 +325,7 @@ static void buffering(const char *path)
 
 /* ---------------------------------------------------------------- loop */
 
+#ifndef PLAIN
 /* Rank 1 receives each batch a step late, after a signal that was sent behind the next one. So every
  * safe point has open sends at rank 0, and unexpected messages without their bytes at rank 1. */
 static void do_step(int step)
@@ -332,6 +363,7 @@ static void loop(void)
         do_step(step);
     }
 }
+#endif
 
 /* ---------------------------------------------------------------- refused */
 
@@ -384,8 +416,12 @@ int main(int argc, char **argv)
         bounded();
     } else if (strcmp(which, "buffering") == 0 && argc > 2) {
         buffering(argv[2]);
+#ifndef PLAIN
     } else if (strcmp(which, "loop") == 0) {
         loop();
+#endif
+    } else if (strcmp(which, "oversize") == 0) {
+        oversize();
     } else {
         require(strcmp(which, "refused") == 0, "no such case");
         refused();
