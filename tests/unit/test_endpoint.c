@@ -1,4 +1,4 @@
-/* Goal: an endpoint (transparent/fabric/endpoint.h) delivers frames in order and bulks by their
+/* Goal: an endpoint (transparent/fabric/endpoint.h) delivers each frame once and bulks by their
  * tags, ignores strangers, reports failures, and leaves the process without a thread or a handler.
  * Method: this process and a child that echoes, over loopback. With CAIRN_FABRIC_ADDRESS and
  * CAIRN_FABRIC set, they use another network. */
@@ -179,9 +179,14 @@ static void exchange_frames(void)
         require(post(ENDPOINT_SEND, bytes <= sizeof copied ? copied : sent + i, bytes, 0));
         memset(copied, 0, sizeof copied);
     }
-    for (size_t i = 0; i < count; i++) {
-        const endpoint_event event = await_event();
+    uint64_t arrived = 0;
 
+    while (arrived != (UINT64_C(1) << count) - 1) { /* a short frame may be complete before a long one */
+        const endpoint_event event = await_event();
+        const size_t i = (unsigned char)frames[event.id][0];
+
+        CU_ASSERT_FATAL(i < count && (arrived >> i & 1U) == 0);
+        arrived |= UINT64_C(1) << i;
         CU_ASSERT(event.bytes == sizes[i % CAIRN_COUNT_OF(sizes)]);
         CU_ASSERT(memcmp(frames[event.id], sent + i, event.bytes) == 0);
         post_frame(event.id);
