@@ -70,13 +70,6 @@ static long forward_send(long fd, long data, long bytes, long flags)
     return guest_forward(fd, data, bytes, flags, 0, 0, SYS_sendto);
 }
 
-/* libfabric searches the kernel's symbols for support of GPUs, which takes 0.1 s of the CPU. */
-static long forward_open(const char *path, long flags, long mode)
-{
-    return guest_forward(strcmp(path, "/proc/kallsyms") == 0 ? (long)"/dev/null" : (long)path, flags, mode, 0, 0, 0,
-                         SYS_open);
-}
-
 /* malloc then uses mmap. */
 static long refuse_memory(void)
 {
@@ -117,7 +110,7 @@ typedef struct replacement {
 
 static const replacement replacements[] = {
     CALL(mmap), CALL(munmap), CALL(mremap), CALL(madvise), CALL(shmat), BY(brk, refuse_memory), BY(sbrk, refuse_memory),
-    BY(open, forward_open), CALL(openat), CALL(creat), CALL(socket), CALL(socketpair), CALL(accept), CALL(accept4),
+    CALL(open), CALL(openat), CALL(creat), CALL(socket), CALL(socketpair), CALL(accept), CALL(accept4),
     CALL(pipe), CALL(pipe2), CALL(epoll_create), CALL(epoll_create1), AS(eventfd, eventfd2), CALL(timerfd_create),
     CALL(memfd_create), CALL(inotify_init1), CALL(dup), CALL(dup2), CALL(dup3), CALL(fcntl), CALL(ioctl), CALL(close),
     AS(__close_nocancel, close), CALL(bind), CALL(write), CALL(writev), BY(send, forward_send), CALL(sendto),
