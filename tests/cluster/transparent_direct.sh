@@ -231,7 +231,7 @@ frames_vanish() {
 # filtered WHAT iptables-TARGET...
 filtered() {
     on moss iptables -A INPUT -p tcp --dport 20000:20099 -j "${@:2}"
-    FI_TCP_PORT_LOW_RANGE=20000 FI_TCP_PORT_HIGH_RANGE=20099 new_storm "$1"
+    new_storm "$1" --mpirun-args '-x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099'
     await_text "$err" "$fallback"
     await_rounds
     finish_run 1
