@@ -1,5 +1,5 @@
-/* The lane between hosts, as one rank sees it: pieces that travel through a network which no snapshot
- * contains (docs/internals/direct.md). A pure core; the caller owns all memory.
+/* The lane between hosts, as one rank sees it: pieces that travel through a network which no
+ * snapshot contains (docs/internals/direct.md). A pure core; the caller owns all memory.
  *
  * Two rules make any set of recorded ranks consistent. The sender keeps a piece until the receiver
  * has acknowledged it, so none is lost. Every frame carries the last attempt that its sender has
@@ -7,12 +7,12 @@
  * acknowledgement comes from after the cut.
  *
  * A pair exchanges addresses through the companions, and uses the network only after frames have
- * passed it both ways. When the endpoint is gone, the kept pieces are repeated through the companions
- * before any newer piece, and the receiver drops those that it has taken already.
+ * passed it both ways. When the endpoint is gone, the kept pieces are repeated through the
+ * companions before any newer piece, and the receiver drops those that it has taken already.
  *
  * A network may lose frames without an error, as when a connection is reset while it is idle. So a
- * sender that gets no acknowledgement sends reminders through the companions. A receiver that replies
- * is polling: if it still takes nothing, the endpoint has failed. */
+ * sender that gets no acknowledgement sends reminders through the companions. A receiver that
+ * replies is polling: if it still takes nothing, the endpoint has failed. */
 #ifndef CAIRN_PORT_KEPT_H
 #define CAIRN_PORT_KEPT_H
 
@@ -94,15 +94,15 @@ typedef enum kept_way { KEPT_RELAYED, KEPT_DIRECT, KEPT_WAIT } kept_way;
 kept_way kept_choose(kept_rank *own, kept_pair *pair);
 /* After KEPT_DIRECT. */
 void kept_add(kept_rank *own, kept_pair *pair, kept_piece *piece);
-/* Asks the peer to acknowledge all pieces. Call it for every pair when kept_must_ask_all says so, and
- * after setting is_finishing. */
+/* Asks the peer to acknowledge all pieces. Call it for every pair when kept_must_ask_all says so,
+ * and after setting is_finishing. */
 void kept_ask(kept_rank *own, kept_pair *pair);
 bool kept_must_ask_all(const kept_rank *own);
 /* Whether this piece, or an earlier one, is still kept. */
 bool kept_holds(const kept_pair *pair, uint32_t number);
 
-/* Call it for every pair at intervals that are long for the network. false: frames are lost, and the
- * endpoint must be closed. */
+/* Call it for every pair at intervals that are long for the network. false: frames are lost, and
+ * the endpoint must be closed. */
 bool kept_tick(kept_rank *own, kept_pair *pair);
 
 typedef enum kept_step {
@@ -117,7 +117,8 @@ typedef enum kept_step {
     KEPT_RELEASE   /* `first` is acknowledged */
 } kept_step;
 
-/* What is to be done next. `taken` counts the peer's pieces that this rank has taken, by any way. */
+/* What is to be done next. `taken` counts the peer's pieces that this rank has taken, by any
+ * way. */
 kept_step kept_next(const kept_pair *pair, uint32_t taken);
 /* The frame of KEPT_SEND and KEPT_SIGNAL. Read the stamp after `taken`, and after kept_add. */
 kept_frame kept_frame_for(const kept_rank *own, const kept_pair *pair, uint64_t key, uint32_t taken, uint64_t stamp);

@@ -1,6 +1,6 @@
 /* A call may return while a send waits for space, or for its receiver's request. A thread continues
- * such sends while the program computes, and repeats kept pieces after a restore. It is started when
- * there first are any, and only from then on do the calls take a lock. */
+ * such sends while the program computes, and repeats kept pieces after a restore. It is started
+ * when there first are any, and only from then on do the calls take a lock. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/os/thread.h"

@@ -34,15 +34,15 @@ bool direct_holds(uint32_t to, uint32_t number);
 /* Rises whenever a lent piece ceases to be kept. */
 uint64_t direct_releases(void);
 
-/* Does all that is to be done, also after a restore. Returns whether anything has moved. Neither this
- * nor the next may be called while a piece is being taken. */
+/* Does all that is to be done, also after a restore. Returns whether anything has moved. Neither
+ * this nor the next may be called while a piece is being taken. */
 bool direct_poll(void);
 /* A piece of this session is first in `down`. PIECE_LANE needs nothing more. */
 void direct_note_relayed(const port_piece *piece, uint32_t bytes);
 /* An arrival whose piece can be taken now, or NULL. */
 fabric_arrival *direct_due(void);
-/* Receives its bulk at `place`. Returns NULL, and the arrival is due again later; or else the address
- * of the complete bulk, which is the `place` of an earlier call. */
+/* Receives its bulk at `place`. Returns NULL, and the arrival is due again later; or else the
+ * address of the complete bulk, which is the `place` of an earlier call. */
 const void *direct_land(fabric_arrival *arrival, char *place);
 void direct_taken(fabric_arrival *arrival);
 

@@ -1,6 +1,6 @@
-/* The program's endpoint (transparent/fabric/endpoint.h), and the buffers in which its frames arrive.
- * The buffers are ordinary memory, so a frame that is being read outlasts a restore; the endpoint
- * does not. */
+/* The program's endpoint (transparent/fabric/endpoint.h), and the buffers in which its frames
+ * arrive. The buffers are ordinary memory, so a frame that is being read outlasts a restore; the
+ * endpoint does not. */
 #ifndef CAIRN_MPI_REMOTE_FABRIC_H
 #define CAIRN_MPI_REMOTE_FABRIC_H
 

@@ -1,9 +1,11 @@
 /* The driver of flow control (protocols/flow) between two programs, whatever way their pieces take.
- * A deferred message is an offer. The core's state is in the image, so a restore does not concern it. */
+ * A deferred message is an offer. The core's state is in the image, so a restore does not concern
+ * it. */
 #include "transparent/remote/remote.h"
 
 /* A message from this length on is oversize: it stays with its sender until its receive, so that no
- * rank buffers it and copies it twice. That costs a round trip, which counts most on the network. */
+ * rank buffers it and copies it twice. That costs a round trip, which counts most on the
+ * network. */
 #define OVERSIZE        (1U << 20)
 #define OVERSIZE_DIRECT (FC_WINDOW_MAX + 1U)
 #define TIMEOUT_SECONDS 300.0 /* as with libcairnmpi by default */

@@ -1,7 +1,8 @@
 /* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow
  * each other without a gap, so PIECE_MORE always continues the latest one.
  *
- * The lane between hosts keeps a bulk in the program's buffer, which is lent until it is acknowledged. */
+ * The lane between hosts keeps a bulk in the program's buffer, which is lent until it is
+ * acknowledged. */
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 

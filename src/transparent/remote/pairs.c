@@ -1,8 +1,8 @@
-/* A restore needs no care here until it is noticed, by the port's new key: the endpoint's calls fail,
- * no frame of the old key is read, and pieces are kept as usual.
+/* A restore needs no care here until it is noticed, by the port's new key: the endpoint's calls
+ * fail, no frame of the old key is read, and pieces are kept as usual.
  *
- * Only a closed endpoint is sure to touch no buffer, so any failure closes it for all peers. These then
- * close theirs. The next rollback or launch tries again. */
+ * Only a closed endpoint is sure to touch no buffer, so any failure closes it for all peers. These
+ * then close theirs. The next rollback or launch tries again. */
 #include "transparent/remote/pairs.h"
 
 #include "foundation/os/time.h"

@@ -5,7 +5,8 @@
 
 #include "transparent/remote/direct.h"
 
-/* After a piece through the companions, waits for any rank expect another until this many are direct. */
+/* After a piece through the companions, waits for any rank expect another until this many are
+ * direct. */
 #define RELAYED_MEMORY 16U
 
 /* A copy of the body follows, unless it is lent. */

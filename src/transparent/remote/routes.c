@@ -1,5 +1,5 @@
-/* A piece takes the lane to its receiver, in shared memory or between hosts, unless there is none or
- * it is shut: then it goes through the companions. A lane that is merely full is waited for.
+/* A piece takes the lane to its receiver, in shared memory or between hosts, unless there is none
+ * or it is shut: then it goes through the companions. A lane that is merely full is waited for.
  *
  * A restore replaces the mappings of neighbours with private zeros, in which all lanes are shut,
  * and raises the port's epoch. Each route is then connected anew before its next piece. */

@@ -1,6 +1,7 @@
 /* A rank with a core of its own spins while it waits for a lane, as Open MPI does, and sleeps only
- * after a while. For a piece through the companions it sleeps at once, because its own needs the core
- * to poll. The fabric wakes nobody, so with an endpoint a sleep is a share of the wait so far. */
+ * after a while. For a piece through the companions it sleeps at once, because its own needs the
+ * core to poll. The fabric wakes nobody, so with an endpoint a sleep is a share of the wait so
+ * far. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/os/time.h"
@@ -115,7 +116,7 @@ static void rest(waiter *w, bool may_spin, long longest_ns)
     if (may_spin && elapsed < YIELD_SECONDS) {
         return;
     }
-    if (may_spin && elapsed < SPIN_SECONDS && now > shy_until && !w->is_armed) {
+    if ((may_spin || direct_reaches(w->awaited)) && elapsed < SPIN_SECONDS && now > shy_until && !w->is_armed) {
         yield(now);
         return;
     }

@@ -49,7 +49,8 @@ static void release(window_entry *entry, void *memory)
     entry->state = WINDOW_FREE;
 }
 
-/* An earlier MPI program of this rank may have left windows behind. Those with other sharers remain. */
+/* An earlier MPI program of this rank may have left windows behind. Those with other sharers
+ * remain. */
 static void abandon(window_entry *entry)
 {
     void *memory = entry->state == WINDOW_LIVE && entry->count == 1 ? map(entry->offset, entry->bytes) : NULL;

@@ -39,10 +39,11 @@ typedef struct window_host {
  *  - the LIVE entries of different windows do not overlap.
  *
  * A segment (mpi/back.h) has one sharer, so it is restored on any host. Yet the other ranks of its
- * window access it, each of which has a LIVE segment itself. Two rounds of messages lie between LIVE
- * and the first access, and a barrier between the last one and RESERVED. So if a segment is saved,
- * any other rank stays stopped until that is done, or waits for a message that its owner sends
- * afterwards. The saved contents have exactly the accesses from before their origins' cuts. */
+ * window access it, each of which has a LIVE segment itself. Two rounds of messages lie between
+ * LIVE and the first access, and a barrier between the last one and RESERVED. So if a segment is
+ * saved, any other rank stays stopped until that is done, or waits for a message that its owner
+ * sends afterwards. The saved contents have exactly the accesses from before their origins'
+ * cuts. */
 typedef enum window_state {
     WINDOW_FREE,
     WINDOW_RESERVED, /* the range is taken, but its contents do not matter */
