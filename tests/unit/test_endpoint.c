@@ -33,6 +33,15 @@ static endpoint_event events[4 * BUFFERS];
 static size_t first_event, end_event;
 static uint32_t open_sends, peer;
 
+#ifdef __SANITIZE_ADDRESS__
+/* libfabric does not free all that it has for connections. */
+const char *__lsan_default_suppressions(void);
+const char *__lsan_default_suppressions(void)
+{
+    return "leak:libfabric.so";
+}
+#endif
+
 static endpoint_outcome call(endpoint_request request)
 {
     request.version = ENDPOINT_VERSION;
