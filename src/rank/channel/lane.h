@@ -7,6 +7,7 @@
 #ifndef CAIRN_CHANNEL_LANE_H
 #define CAIRN_CHANNEL_LANE_H
 
+#include "foundation/base/prefetch.h"
 #include "rank/channel/envelope.h"
 
 #include <stdatomic.h>
@@ -16,6 +17,7 @@
 
 #define LANE_LINE  64U
 #define LANE_SMALL 16U
+#define LANE_AHEAD 4U /* lines that the writer takes from the reader's cache before it needs them */
 
 typedef struct lane_line {
     _Atomic uint32_t number; /* of the frame, from 1: it is whole */
@@ -112,6 +114,7 @@ static inline __attribute__((always_inline)) bool lane_put(lane_end *w, const ca
     w->at = at + room;
     w->frames++;
     atomic_store_explicit(&line->number, w->frames, memory_order_release);
+    cairn_prefetch_for_store(&w->lane->lines[(w->frames + LANE_AHEAD) & (w->shape.lines - 1)]);
     return true;
 }
 

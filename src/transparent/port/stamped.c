@@ -1,5 +1,7 @@
 #include "transparent/port/stamped.h"
 
+#include "foundation/base/prefetch.h"
+
 #include <string.h>
 
 /* The state has the head in its lowest bits, then the writer's stamp, then the reader's. */
@@ -10,6 +12,8 @@
 /* A record starts with its length. WRAP in its place means that the record is at offset 0. */
 #define LENGTH_BYTES ((uint32_t)sizeof(uint64_t))
 #define WRAP         UINT64_MAX
+
+#define PREFETCH_BYTES (4U * STAMPED_LINE) /* ahead of a short record */
 
 #define INLINE static inline __attribute__((always_inline))
 
@@ -108,6 +112,13 @@ stamped_put_stage stamped_put(stamped_writer *writer, const void *header, uint32
     while (put.stage < STAMPED_DONE) {
         put.stage = advance_put(writer, &put);
     }
+    /* The compare-and-swap of a later put would wait for the lines that the reader still has. */
+    const uint32_t end = put.at + size_of(header_bytes + body_bytes);
+
+    if (put.stage == STAMPED_DONE && end + PREFETCH_BYTES < writer->limit) {
+        cairn_prefetch_for_store(writer->lane.data + end);
+        cairn_prefetch_for_store(writer->lane.data + end + PREFETCH_BYTES);
+    }
     return put.stage;
 }
 
@@ -140,7 +151,9 @@ INLINE stamped_peek_stage load_length(const stamped_lane *lane, stamped_record *
 INLINE stamped_peek_stage advance_peek(const stamped_lane *lane, stamped_record *record)
 {
     if (record->stage == STAMPED_LOAD_HEAD) {
-        record->head = head_of(atomic_load_explicit(&lane->control->state, memory_order_acquire));
+        if (record->head == 0 || record->head == record->at) {
+            record->head = head_of(atomic_load_explicit(&lane->control->state, memory_order_acquire));
+        }
         return record->head == record->at ? STAMPED_EMPTY : STAMPED_LOAD_LENGTH;
     }
     return record->stage == STAMPED_LOAD_LENGTH ? load_length(lane, record) : record->stage;
@@ -152,14 +165,28 @@ bool stamped_peek_step(const stamped_lane *lane, stamped_record *record)
     return record->stage < STAMPED_FOUND;
 }
 
-stamped_peek_stage stamped_peek(const stamped_lane *lane, uint32_t at, stamped_record *record)
+inline stamped_peek_stage stamped_peek_next(const stamped_lane *lane, uint32_t at, uint32_t *head,
+                                            stamped_record *record)
 {
     record->stage = STAMPED_LOAD_HEAD;
     record->at = at;
+    record->head = *head;
     while (record->stage < STAMPED_FOUND) {
         record->stage = advance_peek(lane, record);
     }
+    *head = record->head;
+    if (record->stage == STAMPED_FOUND && record->end < record->head) {
+        __builtin_prefetch(lane->data + record->end);
+        if (record->end + PREFETCH_BYTES < record->head) {
+            __builtin_prefetch(lane->data + record->end + PREFETCH_BYTES);
+        }
+    }
     return record->stage;
+}
+
+stamped_peek_stage stamped_peek(const stamped_lane *lane, uint32_t at, stamped_record *record)
+{
+    return stamped_peek_next(lane, at, &(uint32_t){0}, record);
 }
 
 /* ---------------------------------------------------------------- the companions */

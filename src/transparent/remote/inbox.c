@@ -16,6 +16,7 @@ typedef struct queued_message {
 
 typedef struct source {
     uint32_t pieces;   /* taken so far */
+    uint32_t head;     /* of its lane, as last seen */
     uint64_t messages; /* that have left the lanes */
     /* Where PIECE_MORE goes. */
     char *at;
@@ -61,7 +62,7 @@ static void make_ready(source *s)
     }
 }
 
-static queued_message *enqueue(source *s, const back_message *message)
+static __attribute__((noinline)) queued_message *enqueue(source *s, const back_message *message)
 {
     queued_message *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
 
@@ -85,7 +86,7 @@ void inbox_add_own(uint32_t word, const void *data, size_t bytes)
 }
 
 /* Describes the message to the claim, and decides whether it takes the message, and to where. */
-static char *present(claim *wanted, const back_message *message)
+static inline char *present(claim *wanted, const back_message *message)
 {
     const back_target *target = wanted->target;
 
@@ -168,7 +169,7 @@ static void expect(source *s, char *data, uint64_t bytes, bool *is_complete)
 }
 
 /* false: the body is still arriving. `bulk` is NULL if it follows the piece. */
-static bool fill(source *s, const port_piece *piece, uint32_t bytes, fabric_arrival *bulk)
+static inline bool fill(source *s, const port_piece *piece, uint32_t bytes, fabric_arrival *bulk)
 {
     if (bytes > s->left || s->is_complete == NULL) {
         fail_damaged();
@@ -198,7 +199,7 @@ static bool fill(source *s, const port_piece *piece, uint32_t bytes, fabric_arri
 }
 
 /* false: the claim has looked at the message, and left it where it is. */
-static bool start_message(uint32_t from, const port_piece *piece, claim *wanted)
+static inline __attribute__((always_inline)) bool start_message(uint32_t from, const port_piece *piece, claim *wanted)
 {
     source *s = &sources[from];
     const back_message message = {.from = from,
@@ -237,7 +238,8 @@ static void merge_clock(uint64_t theirs)
 }
 
 /* Handles the piece that is due. false: it stays where it is. */
-static bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes, fabric_arrival *bulk, claim *wanted)
+static inline __attribute__((always_inline)) bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes,
+                                                             fabric_arrival *bulk, claim *wanted)
 {
     source *s = &sources[from];
     bool has_body = false;
@@ -282,7 +284,8 @@ static bool take_piece(uint32_t from, const port_piece *piece, uint32_t bytes, f
     return true;
 }
 
-static bool take_record(uint32_t from, const stamped_record *record, claim *wanted)
+static inline __attribute__((always_inline)) bool take_record(uint32_t from, const stamped_record *record,
+                                                              claim *wanted)
 {
     const port_piece *piece = (const port_piece *)(const void *)record->data;
 
@@ -300,9 +303,10 @@ static bool release(const stamped_lane *lane, const stamped_record *record)
 
 /* The first piece of a lane, or NULL. One of an earlier MPI program of this rank is stale. One of a
  * later program stays, and proves that all ranks have entered MPI_Finalize. */
-static const port_piece *peek(const stamped_lane *lane, stamped_record *record, bool *is_stale)
+static inline __attribute__((always_inline)) const port_piece *peek(const stamped_lane *lane, uint32_t *head,
+                                                                    stamped_record *record, bool *is_stale)
 {
-    const stamped_peek_stage outcome = stamped_peek(lane, stamped_tail(lane), record);
+    const stamped_peek_stage outcome = stamped_peek_next(lane, stamped_tail(lane), head, record);
 
     if (outcome == STAMPED_EMPTY) {
         return NULL;
@@ -337,7 +341,7 @@ bool inbox_poll_lane(uint32_t from, claim *wanted)
     /* A sender may be faster than this loop for ever. */
     uint32_t quota = lane.span;
 
-    while (!is_satisfied(wanted) && (piece = peek(&lane, &record, &is_stale)) != NULL &&
+    while (!is_satisfied(wanted) && (piece = peek(&lane, &sources[from].head, &record, &is_stale)) != NULL &&
            (is_stale || (piece->number == sources[from].pieces && take_record(from, &record, wanted)))) {
         has_taken = true;
         if (release(&lane, &record)) {
@@ -361,7 +365,8 @@ static bool poll_down(claim *wanted)
     bool has_freed = false;
     uint64_t taken_bytes = 0;
 
-    while (!is_satisfied(wanted) && taken_bytes < lane->span && (piece = peek(lane, &record, &is_stale)) != NULL) {
+    while (!is_satisfied(wanted) && taken_bytes < lane->span &&
+           (piece = peek(lane, &(uint32_t){0}, &record, &is_stale)) != NULL) {
         if (piece->peer >= back_size()) {
             fail_damaged();
         }

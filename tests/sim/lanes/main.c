@@ -57,6 +57,7 @@ typedef struct reader_program {
     enum { LOAD_TAIL, PEEK, READ_HEADER, READ_BODY, RELEASE } stage;
     const stamped_lane *from;
     stamped_record record;
+    uint32_t head; /* of the lane, as for stamped_peek_next */
 } reader_program;
 
 /* Pieces by their numbers, and markers. */
@@ -205,12 +206,13 @@ static void step_reader(reader_program *p)
     switch (p->stage) {
     case LOAD_TAIL:
         p->from = one_in(2) ? &lane : &down;
-        p->record = (stamped_record){.at = stamped_tail(p->from)};
+        p->record = (stamped_record){.at = stamped_tail(p->from), .head = p->from == &lane ? p->head : 0};
         p->stage = PEEK;
         break;
     case PEEK:
         if (!stamped_peek_step(p->from, &p->record)) {
             p->stage = p->record.stage == STAMPED_FOUND ? READ_HEADER : LOAD_TAIL;
+            p->head = p->from == &lane ? p->record.head : p->head;
         }
         if (p->record.stage == STAMPED_DAMAGED) {
             fail("valid", "the reader finds damage at", p->record.at);
