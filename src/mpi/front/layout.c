@@ -1,11 +1,17 @@
 #include "mpi/front/layout.h"
 
+#include "mpi/blocks.h"
 #include "mpi/front/contents.h"
 #include "mpi/front/memory.h"
 #include "mpi/front/types.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+/* What layout_if_short may spend on a datatype, in runs that it appends and datatypes that it visits. */
+#define SHORT_STEPS 4096
+
+static int64_t steps_left; /* once it is negative, the description that is being made is incomplete */
 
 static layout describe(MPI_Datatype type);
 
@@ -36,6 +42,7 @@ static void append(layout *to, layout_run run)
     const int64_t first = run.at < last_at ? run.at : last_at;
     const int64_t end = (run.at < last_at ? last_at : run.at) + run.length;
 
+    steps_left--;
     to->first = to->count == 0 || first < to->first ? first : to->first;
     to->end = to->count == 0 || end > to->end ? end : to->end;
     if (run.stride == run.length) {
@@ -51,7 +58,7 @@ static void append(layout *to, layout_run run)
 /* Appends `copies` of a part, `stride` bytes apart, from offset `at` on. */
 static void repeat(layout *to, const layout *part, int64_t at, int64_t copies, int64_t stride)
 {
-    if (part->count == 0 || copies <= 0) {
+    if (part->count == 0 || copies <= 0 || steps_left < 0) {
         return;
     }
     to->unit = to->count == 0 || to->unit == part->unit ? part->unit : MPI_DATATYPE_NULL;
@@ -59,7 +66,7 @@ static void repeat(layout *to, const layout *part, int64_t at, int64_t copies, i
         append(to, (layout_run){at + part->runs[0].at, part->runs[0].length, copies, stride});
         return;
     }
-    for (int64_t i = 0; i < copies; i++) {
+    for (int64_t i = 0; i < copies && steps_left >= 0; i++) {
         for (size_t k = 0; k < part->count; k++) {
             layout_run run = part->runs[k];
 
@@ -101,7 +108,7 @@ static layout describe_struct(const contents *c)
 {
     layout out = {0};
 
-    for (int64_t i = 0; i < c->type_count; i++) {
+    for (int64_t i = 0; i < c->type_count && steps_left >= 0; i++) {
         layout member = describe(c->types[i]);
 
         repeat(&out, &member, c->numbers[1 + c->type_count + i], c->numbers[1 + i], types_extent(c->types[i]));
@@ -186,7 +193,7 @@ static layout describe_array(const contents *c, const layout *part, int64_t exte
         layout inner = out;
 
         out = (layout){0};
-        for (int64_t at = d.start; at < d.size; at += d.period) {
+        for (int64_t at = d.start; at < d.size && steps_left >= 0; at += d.period) {
             repeat(&out, &inner, at * extent, d.block < d.size - at ? d.block : d.size - at, extent);
         }
         free(inner.runs);
@@ -224,10 +231,17 @@ static layout describe_derived(const contents *c)
         out = describe_array(c, &part, extent);
         break;
     default:
-        back_abort(CAIRN_EXIT_JOB_USAGE, "libcairnmpi does not know the constructor of a datatype");
+        steps_left = -1;
     }
     free(part.runs);
     return out;
+}
+
+/* Messages leave these to MPI: it may lack a named type of the size of a Fortran kind, and the MPIs
+ * disagree about some distributed arrays. */
+static bool is_rare(int combiner)
+{
+    return combiner == MPI_COMBINER_DARRAY || (contents_is_predefined(combiner) && combiner != MPI_COMBINER_NAMED);
 }
 
 static layout describe(MPI_Datatype type)
@@ -237,6 +251,11 @@ static layout describe(MPI_Datatype type)
     }
     const contents c = contents_of(type);
 
+    steps_left -= is_rare(c.combiner) ? SHORT_STEPS + 1 : 1;
+    if (steps_left < 0) {
+        contents_free(&c);
+        return (layout){0};
+    }
     if (contents_is_predefined(c.combiner)) {
         return describe_predefined(type, c.combiner);
     }
@@ -248,33 +267,110 @@ static layout describe(MPI_Datatype type)
 
 /* ---------------------------------------------------------------- the cache */
 
+typedef struct known_layout {
+    layout layout;
+    bool is_complete;
+    int64_t steps; /* that the last attempt was allowed */
+} known_layout;
+
 static int forget(MPI_Datatype type, int key, void *value, void *extra)
 {
-    layout *cached = value;
+    known_layout *cached = value;
 
     (void)type;
     (void)key;
     (void)extra;
-    free(cached->runs);
+    free(cached->layout.runs);
     free(cached);
     return MPI_SUCCESS;
 }
 
-/* The layout is an attribute of its datatype, so that MPI frees both together. */
-const layout *layout_of(MPI_Datatype type)
+/* The layout is an attribute of its datatype, so that MPI frees both together. NULL: it takes more
+ * steps, or a constructor is unknown. That is remembered too. */
+static const layout *find(MPI_Datatype type, int64_t steps)
 {
     static int key = MPI_KEYVAL_INVALID;
-    layout *cached = NULL;
+    known_layout *known = NULL;
     int found = 0;
 
     if (key == MPI_KEYVAL_INVALID) {
         (void)PMPI_Type_create_keyval(MPI_TYPE_NULL_COPY_FN, forget, &key, NULL);
     }
-    (void)PMPI_Type_get_attr(type, key, (void *)&cached, &found);
+    (void)PMPI_Type_get_attr(type, key, (void *)&known, &found);
     if (!found) {
-        cached = memory_alloc(sizeof *cached);
-        *cached = describe(type);
-        (void)PMPI_Type_set_attr(type, key, cached);
+        known = memory_zeroed(sizeof *known);
+        (void)PMPI_Type_set_attr(type, key, known);
     }
-    return cached;
+    if (!known->is_complete && known->steps < steps) {
+        steps_left = known->steps = steps;
+        known->layout = describe(type);
+        known->is_complete = steps_left >= 0;
+        if (!known->is_complete) {
+            free(known->layout.runs);
+            known->layout.runs = NULL;
+        }
+    }
+    return known->is_complete ? &known->layout : NULL;
+}
+
+const layout *layout_of(MPI_Datatype type)
+{
+    const layout *found = find(type, INT64_MAX);
+
+    if (found == NULL) {
+        back_abort(CAIRN_EXIT_JOB_USAGE, "libcairnmpi does not know the constructor of a datatype");
+    }
+    return found;
+}
+
+const layout *layout_if_short(MPI_Datatype type)
+{
+    return find(type, SHORT_STEPS);
+}
+
+/* ---------------------------------------------------------------- copying */
+
+/* Copies a run, or its first `bytes`, and returns how many it has copied. */
+BLOCKS_INLINE size_t copy_run(uintptr_t element, layout_run run, char *packed, size_t bytes, bool is_packing)
+{
+    const uintptr_t first = element + (uintptr_t)run.at;
+    const size_t length = (size_t)run.length;
+    const bool is_whole = length * (size_t)run.count <= bytes;
+    const size_t count = is_whole ? (size_t)run.count : bytes / length;
+
+    BLOCKS_COPY_EQUAL(first + (i * (uintptr_t)run.stride))
+    if (is_whole) {
+        return count * length;
+    }
+    blocks_copy_fixed(first + (count * (uintptr_t)run.stride), packed + (count * length), bytes % length, is_packing);
+    return bytes;
+}
+
+BLOCKS_INLINE void copy_elements(const layout_elements *all, char *packed, size_t bytes, bool is_packing)
+{
+    const layout_run *runs = all->runs;
+
+    if (all->run_count == 1 && runs->count == 1) { /* the elements are one run */
+        const int64_t length = runs->length == all->extent ? (int64_t)bytes : runs->length;
+        const layout_run run = {runs->at, length, (int64_t)(bytes / (size_t)length) + 1, all->extent};
+
+        (void)copy_run(all->first, run, packed, bytes, is_packing);
+        return;
+    }
+    size_t done = 0;
+
+    for (uintptr_t element = all->first; done < bytes; element += (uintptr_t)all->extent) {
+        for (size_t i = 0; i < all->run_count && done < bytes; i++) {
+            done += copy_run(element, runs[i], packed + done, bytes - done, is_packing);
+        }
+    }
+}
+
+void layout_copy(const layout_elements *all, void *packed, size_t bytes, bool is_packing)
+{
+    if (bytes > 0 && is_packing) {
+        copy_elements(all, packed, bytes, true);
+    } else if (bytes > 0) {
+        copy_elements(all, packed, bytes, false);
+    }
 }

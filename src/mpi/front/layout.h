@@ -5,6 +5,7 @@
 #define CAIRN_MPI_LAYOUT_H
 
 #include <mpi.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,5 +24,18 @@ typedef struct layout {
 
 /* Valid until the datatype is freed. */
 const layout *layout_of(MPI_Datatype type);
+/* The same if it takes little time and memory; else NULL. */
+const layout *layout_if_short(MPI_Datatype type);
+
+/* Elements in memory, as many as a copy needs. */
+typedef struct layout_elements {
+    uintptr_t first;
+    int64_t extent;
+    const layout_run *runs;
+    size_t run_count;
+} layout_elements;
+
+/* Copies their first `bytes` to their packed form, or back. These may end within a block. */
+void layout_copy(const layout_elements *all, void *packed, size_t bytes, bool is_packing);
 
 #endif

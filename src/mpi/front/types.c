@@ -15,6 +15,8 @@
 
 #define HELD_LISTS 1021 /* a prime */
 
+#define LAYOUT_BYTES 256 /* fewer are not worth the layout of a datatype that may be used only once */
+
 /* A type of the program that requests use. */
 typedef struct held_type {
     struct held_type *next;
@@ -120,26 +122,19 @@ static size_t at_once(size_t size)
     return size == 0 || size >= INT_MAX ? 1 : INT_MAX / size;
 }
 
-/* An element that is too long for MPI_Pack is copied by its layout. */
-static void copy_long(const void *buffer, const void *packed, size_t bytes, MPI_Datatype type, bool packs)
+/* Open MPI calls memcpy for each block, which is several times slower for short ones. An element
+ * may also be too long for MPI_Pack. false: the copy is left to MPI. */
+static bool copy_by_layout(const void *buffer, const void *packed, size_t bytes, MPI_Datatype type, bool packs)
 {
-    const layout *element = layout_of(type);
-    char *next = (char *)(uintptr_t)packed;
+    const bool is_long = bytes >= LAYOUT_BYTES;
+    const layout *element = types_size(type) > INT_MAX ? layout_of(type) : is_long ? layout_if_short(type) : NULL;
 
-    for (ptrdiff_t i = 0; bytes > 0; i++) {
-        char *base = types_at(buffer, i, type);
+    if (element != NULL) {
+        const layout_elements all = {(uintptr_t)buffer, types_extent(type), element->runs, element->count};
 
-        for (const layout_run *run = element->runs; run < element->runs + element->count; run++) {
-            for (int64_t k = 0; k < run->count && bytes > 0; k++) {
-                const size_t length = (size_t)run->length < bytes ? (size_t)run->length : bytes;
-                char *block = base + run->at + (k * run->stride);
-
-                memcpy(packs ? next : block, packs ? block : next, length);
-                next += length;
-                bytes -= length;
-            }
-        }
+        layout_copy(&all, (void *)(uintptr_t)packed, bytes, packs);
     }
+    return element != NULL;
 }
 
 /* Packs or unpacks. MPICH 4.0 takes MPI_BOTTOM for a null pointer, so the elements are then
@@ -172,8 +167,7 @@ void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *
         memcpy(packed, buffer, size * count);
         return;
     }
-    if (size > INT_MAX) {
-        copy_long(buffer, packed, size * count, type, true);
+    if (copy_by_layout(buffer, packed, size * count, type, true)) {
         return;
     }
     for (size_t i = 0; i < count && size > 0; i += most) {
@@ -212,8 +206,7 @@ void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MP
     const size_t whole = size == 0 ? 0 : bytes / size;
     const char *from = data;
 
-    if (size > INT_MAX) {
-        copy_long(buffer, data, bytes, type, false);
+    if (copy_by_layout(buffer, data, bytes < size * count ? bytes : size * count, type, false)) {
         return;
     }
     for (size_t i = 0; i < whole && i < count; i += most) {

@@ -708,6 +708,7 @@ int main(int argc, char **argv)
             grids();
             arguments();
             digits();
+            nested_datatypes();
             topologies();
             persistent_collectives();
             intercommunicators();

@@ -69,25 +69,9 @@ static size_t size_of(const region *r)
     return (size_t)(bytes * r->elements);
 }
 
-/* Copies between the first `bytes` of a region and their packed form. */
 static void copy(const region *r, char *packed, size_t bytes, bool is_load)
 {
-    size_t done = 0;
-
-    for (int64_t element = 0; element < r->elements; element++) {
-        for (const layout_run *run = r->runs; run < r->runs + r->run_count; run++) {
-            for (int64_t block = 0; block < run->count; block++) {
-                void *at = (void *)(r->base + (uintptr_t)(element * r->extent + run->at + block * run->stride));
-                const size_t length = (size_t)run->length < bytes - done ? (size_t)run->length : bytes - done;
-
-                memcpy(is_load ? packed + done : at, is_load ? at : packed + done, length);
-                done += length;
-                if (done == bytes) {
-                    return;
-                }
-            }
-        }
-    }
+    layout_copy(&(layout_elements){r->base, r->extent, r->runs, r->run_count}, packed, bytes, is_load);
 }
 
 /* The first `bytes` of a region, packed, in memory that the caller frees. */

@@ -1,85 +1,30 @@
 /* Follows the steps of a datatype: to pack, to unpack, or to list the pieces of a range. Addresses
  * of elements are integers here, since the origin may be MPI_BOTTOM. */
+#include "mpi/blocks.h"
 #include "mpi/local/datatype/node.h"
-
-#include <string.h>
 
 #define INLINE static inline __attribute__((always_inline))
 
 /* ---------------------------------------------------------------- whole runs */
-
-/* Two moves that may overlap cover any length from `width` to twice that. */
-INLINE void copy_ends(char *to, const char *from, size_t length, size_t width)
-{
-    memcpy(to, from, width);
-    memcpy(to + length - width, from + length - width, width);
-}
-
-/* For short pieces, a call of memcpy would cost more than the copy. */
-INLINE void copy_piece(uintptr_t address, char *packed, size_t length, bool is_packing)
-{
-    char *to = is_packing ? packed : (char *)address;
-    const char *from = is_packing ? (const char *)address : packed;
-
-    if (length <= 8) {
-        if (length >= 4) {
-            copy_ends(to, from, length, 4);
-        } else if (length >= 2) {
-            copy_ends(to, from, length, 2);
-        } else {
-            *to = *from;
-        }
-    } else if (length <= 16) {
-        copy_ends(to, from, length, 8);
-    } else if (length <= 32) {
-        copy_ends(to, from, length, 16);
-    } else if (length <= 64) {
-        copy_ends(to, from, length, 32);
-    } else {
-        memcpy(to, from, length);
-    }
-}
-
-INLINE void copy_fixed(uintptr_t address, char *packed, size_t length, bool is_packing)
-{
-    memcpy(is_packing ? packed : (char *)address, is_packing ? (char *)address : packed, length);
-}
-
-/* Copies `count` pieces of one length, of which piece `i` is at `address`. For the lengths of the
- * basic types, that takes a single move each. */
-/* clang-format off */
-#define FOR_PIECES _Pragma("GCC unroll 4") for (size_t i = 0; i < count; i++)
-#define FIXED_CASE(length, address) \
-    case length: FOR_PIECES copy_fixed(address, packed + i * (length), length, is_packing); break;
-#define COPY_EQUAL(address) \
-    switch (length) { \
-    FIXED_CASE(1, address) \
-    FIXED_CASE(2, address) \
-    FIXED_CASE(4, address) \
-    FIXED_CASE(8, address) \
-    FIXED_CASE(16, address) \
-    default: for (size_t i = 0; i < count; i++) copy_piece(address, packed + i * length, length, is_packing); \
-    }
-/* clang-format on */
 
 INLINE void copy_strided(uintptr_t origin, type_loop loop, char *packed, bool is_packing)
 {
     const size_t count = (size_t)loop.count;
     const size_t length = (size_t)loop.length;
 
-    COPY_EQUAL(origin + i * (uintptr_t)loop.stride)
+    BLOCKS_COPY_EQUAL(origin + i * (uintptr_t)loop.stride)
 }
 
 INLINE void copy_listed(uintptr_t origin, const type_place *places, size_t count, size_t length, char *packed,
                         bool is_packing)
 {
     if (length > 0) {
-        COPY_EQUAL(origin + (uintptr_t)places[i].offset)
+        BLOCKS_COPY_EQUAL(origin + (uintptr_t)places[i].offset)
         return;
     }
     for (const type_place *place = places; place < places + count; place++) {
-        copy_piece(origin + (uintptr_t)place->offset, packed + place->position,
-                   (size_t)(place[1].position - place->position), is_packing);
+        blocks_copy_one(origin + (uintptr_t)place->offset, packed + place->position,
+                        (size_t)(place[1].position - place->position), is_packing);
     }
 }
 
@@ -222,7 +167,7 @@ static bool copy_run(void *context, type_run run)
 void datatype_pack(const datatype *type, const void *buffer, int64_t position, int64_t bytes, void *packed)
 {
     if (type->is_dense && bytes > 0) {
-        copy_piece((uintptr_t)buffer + (uintptr_t)(type->true_lb + position), packed, (size_t)bytes, true);
+        blocks_copy_one((uintptr_t)buffer + (uintptr_t)(type->true_lb + position), packed, (size_t)bytes, true);
     } else {
         (void)split(type, position, bytes, copy_run, &(copier){pack_loop, (uintptr_t)buffer, packed});
     }
@@ -231,7 +176,8 @@ void datatype_pack(const datatype *type, const void *buffer, int64_t position, i
 void datatype_unpack(const datatype *type, void *buffer, int64_t position, int64_t bytes, const void *packed)
 {
     if (type->is_dense && bytes > 0) {
-        copy_piece((uintptr_t)buffer + (uintptr_t)(type->true_lb + position), (char *)packed, (size_t)bytes, false);
+        blocks_copy_one((uintptr_t)buffer + (uintptr_t)(type->true_lb + position), (char *)packed, (size_t)bytes,
+                        false);
     } else {
         (void)split(type, position, bytes, copy_run, &(copier){unpack_loop, (uintptr_t)buffer, (char *)packed});
     }

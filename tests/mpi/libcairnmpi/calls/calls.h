@@ -18,6 +18,7 @@ void say(const char *what);
 
 void arguments(void);
 void digits(void);
+void nested_datatypes(void);
 void topologies(void);
 void persistent_collectives(void);
 void intercommunicators(void);
