@@ -33,7 +33,7 @@ static bool is_background;  /* and has the lock */
  * window. The progress thread stays out until it has. */
 static bool in_unlocked_call;
 
-static void take_gate(bool enters)
+static inline void take_gate(bool enters)
 {
     if (pthread_mutex_trylock(&gate) == 0) {
         return;
@@ -60,7 +60,28 @@ static void take_up(const threads_absent *absent)
     threads_wait = absent->wait;
 }
 
-threads_entry threads_enter(const char *call, const void *caller)
+static __attribute__((noinline)) threads_entry enter_locked(const char *call, const void *caller)
+{
+    if (depth++ == 0) {
+        take_gate(true);
+        threads_call = call;
+        threads_caller = caller;
+        if (threads_many && !is_counted) {
+            callers++;
+            is_counted = true;
+        }
+    }
+    return THREADS_LOCKED;
+}
+
+static __attribute__((noinline)) void leave_locked(void)
+{
+    if (depth > 0 && --depth == 0) {
+        (void)pthread_mutex_unlock(&gate);
+    }
+}
+
+inline threads_entry threads_enter(const char *call, const void *caller)
 {
     if (__builtin_expect(!threads_many && !has_background, 1)) {
         if (__atomic_load_n(&in_unlocked_call, __ATOMIC_RELAXED)) {
@@ -71,22 +92,15 @@ threads_entry threads_enter(const char *call, const void *caller)
         threads_caller = caller;
         return THREADS_UNLOCKED;
     }
-    if (depth++ == 0) {
-        take_gate(true);
-        threads_call = call;
-        threads_caller = caller;
-        callers += threads_many && !is_counted;
-        is_counted = true;
-    }
-    return THREADS_LOCKED;
+    return enter_locked(call, caller);
 }
 
-void threads_leave(const threads_entry *entered)
+inline void threads_leave(const threads_entry *entered)
 {
     if (*entered == THREADS_UNLOCKED) {
         __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
-    } else if (*entered == THREADS_LOCKED && depth > 0 && --depth == 0) {
-        (void)pthread_mutex_unlock(&gate);
+    } else if (*entered == THREADS_LOCKED) {
+        leave_locked();
     }
 }
 

@@ -21,7 +21,7 @@ typedef enum work { WORK_NONE, WORK_KEPT, WORK_URGENT } work;
 
 static work parked_with = WORK_URGENT; /* the thread waits for the condition unless it is that */
 
-static work present_work(void)
+static inline work present_work(void)
 {
     if (!outbox_is_empty() || flow_has_offers()) {
         return WORK_URGENT;
@@ -85,7 +85,7 @@ static void *run(void *unused)
     return NULL;
 }
 
-void remote_enter(void)
+inline void remote_enter(void)
 {
     if (__builtin_expect(remote_port.header == NULL, 0)) {
         back_abort(CAIRN_EXIT_FAILURE,
@@ -96,7 +96,7 @@ void remote_enter(void)
     }
 }
 
-void remote_leave(void)
+static __attribute__((noinline)) void leave_with_work(void)
 {
     if (is_started) {
         if (present_work() > parked_with) {
@@ -104,7 +104,7 @@ void remote_leave(void)
             (void)pthread_cond_signal(&is_needed);
         }
         (void)pthread_mutex_unlock(&lock);
-    } else if (present_work() != WORK_NONE) {
+    } else {
         cairn_condition_init(&is_needed);
         const int error = cairn_thread_start(&thread, run, NULL);
 
@@ -112,6 +112,13 @@ void remote_leave(void)
             remote_fail("cannot start the thread that continues sends", error);
         }
         is_started = true;
+    }
+}
+
+inline void remote_leave(void)
+{
+    if (is_started || present_work() != WORK_NONE) {
+        leave_with_work();
     }
 }
 

@@ -5,7 +5,7 @@
 
 static bool has_alternatives; /* back_await_any_of */
 
-static void leave(void)
+static inline void leave(void)
 {
     remote_leave();
     cairn_registers_clean();
@@ -24,7 +24,8 @@ static void await_sending(const back_sending *sending)
 }
 
 /* Returns false if the sending has to be queued. */
-static bool try_send(back_sending *sending, uint32_t to, uint32_t word, const void *data, size_t bytes)
+static inline __attribute__((always_inline)) bool try_send(back_sending *sending, uint32_t to, uint32_t word,
+                                                           const void *data, size_t bytes)
 {
     wait_hit();
     stacks_count_sent(to);
@@ -123,11 +124,12 @@ bool back_is_zero_copy(uint32_t to, size_t bytes)
 bool back_is_congested(uint32_t to, size_t bytes)
 {
     remote_enter();
-    if (flow_is_congested(to, bytes)) {
-        (void)inbox_poll(NULL); /* a program that only sends would not see its credit */
-    }
-    const bool is_congested = flow_is_congested(to, bytes);
+    bool is_congested = flow_is_congested(to, bytes);
 
+    if (is_congested) {
+        (void)inbox_poll(NULL); /* a program that only sends would not see its credit */
+        is_congested = flow_is_congested(to, bytes);
+    }
     remote_leave();
     return is_congested;
 }

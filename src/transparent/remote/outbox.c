@@ -140,7 +140,8 @@ void outbox_queue(back_sending *sending)
     q->last = sending;
 }
 
-void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body, size_t bytes)
+static __attribute__((noinline)) void post_or_copy(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value,
+                                                   const void *body, size_t bytes)
 {
     back_sending now = {.kind = kind, .to = to, .word = word, .value = value, .data = body, .left = bytes};
 
@@ -157,6 +158,18 @@ void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t valu
     }
     copied_bytes += sizeof *copy + bytes;
     outbox_queue(copy);
+}
+
+inline void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body,
+                        size_t bytes)
+{
+    port_piece piece = {.kind = (uint16_t)kind, .word = word, .value = value};
+
+    if (bytes <= REMOTE_SHORT_BYTES && queues[to].first == NULL && routes_put(to, &piece, body, (uint32_t)bytes)) {
+        routes_flush();
+    } else {
+        post_or_copy(to, kind, word, value, body, bytes);
+    }
 }
 
 bool outbox_is_empty(void)

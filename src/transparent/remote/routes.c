@@ -162,7 +162,7 @@ uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
     return writer->limit / 4 < LANE_PIECE_MAX ? writer->limit / 4 : LANE_PIECE_MAX;
 }
 
-static stamped_put_stage put(stamped_writer *writer, const port_piece *piece, const void *body, uint32_t bytes)
+static inline stamped_put_stage put(stamped_writer *writer, const port_piece *piece, const void *body, uint32_t bytes)
 {
     _Atomic uint32_t *waits = &writer->lane.control->writer_waits;
     const stamped_put_stage outcome = stamped_put(writer, piece, sizeof *piece, body, bytes);

@@ -205,14 +205,11 @@ void communicator_undone(void)
     }
 }
 
-void communicator_leave(communicator *c)
+static __attribute__((noinline)) void destroy(communicator *c)
 {
     communicator **at;
     communicator *local = c->local;
 
-    if (--c->users > 0) {
-        return;
-    }
     for (at = list_with(c); *at != c; at = &(*at)->next) {
     }
     *at = c->next;
@@ -228,6 +225,13 @@ void communicator_leave(communicator *c)
     free(c);
     if (local != NULL) {
         communicator_leave(local);
+    }
+}
+
+void communicator_leave(communicator *c)
+{
+    if (--c->users == 0) {
+        destroy(c);
     }
 }
 

@@ -49,7 +49,7 @@ static MPI_Status *status_at(MPI_Status *statuses, int at)
 }
 
 /* Fills in the status of a complete request, and returns its error. */
-static int outcome_of(const request *r, MPI_Status *status)
+static inline int outcome_of(const request *r, MPI_Status *status)
 {
     request_status(r, status);
     return r->kind == REQUEST_GENERAL ? general_query(r->general, status) : r->error;
@@ -57,7 +57,7 @@ static int outcome_of(const request *r, MPI_Status *status)
 
 /* Ends a complete request and returns its error, which goes to the handler of its communicator unless
  * `call` is NULL. */
-static int end(MPI_Request *handle, MPI_Status *status, const char *call)
+static inline __attribute__((always_inline)) int end(MPI_Request *handle, MPI_Status *status, const char *call)
 {
     const request *r = request_of(*handle);
     int error = outcome_of(r, status);
@@ -92,8 +92,8 @@ typedef int ending(MPI_Request *handle, MPI_Status *status, const char *call); /
 
 /* The same for a call with an array of statuses. The handler is called for its first error only, after
  * which *result is MPI_ERR_IN_STATUS. */
-static inline void end_one_of_several(ending *finish, MPI_Request *handle, MPI_Status *status, const char *call,
-                                      int *result)
+static inline __attribute__((always_inline)) void end_one_of_several(ending *finish, MPI_Request *handle,
+                                                                     MPI_Status *status, const char *call, int *result)
 {
     int error = MPI_SUCCESS;
 
@@ -161,7 +161,8 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
 /* ---------------------------------------------------------------- all of them */
 
 /* All are complete. */
-static inline int end_all(ending *finish, int count, MPI_Request *handles, MPI_Status *statuses, const char *call)
+static inline __attribute__((always_inline)) int end_all(ending *finish, int count, MPI_Request *handles,
+                                                         MPI_Status *statuses, const char *call)
 {
     int result = MPI_SUCCESS;
 

@@ -107,7 +107,7 @@ static inline bool needs_packing(const request *r, size_t bytes)
     return r->flat == 0 && (bytes < PACKED_BYTES || !contents_is_array(r->type));
 }
 
-void message_start_send(request *r)
+static __attribute__((noinline)) void start_any_send(request *r)
 {
     const uint32_t to = r->on->members[r->peer];
     const void *data = r->buffer;
@@ -142,6 +142,20 @@ void message_start_send(request *r)
         free(r->packed);
         r->packed = NULL;
     }
+}
+
+/* Most sends are short, and complete at once. */
+inline void message_start_send(request *r)
+{
+    const uint32_t to = r->on->members[r->peer];
+    const size_t bytes = r->flat * r->count;
+
+    if (bytes == 0 || bytes > SHORT_BYTES || r->synchronous || r->strict || r->label != NULL || r->packed != NULL ||
+        !has_word(r->context, (uint32_t)r->tag) || (!r->buffered && back_is_congested(to, bytes))) {
+        start_any_send(r);
+        return;
+    }
+    back_send(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
 }
 
 bool message_is_short(uint32_t context)
@@ -220,7 +234,7 @@ static void note_unmatched(const match_head *head, bool is_unmatched)
     }
 }
 
-static void finish(request *r, const match_head *head)
+static inline void finish(request *r, const match_head *head)
 {
     message_acknowledge(head);
     r->open--;
@@ -229,9 +243,24 @@ static void finish(request *r, const match_head *head)
     }
 }
 
+static inline void set_outcome(request *r, const match_head *head, size_t bytes, size_t capacity)
+{
+    r->bytes = bytes < capacity ? bytes : capacity;
+    r->error = bytes > capacity ? MPI_ERR_TRUNCATE : MPI_SUCCESS;
+    r->source = r->peer >= 0 ? r->peer : roster_rank(r->on->roster, head->from);
+    r->got_tag = (int)head->tag;
+    if (r->nonblocking) {
+        message_got(r);
+    }
+    if (r->of == NULL) {
+        note_match(head, r->peer == MPI_ANY_SOURCE, r->tag == MPI_ANY_TAG);
+    }
+}
+
 /* The bytes of a message for the receive that it is for. data NULL: back_fetch is to get
  * those of `waiting`. The receive may be among the landings after this, unless those are deferred. */
-static void hand_over(request *r, const match_head *head, size_t bytes, const void *data, const back_message *waiting)
+static __attribute__((noinline)) void hand_over_any(request *r, const match_head *head, size_t bytes, const void *data,
+                                                    const back_message *waiting)
 {
     const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
     const size_t taken = bytes < room ? bytes : room;
@@ -254,16 +283,7 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     if (aside != NULL) {
         free(aside);
     }
-    r->bytes = taken;
-    r->error = bytes > room ? MPI_ERR_TRUNCATE : MPI_SUCCESS;
-    r->source = roster_rank(r->on->roster, head->from);
-    r->got_tag = (int)head->tag;
-    if (r->nonblocking) {
-        message_got(r);
-    }
-    if (r->of == NULL) {
-        note_match(head, r->peer == MPI_ANY_SOURCE, r->tag == MPI_ANY_TAG);
-    }
+    set_outcome(r, head, bytes, room);
     if (coming == NULL) {
         finish(r, head);
         return;
@@ -271,6 +291,18 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     *landings_end = memory_alloc(sizeof **landings_end);
     **landings_end = (landing){.bytes = coming, .receive = r, .head = *head};
     landings_end = &(*landings_end)->next;
+}
+
+static inline void hand_over(request *r, const match_head *head, size_t bytes, const void *data,
+                             const back_message *waiting)
+{
+    if (data == NULL || bytes == 0 || bytes > r->flat * r->count) {
+        hand_over_any(r, head, bytes, data, waiting);
+        return;
+    }
+    memcpy(r->buffer, data, bytes);
+    set_outcome(r, head, bytes, bytes);
+    finish(r, head);
 }
 
 void message_keep(const match_head *head, const audit_label *label, size_t bytes, const void *data,
@@ -345,7 +377,7 @@ bool message_release_sends(void)
 }
 
 /* One-sided calls of another process. data NULL: still in the channel. */
-static void serve(window *w, uint32_t from, const void *data, const back_message *waiting)
+static __attribute__((noinline)) void serve(window *w, uint32_t from, const void *data, const back_message *waiting)
 {
     void *aside = NULL;
 
@@ -418,7 +450,7 @@ static void take_in(back_message *m)
 }
 
 /* Other messages are taken in meanwhile, so that their handshakes overlap. */
-static void finish_landings(void)
+static __attribute__((noinline)) void finish_landings(void)
 {
     back_message m;
 
@@ -480,7 +512,7 @@ void message_wait(uint32_t from, unsigned own)
     }
 }
 
-static void receive_kept(message *m, request *r)
+static __attribute__((noinline)) void receive_kept(message *m, request *r)
 {
     const back_message waiting = {.from = m->match.head.from, .bytes = m->bytes, .deferred = m->deferred};
 
@@ -499,7 +531,7 @@ static void receive_kept(message *m, request *r)
     free(m);
 }
 
-void message_start_receive(request *r)
+inline void message_start_receive(request *r)
 {
     match_message *m;
 

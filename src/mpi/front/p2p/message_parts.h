@@ -16,7 +16,6 @@ struct message {
 };
 
 extern match *message_core;
-extern request request_blank;
 
 void message_start_send(request *r);
 void message_start_receive(request *r);

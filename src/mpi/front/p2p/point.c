@@ -175,8 +175,10 @@ BOTH_COUNTS(MPI_Isendrecv_replace, REPLACE_LATER, exchange(__func__, ONE_BUFFER,
 
 typedef enum begin { AT_ONCE, LATER } begin;
 
-static int hand_out(const char *call, request_kind kind, enum mode mode, begin when, const void *buffer, int64_t count,
-                    MPI_Datatype type, int peer, int tag, MPI_Comm comm, MPI_Request *out)
+static inline __attribute__((always_inline)) int hand_out_inline(const char *call, request_kind kind, enum mode mode,
+                                                                 begin when, const void *buffer, int64_t count,
+                                                                 MPI_Datatype type, int peer, int tag, MPI_Comm comm,
+                                                                 MPI_Request *out)
 {
     int code;
     communicator *c = check(call, comm, buffer, count, type, peer, tag, kind == REQUEST_RECEIVE, &code);
@@ -199,13 +201,19 @@ static int hand_out(const char *call, request_kind kind, enum mode mode, begin w
     return MPI_SUCCESS;
 }
 
+static int hand_out(const char *call, request_kind kind, enum mode mode, begin when, const void *buffer, int64_t count,
+                    MPI_Datatype type, int peer, int tag, MPI_Comm comm, MPI_Request *out)
+{
+    return hand_out_inline(call, kind, mode, when, buffer, count, type, peer, tag, comm, out);
+}
+
 #define ISEND(COUNT, PLACE) const MESSAGE(COUNT), MPI_Request *handle
 #define IRECV(COUNT, PLACE) MESSAGE(COUNT), MPI_Request *handle
-BOTH_COUNTS(MPI_Isend, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Isend, ISEND, hand_out_inline(__func__, REQUEST_SEND, PLAIN, AT_ONCE, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Issend, ISEND, hand_out(__func__, REQUEST_SEND, SYNCHRONOUS, AT_ONCE, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Ibsend, ISEND, hand_out(__func__, REQUEST_SEND, BUFFERED, AT_ONCE, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Irsend, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, AT_ONCE, ARGUMENTS, handle))
-BOTH_COUNTS(MPI_Irecv, IRECV, hand_out(__func__, REQUEST_RECEIVE, PLAIN, AT_ONCE, ARGUMENTS, handle))
+BOTH_COUNTS(MPI_Irecv, IRECV, hand_out_inline(__func__, REQUEST_RECEIVE, PLAIN, AT_ONCE, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Send_init, ISEND, hand_out(__func__, REQUEST_SEND, PLAIN, LATER, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Ssend_init, ISEND, hand_out(__func__, REQUEST_SEND, SYNCHRONOUS, LATER, ARGUMENTS, handle))
 BOTH_COUNTS(MPI_Bsend_init, ISEND, hand_out(__func__, REQUEST_SEND, BUFFERED, LATER, ARGUMENTS, handle))

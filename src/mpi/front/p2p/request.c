@@ -11,28 +11,41 @@
 
 unsigned request_round;
 bool request_leaving;
-request request_blank; /* not static: the compiler would make a slower string instruction of its copy */
 
 static request *spare; /* to be used again */
 static request *left;  /* the program has let them go before they were complete */
 static request **all;  /* that were ever allocated */
 static size_t all_count, all_capacity;
 
-request *request_new(request_kind kind, communicator *on, const void *buffer, int64_t count, MPI_Datatype type,
-                     int peer, int tag)
+static __attribute__((noinline)) request *allocate(void)
 {
-    request *r = spare;
-    int number = 0;
+    request *r = memory_zeroed(sizeof *r);
 
-    if (r != NULL) {
-        spare = r->next_free;
-        number = r->number;
-    } else {
-        r = memory_alloc(sizeof *r);
-        memory_require(CAIRN_RESERVE(all, all_capacity, all_count + 1));
-        all[all_count++] = r;
+    memory_require(CAIRN_RESERVE(all, all_capacity, all_count + 1));
+    all[all_count++] = r;
+    return r;
+}
+
+/* Of one memset the compiler would make a string instruction, which is slow to start. */
+static inline void clear(request *r)
+{
+    enum { STEP = 64, STEPS = sizeof *r / STEP };
+
+#pragma GCC unroll 8
+    for (size_t i = 0; i < STEPS; i++) {
+        memset((char *)r + (i * STEP), 0, STEP);
     }
-    *r = request_blank;
+    memset((char *)r + ((size_t)STEPS * STEP), 0, sizeof *r % STEP);
+}
+
+inline request *request_new(request_kind kind, communicator *on, const void *buffer, int64_t count, MPI_Datatype type,
+                            int peer, int tag)
+{
+    request *r = spare != NULL ? spare : allocate();
+    const int number = r->number;
+
+    spare = r->next_free;
+    clear(r);
     r->number = number;
     r->kind = kind;
     r->round = request_round;
@@ -49,7 +62,7 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
     return r;
 }
 
-void request_hand_out(request *r, MPI_Request *handle)
+inline void request_hand_out(request *r, MPI_Request *handle)
 {
     if (r->flat == 0 && (r->kind == REQUEST_RECEIVE || r->persistent)) { /* a send needs it only to start */
         r->type = types_hold(r->type);
@@ -70,7 +83,7 @@ void request_visit_all(void (*visit)(request *r))
     }
 }
 
-void request_end(MPI_Request *handle)
+inline void request_end(MPI_Request *handle)
 {
     request *r = request_of(*handle);
 
@@ -103,9 +116,8 @@ void request_refuse(const char *call)
     }
 }
 
-void request_free(request *r)
+static __attribute__((noinline)) void free_parts(request *r)
 {
-    message_known(r);
     if (r->holds) {
         types_drop(r->type);
     }
@@ -115,15 +127,21 @@ void request_free(request *r)
         (void)general_release(r->general);
         free(r->general);
     }
-    if (r->label != NULL) {
-        free(r->label);
+    free(r->label);
+}
+
+inline void request_free(request *r)
+{
+    message_known(r);
+    if (r->holds || r->kind > REQUEST_SEND || r->label != NULL) {
+        free_parts(r);
     }
     communicator_leave(r->on);
     r->next_free = spare;
     spare = r;
 }
 
-void request_start(request *r)
+inline void request_start(request *r)
 {
     if (r->round != request_round) {
         r->round = request_round;
@@ -202,7 +220,7 @@ static bool give_back(request *r, bool wait)
 
 /* The receiver of a deferred send may itself be waiting for a receive, a window or another thread of
  * this process, so these are served meanwhile. */
-static bool complete_send(request *r, bool wait)
+static __attribute__((noinline)) bool complete_send(request *r, bool wait)
 {
     while (r->deferred && (match_posted(message_core) > 0 || threads_many || windows_open())) {
         if (give_back(r, false)) {
@@ -252,13 +270,10 @@ static inline bool complete(request *r, bool wait)
     return true;
 }
 
-bool request_complete(request *r, bool wait)
+static bool complete_open(request *r, bool wait)
 {
     if (__builtin_expect(r->round != request_round, 0)) {
         request_refuse("MPI_Wait or a similar call");
-        return true;
-    }
-    if (r->open == 0 && r->kind <= REQUEST_SEND) {
         return true;
     }
     if (!wait) {
@@ -267,6 +282,11 @@ bool request_complete(request *r, bool wait)
     WAIT_FOR(.kind = WAIT_REQUEST, .request = r);
 
     return complete(r, true);
+}
+
+inline bool request_complete(request *r, bool wait)
+{
+    return (r->open == 0 && r->kind <= REQUEST_SEND && r->round == request_round) || complete_open(r, wait);
 }
 
 /* Those that are complete by now are freed. A long list is gone through only when it has grown by a

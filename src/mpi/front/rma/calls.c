@@ -47,14 +47,14 @@ static size_t bytes_of(int64_t count, MPI_Datatype type)
 
 /* ---------------------------------------------------------------- checks */
 
-static bool is_like_target(const span *origin, const target *to)
+static inline __attribute__((always_inline)) bool is_like_target(const span *origin, const target *to)
 {
     return origin == NULL || (origin->type == to->type && origin->count == to->count);
 }
 
 /* The commonest call copies elements of one predefined type, and needs neither further checks nor a
  * layout. Returns its bytes, or 0 for any other call. */
-static size_t simple_bytes(const call *c)
+static inline __attribute__((always_inline)) size_t simple_bytes(const call *c)
 {
     const bool is_simple = c->is_copy && is_like_target(c->data, &c->to) && is_like_target(c->result, &c->to) &&
                            c->to.count > 0 && c->to.type != 0 && c->to.type != MPI_DATATYPE_NULL;
@@ -103,7 +103,7 @@ static int check_arguments(const call *c)
     return code == MPI_SUCCESS && c->data != NULL && c->op != MPI_REPLACE ? check_operation(c) : code;
 }
 
-static int check_target(const window *w, const call *c)
+static inline __attribute__((always_inline)) int check_target(const window *w, const call *c)
 {
     const int rank = c->to.rank;
 
@@ -132,7 +132,8 @@ static int check_types(const call *c, size_t bytes)
 }
 
 /* `first` and `end` count bytes from the displacement. */
-static bool is_within(const window *w, const target *to, int64_t first, int64_t end)
+static inline __attribute__((always_inline)) bool is_within(const window *w, const target *to, int64_t first,
+                                                            int64_t end)
 {
     const window_memory *memory = &w->memories[to->rank];
     int64_t offset;
@@ -183,11 +184,12 @@ static order *make_order(const window *w, const call *c, const layout *element)
 }
 
 /* false: the call takes the general path, which also reports its errors. */
-static bool copy_directly(window *w, const call *c, size_t bytes)
+static inline __attribute__((always_inline)) bool copy_directly(window *w, const call *c, size_t bytes)
 {
     const int rank = c->to.rank;
 
-    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) || !direct_begin(w, rank, false)) {
+    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) ||
+        !direct_begin(w, rank, false)) {
         return false;
     }
     char *memory = w->peers[rank].base + (c->to.displacement * w->memories[rank].unit);
@@ -199,6 +201,15 @@ static bool copy_directly(window *w, const call *c, size_t bytes)
     }
     direct_end(NULL);
     return true;
+}
+
+/* The whole of a simple MPI_Put or MPI_Get on one host. Inlined, it needs no `call` in memory. */
+static inline __attribute__((always_inline)) bool is_done_at_once(const call *c)
+{
+    window *w = window_if_usable(c->to.handle);
+    const size_t bytes = w != NULL ? simple_bytes(c) : 0;
+
+    return bytes > 0 && copy_directly(w, c, bytes);
 }
 
 /* After direct_begin. Frees the order. */
@@ -407,13 +418,13 @@ static int get_accumulate(const char *name, const span *data, const span *result
 #define PUT(COUNT, PLACE)  OF_DATA(COUNT), OF_TARGET(COUNT), MPI_Win handle
 #define RPUT(COUNT, PLACE) PUT(COUNT, PLACE), MPI_Request *later
 #define PUT_CALL           (&(call){.name = __func__, .data = DATA, .to = TARGET, .op = MPI_REPLACE, .is_copy = true})
-BOTH_COUNTS(MPI_Put, PUT, perform(PUT_CALL, NULL))
+BOTH_COUNTS(MPI_Put, PUT, is_done_at_once(PUT_CALL) ? MPI_SUCCESS : perform(PUT_CALL, NULL))
 BOTH_COUNTS(MPI_Rput, RPUT, perform(PUT_CALL, later))
 
 #define GET(COUNT, PLACE)  OF_RESULT(COUNT), OF_TARGET(COUNT), MPI_Win handle
 #define RGET(COUNT, PLACE) GET(COUNT, PLACE), MPI_Request *later
 #define GET_CALL           (&(call){.name = __func__, .result = RESULT, .to = TARGET, .op = MPI_NO_OP, .is_copy = true})
-BOTH_COUNTS(MPI_Get, GET, perform_and_wait(GET_CALL, false))
+BOTH_COUNTS(MPI_Get, GET, is_done_at_once(GET_CALL) ? MPI_SUCCESS : perform_and_wait(GET_CALL, false))
 BOTH_COUNTS(MPI_Rget, RGET, perform(GET_CALL, later))
 
 #define ACCUMULATE(COUNT, PLACE)  OF_DATA(COUNT), OF_TARGET(COUNT), MPI_Op op, MPI_Win handle

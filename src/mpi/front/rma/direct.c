@@ -75,7 +75,7 @@ static bool try_lock(segment_head *head)
 
 /* An access must not overtake the orders that were sent to the same rank. The lock is awaited outside
  * of the access, since its holder may be stopped until this rank has recorded for a snapshot. */
-bool direct_begin(window *w, int rank, bool locks)
+inline bool direct_begin(window *w, int rank, bool locks)
 {
     const window_peer *peer = &w->peers[rank];
 

@@ -6,7 +6,7 @@
 
 /* The window of a call whose assertion has no other bits than `allowed`, and whose rank is one of
  * the window's. NULL: the call ends with *code, which is MPI_SUCCESS for MPI_PROC_NULL. */
-static window *check(MPI_Win handle, int rank, int assertion, int allowed, const char *call, int *code)
+static inline window *check(MPI_Win handle, int rank, int assertion, int allowed, const char *call, int *code)
 {
     window *w = window_of(handle, call);
 

@@ -23,7 +23,14 @@ static window *find(MPI_Win handle)
     return w;
 }
 
-window *window_of(MPI_Win handle, const char *call)
+window *window_if_usable(MPI_Win handle)
+{
+    window *w = find(handle);
+
+    return w != NULL && !w->all->is_void ? w : NULL;
+}
+
+inline window *window_of(MPI_Win handle, const char *call)
 {
     window *w = find(handle);
 
