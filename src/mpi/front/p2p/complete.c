@@ -57,7 +57,7 @@ static inline int outcome_of(const request *r, MPI_Status *status)
 
 /* Ends a complete request and returns its error, which goes to the handler of its communicator unless
  * `call` is NULL. */
-static inline __attribute__((always_inline)) int end(MPI_Request *handle, MPI_Status *status, const char *call)
+static inline int end(MPI_Request *handle, MPI_Status *status, const char *call)
 {
     const request *r = request_of(*handle);
     int error = outcome_of(r, status);
