@@ -212,7 +212,8 @@ void fc_send_waits(fc_core *core, fc_send *send, double now, double timeout)
     const double waited = now - send->waits_since;
     const double interval = waited / 2 < TOKEN_SECONDS_MAX ? waited / 2 : TOKEN_SECONDS_MAX;
 
-    if (waited >= timeout && !send->is_oversize) { /* no token can follow a wait outside MPI */
+    /* No token can follow a wait outside MPI. */
+    if (waited >= timeout && (!send->is_oversize || send->bytes <= FC_WINDOW_MAX)) {
         fc_overdraw(core, send);
         return;
     }

@@ -30,7 +30,7 @@ typedef struct fc_send {
     uint64_t sequence; /* it rises within a pair */
     uint64_t bytes;
     uint32_t to;
-    bool is_oversize;             /* only a fetch or a cycle releases it, and no credit or timeout */
+    bool is_oversize;             /* credit does not release it */
     struct fc_send *next, **link; /* link NULL: it is not deferred, or its payload is on its way */
     double waits_since;
 } fc_send;

@@ -136,10 +136,10 @@ static void cycle(void)
     free(data);
 }
 
-/* The same where the receiver waits for any rank, so that no cycle can be proven. */
+/* The same where the receiver waits for any rank, so that only a census finds the cycle. */
 static void any(void)
 {
-    enum { BYTES = 2000, COUNT = 600 };
+    enum { BYTES = 2000, COUNT = 2400 };
     char *data = filled(BYTES, 3);
 
     for (int i = 0; rank == 0 && i <= COUNT; i++) {

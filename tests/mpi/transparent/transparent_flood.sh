@@ -1,6 +1,7 @@
 #!/bin/bash
 # Flow control of --transparent, with the cases of libcairnmpi (layer_flood.c), on one host and as
 # between hosts: memory is bounded, and programs that rely on buffering end.
+# wide
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
