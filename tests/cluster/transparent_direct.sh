@@ -10,7 +10,7 @@ has_fabric || skip "this build has no libfabric"
 . "$(dirname "$0")/../mpi/transparent/storm.bash"
 # shellcheck source=transparent/nodes.sh
 . "$(dirname "$0")/transparent/nodes.sh"
-nodes=(stone moss fern reed)
+nodes=(stone moss fern reed slate)
 limit=30
 unset FI_PROVIDER
 small_disk 2g && dir=$room/small/run # snapshots are frequent
@@ -108,12 +108,12 @@ survive() {
     finish_run 0
 }
 
-# In place and by relaunch in turn.
+# In place and by relaunch in turn. No host has slots for all three ranks.
 kills() {
     local left=${KILLS:-5} count
     while ((left > 0)); do
         count=$((left < 10 ? (left + 1) / 2 : 5))
-        survive "$count" "stone:2 moss:1 fern:1 reed:$count" --spares "$count"
+        survive "$count" 'stone:2 moss:2 fern:2 reed:2 slate:2' --spares "$count"
         expect_no_text "$err" 'restart [0-9]' "$what"
         left=$((left - count))
         count=$((left < 5 ? left : 5))

@@ -48,12 +48,18 @@ expect_hosts() {
     [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
 }
 
+# A process may have forked after it was listed.
+kill_rest() {
+    signal_hosts KILL head "${nodes[@]}"
+    is_empty head "${nodes[@]}"
+}
+
 fail_all() {
     local all
     mapfile -t all < <(job_processes && processes_on head "${nodes[@]}")
     kill -KILL "${all[@]}" 2>/dev/null
     wait "$pid" 2>/dev/null
-    until_true 10 is_empty head "${nodes[@]}" || give_up "$what: processes have survived"
+    until_true 10 kill_rest || give_up "$what: processes have survived"
     cat "$out" >>"$room/shown"
 }
 
