@@ -43,20 +43,22 @@ sockets() {
     on "$1" ss --tcp --numeric --processes --no-header --oneline "${@:3}" | grep -F "\"$2\""
 }
 
-# bytes_sent COMMAND-NAME: on all hosts.
+# What the programs have sent on all hosts, and what their companions have.
 bytes_sent() {
     local host
     for host in "${nodes[@]}"; do
-        sockets "$host" "$1" --info
-    done | grep -o 'bytes_sent:[0-9]*' | awk -F: '{ sum += $2 } END { printf "%.0f\n", sum }'
+        on "$host" ss --tcp --numeric --processes --oneline --info
+    done | awk -F '"' 'match($0, /bytes_sent:[0-9]+/) { sum[$2] += substr($0, RSTART + 11, RLENGTH - 11) }
+        END { printf "%.0f %.0f\n", sum["plain_storm"], sum["cairn-companion"] }'
 }
 
 # The handshakes are over, and the programs send a hundred times as much as their companions.
 is_direct() {
-    local programs companions
-    companions=$(bytes_sent cairn-companion) programs=$(bytes_sent plain_storm)
+    local before after programs companions
+    read -ra before <<<"$(bytes_sent)"
     await_rounds
-    programs=$(($(bytes_sent plain_storm) - programs)) companions=$(($(bytes_sent cairn-companion) - companions))
+    read -ra after <<<"$(bytes_sent)"
+    programs=$((after[0] - before[0])) companions=$((after[1] - before[1]))
     [ "$programs" -gt 100000 ] && [ "$programs" -gt $((100 * companions)) ]
 }
 
@@ -91,9 +93,9 @@ reset_connections() {
 # --- deaths ---
 
 kill_any_program() {
-    local id found=()
-    for id in $(processes_on "${nodes[@]}"); do
-        ! grep -qsx plain_storm "/proc/$id/comm" || found+=("$id")
+    local id name found=()
+    for id in $(for name in "${nodes[@]}"; do below "${host_of[$name]}"; done); do
+        { read -r name <"/proc/$id/comm"; } 2>/dev/null && [ "$name" = plain_storm ] && found+=("$id")
     done
     [ ${#found[@]} -eq 3 ] || give_up "$what: there are ${#found[@]} programs"
     must_kill "${found[RANDOM % 3]}"
@@ -112,11 +114,11 @@ survive() {
 kills() {
     local left=${KILLS:-5} count
     while ((left > 0)); do
-        count=$((left < 10 ? (left + 1) / 2 : 5))
+        count=$((left < 12 ? (left + 1) / 2 : 6))
         survive "$count" 'stone:2 moss:2 fern:2 reed:2 slate:2' --spares "$count"
         expect_no_text "$err" 'restart [0-9]' "$what"
         left=$((left - count))
-        count=$((left < 5 ? left : 5))
+        count=$((left < 6 ? left : 6))
         ((count == 0)) || survive "$count" 'stone:1 moss:1 fern:1'
         left=$((left - count))
     done

@@ -11,13 +11,14 @@ await_rounds() {
 # kill_often COUNT KILLER: the run takes snapshots by itself, and the function KILLER kills a program.
 # Some kills follow the first snapshot after a restore, which falls among repeats and handshakes.
 kill_often() {
-    local i
+    local i restored=0
     for ((i = 1; i <= $1; i++)); do
         ((i > 1 && RANDOM % 3 == 0)) || await_rounds
-        await_snapshot
+        await "a snapshot" has_snapshot_above "$restored"
         nap "0.0$((RANDOM % 10))"
         "$2"
         await_recoveries "$i"
+        restored=$(newest_snapshot)
     done
     await_rounds
 }
