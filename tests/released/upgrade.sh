@@ -82,6 +82,23 @@ await_text "$err" '^at before' 2
 upgrade
 kill_and_complete
 
+has_port() {
+    grep -qs 'memfd:cairn' "/proc/$(program_of "$1" plain_messages)/maps"
+}
+
+# shellcheck disable=SC2016 # for that shell
+script=(bash -c 'until [ "$OMPI_COMM_WORLD_RANK" = 0 ] || [ -e "$0/before" ]; do sleep 0.05; done; "$@"; exit'
+    "$gates" "$(reachable "$build/tests/plain_messages")" cycle any away test)
+afresh "an old rank and a new one exchange more than any window"
+begin_release
+await "rank 0's MPI_Init" has_port 0
+upgrade
+: >"$gates/before"
+finish
+expect_code 0 "$what"
+expect_text "$out" '^test: ok$' "$what"
+expect_text "$err" 'ranks have the code of different releases' "$what"
+
 # on_host NAME FLOCK TYPE: the start of a command on a host of a mocked cluster.
 on_host() {
     echo "$1" >"$room/$1"

@@ -29,17 +29,17 @@ typedef enum port_piece_kind {
     PIECE_MESSAGE, /* the start of a message; value: its length */
     PIECE_MORE,    /* continues a message or a payload */
     PIECE_OFFER,   /* a message without its bytes; value: its length; body: the offer's number */
-    PIECE_REQUEST, /* only older images send it */
+    PIECE_REQUEST, /* with a rank of 0.2.0, for an offer's bytes; body: the value for PIECE_PAYLOAD */
     PIECE_PAYLOAD, /* the start of an offer's bytes; value: the offer's number */
-    PIECE_CREDIT,  /* only older images send it */
-    PIECE_WINDOW,  /* the same */
-    PIECE_PROBE,   /* body: a frame of flow control (protocols/flow) */
+    PIECE_CREDIT,  /* word 1: its body is a frame of flow control (protocols/flow) */
+    PIECE_WINDOW,  /* before the first offer; a rank of 0.2.0 requests offers up to value bytes */
+    PIECE_PROBE,   /* of a rank of 0.2.0, which looks for a cycle of waits */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
     PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
     PIECE_STACK,   /* the same; word: the stack_request; value: the bytes that follow in further pieces */
     /* These two are not counted. */
     PIECE_NOTICE, /* to the rank's own companion; body: a warning; word 1: a rank's death may be the cause */
-    PIECE_LANE /* word: a kept_step; value: the key of the frames; number: `taken`; body: an endpoint_address */
+    PIECE_LANE    /* word: a kept_step; value: the key of the frames; number: `taken`; body: an endpoint_address */
 } port_piece_kind;
 
 /* PIECE_LANE has its session less this, so that the code of an older image drops it as stale. */

@@ -268,6 +268,9 @@ static inline __attribute__((always_inline)) bool take_piece(uint32_t from, cons
         has_body = true;
         break;
     }
+    case PIECE_REQUEST:
+    case PIECE_CREDIT:
+    case PIECE_WINDOW:
     case PIECE_PROBE:
         flow_control(from, piece, piece + 1);
         break;
@@ -279,6 +282,9 @@ static inline __attribute__((always_inline)) bool take_piece(uint32_t from, cons
     }
     if (has_body && !fill(s, piece, bytes, bulk)) {
         return false;
+    }
+    if (__builtin_expect(piece->credit != 0, 0)) {
+        flow_meet_old_rank();
     }
     s->pieces++;
     return true;

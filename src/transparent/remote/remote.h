@@ -123,7 +123,9 @@ back_deferred *flow_arriving(uint32_t from, uint64_t number);
 void flow_request(back_deferred *deferred, void *data);
 /* After the bytes have arrived: copies them if they were buffered, and frees the message. */
 void flow_fetched(back_deferred *deferred, void *data);
-/* Handles PIECE_PROBE. */
+/* Warns once that a piece has come from a rank with the code of 0.2.0. */
+void flow_meet_old_rank(void);
+/* Handles PIECE_REQUEST, PIECE_CREDIT, PIECE_WINDOW and PIECE_PROBE. */
 void flow_control(uint32_t from, const port_piece *piece, const void *body);
 /* Call it repeatedly during a wait. It ends the deadlocks that windows would cause. */
 void flow_stalled(const flow_stall *stall);
