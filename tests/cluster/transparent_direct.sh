@@ -29,10 +29,13 @@ new_storm() {
     await_rounds
 }
 
-# finish_run WARNINGS: so many lines report the fallback.
+# finish_run MOST: at most so many lines report the fallback, and unless that is 0 at least one. Each
+# rank may have its own, since equal ones are merged only between two snapshots.
 finish_run() {
+    local lines
     end_storm "$what"
-    [ "$(grep -c "$fallback" "$err")" -eq "$1" ] || fail "$what: not $1 warnings"
+    lines=$(grep -c "$fallback" "$err")
+    ((lines <= $1 && (lines > 0) == ($1 > 0))) || fail "$what: $lines warnings"
     until_true 30 is_empty head "${nodes[@]}" || fail "$what: processes are left"
 }
 
@@ -191,7 +194,7 @@ programs_in_turn() {
 # --- faults of the network ---
 
 no_provider() {
-    CAIRN_FABRIC=nonesuch new_storm "an unknown provider"
+    CAIRN_FABRIC=nonesuch new_storm "an unknown provider" --interval off
     finish_run 1
     expect_text "$err" "$fallback.*nonesuch" "$what"
 }
@@ -217,7 +220,7 @@ resets() {
     expect_direct
     await "the fallback" is_reset
     await_rounds && await_snapshot
-    finish_run 1
+    finish_run 3
 }
 
 frames_vanish() {
@@ -227,7 +230,7 @@ frames_vanish() {
     await_text "$err" "$fallback.*lost messages"
     await_rounds
     heal moss
-    finish_run 1
+    finish_run 3
 }
 
 # filtered WHAT iptables-TARGET...
@@ -236,7 +239,7 @@ filtered() {
     new_storm "$1" --mpirun-args '-x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099'
     await_text "$err" "$fallback"
     await_rounds
-    finish_run 1
+    finish_run 3
     heal moss
 }
 
