@@ -191,7 +191,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     cairn_tree_control *control = cairn_self.control;
     const uint32_t round = control->round;
 
-    cairn_ids_thread_restored();
+    cairn_paths_restore();
     cairn_state_restore_thread(thread);
     const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);
@@ -229,7 +229,6 @@ static void create_thread(cairn_thread_state *thread)
         cairn_ids_before_clone(thread->shown.id);
         const int id = clone(begin_thread, thread->stack, flags, thread, NULL, thread->shown.thread_pointer, &is_alive);
         cairn_agent_require(id < 0 ? -errno : 0, "cannot create a thread");
-        cairn_ids_after_clone();
         if (cairn_ids_is_usable(id)) {
             cairn_agent_entry(thread->shown.id)->real = id;
             return;
@@ -253,6 +252,9 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
     cairn_self.restores++;
     cairn_guest_forget();
     cairn_state_restore_process();
+    const bool has_others = saved_threads->next != NULL || !saved_threads->is_main;
+
+    cairn_ids_begin_clones(has_others);
     for (cairn_thread_state *thread = saved_threads; thread != NULL; thread = thread->next) {
         if (thread->is_main) {
             main_thread = thread;
@@ -260,6 +262,7 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
             create_thread(thread);
         }
     }
+    cairn_ids_end_clones(has_others);
     cairn_timers_restore();
     cairn_self.control->restored++;
     if (main_thread != NULL) {

@@ -45,12 +45,12 @@ int32_t cairn_ids_session(int32_t real);
  * then the program's own business. */
 void cairn_ids_note_own_signal(int signal);
 
-/* clone.c: a restore creates the thread that had the id `previous` between these two. If its new id
- * is not usable, it must exit, and is created again. */
+/* clone.c: a restore creates a process's further threads between these two, also if there are none. */
+void cairn_ids_begin_clones(bool are_any);
+void cairn_ids_end_clones(bool were_any);
+/* The next thread is the one that had the id `previous`. If its new id is not usable, it must exit,
+ * and is created again. */
 void cairn_ids_before_clone(int32_t previous);
-void cairn_ids_after_clone(void);
 bool cairn_ids_is_usable(int32_t real);
-/* Each restored thread calls this when it creates no more threads for the restore. */
-void cairn_ids_thread_restored(void);
 
 #endif
