@@ -321,6 +321,11 @@ static void refusals(void)
     (void)setenv("CAIRN_FABRIC", "sockets", true);
     CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_OPEN, .rank = 2, .data = &own}) == ENDPOINT_FAILED);
     CU_ASSERT(strstr(text, "no suitable provider named sockets") != NULL);
+    (void)setenv("CAIRN_FABRIC", "tcp", true);
+    (void)setenv("FI_TCP_IFACE", "absent0", true);
+    CU_ASSERT(endpoint_load(NULL) == CAIRN_OK);
+    CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_OPEN, .rank = 2, .data = &own}) == ENDPOINT_FAILED);
+    CU_ASSERT(cairn_starts_with(text, "FI_TCP_IFACE=absent0"));
 }
 
 UNIT_MAIN("endpoint", {"messages", messages}, {"strangers", strangers}, {"a lost peer", lost_peer},

@@ -186,15 +186,23 @@ static int score(const struct fi_info *info, const char *address)
 static bool try_provider(const char *name, provider_attempt *attempt, cairn_error *error)
 {
     const char *address = cairn_config_text(CONFIG_FABRIC_ADDRESS);
-    const bool is_bound = address != NULL && is_tcp(name) && getenv("FI_NET_IFACE") == NULL;
+    const char *interface = is_tcp(name) ? getenv("FI_NET_IFACE") : NULL;
+    const bool is_bound = address != NULL && is_tcp(name) && interface == NULL;
     struct fi_info *list = is_bound && address[0] == '\0' ? NULL : list_devices(name, is_bound ? address : NULL);
     struct fi_info *best = NULL;
     struct fid_fabric *fabric = NULL;
 
     for (struct fi_info *info = list; info != NULL; info = info->next) {
-        if (score(info, address) > (best != NULL ? score(best, address) : 0)) {
+        /* libfabric ignores the name of an interface that it does not find. */
+        const bool is_allowed = interface == NULL || strcmp(info->domain_attr->name, interface) == 0;
+
+        if (is_allowed && score(info, address) > (best != NULL ? score(best, address) : 0)) {
             best = info;
         }
+    }
+    if (list != NULL && best == NULL && interface != NULL) {
+        (void)cairn_fail(error, CAIRN_E_IO, "%s=%s: this host has no such interface with an address",
+                         getenv("FI_TCP_IFACE") != NULL ? "FI_TCP_IFACE" : "FI_NET_IFACE", interface);
     }
     const bool is_open = best != NULL &&
                          !provider_failed(library.fabric(best->fabric_attr, &fabric, NULL), "fi_fabric", error) &&
