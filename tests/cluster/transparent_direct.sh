@@ -57,12 +57,12 @@ bytes_sent() {
 
 # The handshakes are over, and the programs send a hundred times as much as their companions.
 is_direct() {
-    local before after programs companions
+    local before after direct relayed
     read -ra before <<<"$(bytes_sent)"
     await_rounds
     read -ra after <<<"$(bytes_sent)"
-    programs=$((after[0] - before[0])) companions=$((after[1] - before[1]))
-    [ "$programs" -gt 100000 ] && [ "$programs" -gt $((100 * companions)) ]
+    direct=$((after[0] - before[0])) relayed=$((after[1] - before[1]))
+    ((direct > 100000 && direct > 100 * relayed))
 }
 
 expect_direct() {
@@ -95,13 +95,20 @@ reset_connections() {
 
 # --- deaths ---
 
-kill_any_program() {
-    local id name found=()
+# Sets $programs. A program has a child of the same name while it starts its guest.
+has_three_programs() {
+    local id name
+    programs=()
     for id in $(for name in "${nodes[@]}"; do below "${host_of[$name]}"; done); do
-        { read -r name <"/proc/$id/comm"; } 2>/dev/null && [ "$name" = plain_storm ] && found+=("$id")
+        { read -r name <"/proc/$id/comm"; } 2>/dev/null && [ "$name" = plain_storm ] && programs+=("$id")
     done
-    [ ${#found[@]} -eq 3 ] || give_up "$what: there are ${#found[@]} programs"
-    must_kill "${found[RANDOM % 3]}"
+    [ ${#programs[@]} -eq 3 ]
+}
+
+kill_any_program() {
+    local programs
+    until_true 10 has_three_programs || give_up "$what: there are ${#programs[@]} programs"
+    must_kill "${programs[RANDOM % 3]}"
 }
 
 # survive COUNT 'HOST:SLOTS...' OPTION...
