@@ -382,6 +382,16 @@ static uint64_t auxiliary_value(const char *auxv, size_t bytes, uint64_t type)
     return 0;
 }
 
+/* A process that exits gives up its memory some time before it is a zombie. */
+static bool is_exiting(pid_t pid)
+{
+    char *sizes = cairn_proc_read(pid, "statm", NULL);
+    const bool has_memory = sizes != NULL && sizes[0] != '0';
+
+    free(sizes);
+    return !has_memory;
+}
+
 /* CAIRN_E_TIMEOUT: the agent may still come. */
 static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
 {
@@ -404,7 +414,7 @@ static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
     } else if (has_begun && !preloads) {
         reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD";
     }
-    if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || cairn_proc_has_ended(pid)) {
+    if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || is_exiting(pid)) {
         return CAIRN_E_TIMEOUT;
     }
     return cairn_tree_fail(error, CAIRN_E_STATE, pid, "%s", reason);
