@@ -40,6 +40,7 @@ static struct {
     uint32_t clocked_misses;
     double since, clocked_at, ring_at;
     const back_sending *offer; /* that it has tested last */
+    bool has_yielded;          /* so it polls within a call that waits */
     waiter idle;
 } polls;
 
@@ -193,7 +194,7 @@ void wait_missed(const back_sending *offer)
     const bool rings = now >= polls.ring_at && needs_companion(BACK_ANY, now - polls.since);
 
     flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now, .is_polling = true});
-    if (is_dense) {
+    if (is_dense || polls.has_yielded) {
         (void)stacks_answer(now);
     }
     if (rings) {
@@ -215,6 +216,7 @@ void wait_yielded(void)
 {
     polls.next_clock = 0;
     polls.ring_at = 0;
+    polls.has_yielded = true;
 }
 
 /* The front polls again after each call, so this needs no poll between announcing and sleeping. */

@@ -114,5 +114,9 @@ if [ -x "$build/libexec/cairn/cairn-companion" ]; then
     expect_picture "slow ranks, transparent" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}" \
         '^  rank 0 computes$' '^  rank 2 is blocked outside MPI$'
     expect_deadlock_after_release "transparent"
+    HANG_THREADS=1 hold --transparent
+    expect_picture "MPI_THREAD_MULTIPLE" '^  rank 1 waits in MPI_Recv for tag 4711 from rank 0'
+    must_kill "$(rank_pid "$dir" 0)"
+    finish
 fi
 report
