@@ -119,6 +119,8 @@ cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* The same without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* The same for MPI_Bsend: the send completes even if the receiver makes no call. */
+back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* Tests or waits. Once the send is complete, sets *sending to NULL and returns true. */
 bool back_send_complete(back_sending **sending, bool wait);
 /* Waits until the send is complete, as above. It may instead return false once BACK_POLL has a message. */

@@ -344,6 +344,12 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     return (back_sending *)(void *)request;
 }
 
+/* The receiver's driver thread takes any message. */
+back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    return back_send_begin(to, word, data, bytes);
+}
+
 static bool sent(cairn_status status, cairn_request *request, back_sending **sending)
 {
     *sending = (back_sending *)(void *)request;

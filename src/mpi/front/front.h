@@ -61,6 +61,7 @@ typedef struct request {
     unsigned round; /* request_round when it began */
     bool synchronous;
     bool buffered; /* a send that flow control does not defer */
+    bool is_local; /* of MPI_Bsend and its variants */
     bool deferred; /* a send of the program that it has deferred: it may wait long for its receiver */
     bool strict;   /* it waits only because --watch mpi does not buffer */
     bool cancelled;

@@ -23,17 +23,26 @@ static void await_sending(const back_sending *sending)
     wait_end(&w);
 }
 
-/* Returns false if the sending has to be queued. */
-static inline __attribute__((always_inline)) bool try_send(back_sending *sending, uint32_t to, uint32_t word,
-                                                           const void *data, size_t bytes)
+/* Counts a message. Returns false if it is for this rank, which then has it. */
+static inline __attribute__((always_inline)) bool must_leave(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     wait_hit();
     stacks_count_sent(to);
     if (to == back_rank()) {
         inbox_add_own(word, data, bytes);
-        return true;
+        return false;
     }
     flow_sent(to, bytes);
+    return true;
+}
+
+/* Returns false if the sending has to be queued. */
+static inline __attribute__((always_inline)) bool try_send(back_sending *sending, uint32_t to, uint32_t word,
+                                                           const void *data, size_t bytes)
+{
+    if (!must_leave(to, word, data, bytes)) {
+        return true;
+    }
     if (bytes <= REMOTE_SHORT_BYTES && !outbox_is_overloaded()) {
         outbox_post(to, PIECE_MESSAGE, word, bytes, data, bytes);
         return true;
@@ -68,6 +77,16 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     }
     leave();
     return kept;
+}
+
+back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    remote_enter();
+    if (must_leave(to, word, data, bytes)) {
+        outbox_post_local(to, word, data, bytes);
+    }
+    leave();
+    return NULL;
 }
 
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)

@@ -74,6 +74,9 @@ static bool finish_lent(void)
             *at = s->next;
             s->state = SENDING_DONE;
             has_finished = true;
+            if (s->is_copy) {
+                free(s);
+            }
         }
     }
     return has_finished;
@@ -100,7 +103,7 @@ bool outbox_push(void)
         if (s->state == SENDING_LENT) {
             add_lent(s);
         } else if (s->is_copy) {
-            copied_bytes -= sizeof *s + left;
+            copied_bytes -= s->is_local ? 0 : sizeof *s + left;
             free(s);
         }
     }
@@ -140,24 +143,40 @@ void outbox_queue(back_sending *sending)
     q->last = sending;
 }
 
+static back_sending *copy_of(const back_sending *sending)
+{
+    back_sending *copy = memory_alloc(sizeof *copy + sending->left);
+
+    *copy = *sending;
+    copy->data = (const char *)(copy + 1);
+    copy->is_copy = true;
+    if (sending->left > 0) {
+        memcpy(copy + 1, sending->data, sending->left);
+    }
+    return copy;
+}
+
 static __attribute__((noinline)) void post_or_copy(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value,
                                                    const void *body, size_t bytes)
 {
     back_sending now = {.kind = kind, .to = to, .word = word, .value = value, .data = body, .left = bytes};
 
-    if (outbox_try(&now)) {
-        return;
+    if (!outbox_try(&now)) {
+        copied_bytes += sizeof now + bytes;
+        outbox_queue(copy_of(&now));
     }
-    back_sending *copy = memory_alloc(sizeof *copy + bytes);
+}
 
-    *copy = now;
-    copy->data = (const char *)(copy + 1);
-    copy->is_copy = true;
-    if (bytes > 0) {
-        memcpy(copy + 1, body, bytes);
+void outbox_post_local(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_sending *copy = copy_of(&(back_sending){
+        .kind = PIECE_MESSAGE, .to = to, .word = word, .value = bytes, .data = data, .left = bytes, .is_local = true});
+
+    if (outbox_try(copy)) {
+        free(copy);
+    } else {
+        outbox_queue(copy);
     }
-    copied_bytes += sizeof *copy + bytes;
-    outbox_queue(copy);
 }
 
 inline void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body,

@@ -71,6 +71,7 @@ struct back_sending {
     uint32_t last; /* if has_lent: the number of its last bulk */
     bool has_lent;
     bool is_copy;      /* the outbox frees it */
+    bool is_local;     /* such a copy, which holds up no other send */
     bool is_requested; /* its receiver waits for it */
 };
 
@@ -81,6 +82,8 @@ bool outbox_try(back_sending *sending);
 void outbox_queue(back_sending *sending);
 /* Sends a copy of a short body, now or later. */
 void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body, size_t bytes);
+/* The same for a message of any length, whose copy the program has allowed for with a buffer. */
+void outbox_post_local(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* Continues queued sendings. Returns whether one has moved. */
 bool outbox_push(void);
 bool outbox_is_empty(void);

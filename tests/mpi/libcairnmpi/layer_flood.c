@@ -282,12 +282,6 @@ static void signal_behind(int sender, int receiver, int source, bool polls)
     MPI_Barrier(MPI_COMM_WORLD);
 }
 
-#ifdef PLAIN
-#define BUFFERED_COUNT 0 /* there a long MPI_Bsend waits until the receiver is in some MPI call */
-#else
-#define BUFFERED_COUNT (OVER_WINDOW / LONG)
-#endif
-
 /* MPI_Bsend and MPI_Isend return while the receiver makes no call. */
 static void local_sends(const char *path)
 {
@@ -296,7 +290,7 @@ static void local_sends(const char *path)
 
     if (rank == 2) {
         MPI_Buffer_attach(attached, sizeof attached);
-        for (int i = 0; i < BUFFERED_COUNT; i++) {
+        for (int i = 0; i < COUNT; i++) {
             MPI_Bsend(message(i), LONG, MPI_BYTE, 1, DATA, MPI_COMM_WORLD);
         }
         begin_all(1, COUNT, LONG, false);
@@ -308,7 +302,7 @@ static void local_sends(const char *path)
         while (access(path, F_OK) != 0) {
             (void)usleep(POLL_US);
         }
-        receive_all(2, BUFFERED_COUNT, LONG);
+        receive_all(2, COUNT, LONG);
         receive_all(2, COUNT, LONG);
     }
 }

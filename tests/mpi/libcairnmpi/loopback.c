@@ -102,6 +102,11 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     return NULL;
 }
 
+back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    return back_send_begin(to, word, data, bytes);
+}
+
 void back_fetch(const back_message *message, void *data)
 {
     queued *one = first;

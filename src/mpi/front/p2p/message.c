@@ -129,8 +129,9 @@ static __attribute__((noinline)) void start_any_send(request *r)
     r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
     word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
                             : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
-    if (defers || bytes > SHORT_BYTES) {
-        r->sending = defers ? back_send_deferred(to, word, data, bytes) : back_send_begin(to, word, data, bytes);
+    if (defers || r->is_local || bytes > SHORT_BYTES) {
+        r->sending = defers ? back_send_deferred(to, word, data, bytes)
+                            : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
         if (r->sending != NULL) {
             r->open++;
             return;
@@ -150,8 +151,9 @@ inline void message_start_send(request *r)
     const uint32_t to = r->on->members[r->peer];
     const size_t bytes = r->flat * r->count;
 
-    if (bytes == 0 || bytes > SHORT_BYTES || r->synchronous || r->strict || r->label != NULL || r->packed != NULL ||
-        !has_word(r->context, (uint32_t)r->tag) || (!r->buffered && back_is_congested(to, bytes))) {
+    if (bytes == 0 || bytes > SHORT_BYTES || r->synchronous || r->is_local || r->strict || r->label != NULL ||
+        r->packed != NULL || !has_word(r->context, (uint32_t)r->tag) ||
+        (!r->buffered && back_is_congested(to, bytes))) {
         start_any_send(r);
         return;
     }

@@ -1,5 +1,5 @@
 /* MPI's point-to-point calls. A ready send is a standard one. So is a buffered send, except that
- * flow control never makes it wait for its receiver. */
+ * it never waits for its receiver. */
 #include "mpi/front/large.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/types.h"
@@ -50,12 +50,12 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int64_
     }
     const bool is_audited = audit_is_on() && audit_examines(count, type);
 
-    if (mode != SYNCHRONOUS && !is_audited && message_send_now(c, buffer, count, type, to, tag)) {
+    if (mode == PLAIN && !is_audited && message_send_now(c, buffer, count, type, to, tag)) {
         return MPI_SUCCESS;
     }
     r = request_new(REQUEST_SEND, c, buffer, count, type, to, tag);
     r->synchronous = mode == SYNCHRONOUS;
-    r->buffered = mode == BUFFERED;
+    r->buffered = r->is_local = mode == BUFFERED;
     if (is_audited) {
         audit_made_blocking_send(r);
     }
@@ -189,7 +189,7 @@ static inline __attribute__((always_inline)) int hand_out_inline(const char *cal
     }
     r = request_new(kind, c, buffer, count, type, peer, tag);
     r->synchronous = mode == SYNCHRONOUS;
-    r->buffered = mode == BUFFERED;
+    r->buffered = r->is_local = mode == BUFFERED;
     r->persistent = when == LATER;
     request_hand_out(r, out);
     if (finding_checks_mpi() && kind == REQUEST_SEND) {
