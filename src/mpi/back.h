@@ -216,9 +216,9 @@ typedef struct back_segment {
     uint64_t words[3]; /* the first is 0 if there is no segment */
 } back_segment;
 
-/* A segment for a window of these ranks. Its first 8 bytes are the back's, and the others are zeros.
- * NULL: this rank neither makes nor gets direct accesses in that window. Before the first access,
- * each rank must know that all have heard of all segments. */
+/* A segment for a window of these ranks. Its first 8 bytes are the back's, and the others are
+ * zeros. NULL: this rank neither makes nor gets direct accesses in that window. Before the first
+ * access, each rank must know that all have heard of all segments. */
 void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment);
 /* When no rank accesses it any more. */
 void back_segment_free(const back_segment *segment, void *memory, size_t bytes);

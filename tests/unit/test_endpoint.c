@@ -139,7 +139,8 @@ static void open_endpoint(int fd)
     }
 }
 
-/* Each case has a child of its own. All are forked first, since verbs does not work after a fork. */
+/* Each case has a child of its own. All are forked first, since verbs does not work after a
+ * fork. */
 static pid_t start_pair(void)
 {
     static pid_t children[CASES];

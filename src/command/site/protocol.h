@@ -19,8 +19,8 @@
 #define PROBE_PREFIX       "cairn-probe: "
 #define PROBE_NO_DIRECTORY "none"
 
-/* cairn-trial DIR [FILES [SECONDS]], and cairn-trial-plain, which knows nothing of Cairn. FILES begins the
- * paths of files that must roll back. It waits for snapshot 1, and then a rank kills
+/* cairn-trial DIR [FILES [SECONDS]], and cairn-trial-plain, which knows nothing of Cairn. FILES
+ * begins the paths of files that must roll back. It waits for snapshot 1, and then a rank kills
  * itself. Its messages go to standard error, which does not roll back. */
 #define TRIAL_BEGAN    "cairn-trial: began"
 #define TRIAL_FINISHED "cairn-trial: finished"

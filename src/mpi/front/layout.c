@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What layout_if_short may spend on a datatype, in runs that it appends and datatypes that it visits. */
+/* What layout_if_short may spend on a datatype, in runs that it appends and datatypes that it
+ * visits. */
 #define SHORT_STEPS 4096
 
 static int64_t steps_left; /* once it is negative, the description that is being made is incomplete */

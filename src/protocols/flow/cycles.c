@@ -197,7 +197,8 @@ void fc_waits(fc_core *core, fc_wait how, uint32_t awaited, double now)
 }
 
 /* A program that polls may only be computing, so the more memory is at stake, the longer it has to
- * poll. Few programs rely on the buffering of long messages, so for these it has to poll much longer. */
+ * poll. Few programs rely on the buffering of long messages, so for these it has to poll much
+ * longer. */
 static double poll_seconds_for(const fc_core *core, const fc_send *send)
 {
     const int64_t limit = fc_window_of(core->driver->peer(core->context, send->to), send->bytes)->limit;

@@ -1,10 +1,11 @@
-/* Flow control, for both backs of MPI: it bounds the memory that a receiver spends on messages which
- * its program has not received yet. docs/internals/flow-control.md has the rules and their reasons.
+/* Flow control, for both backs of MPI: it bounds the memory that a receiver spends on messages
+ * which its program has not received yet. docs/internals/flow-control.md has the rules and their
+ * reasons.
  *
  * Each ordered pair of ranks has two windows, for short and for long messages. A payload is charged
- * to its window, and the receiver returns credit when its program has received it. While a window is
- * full a message is deferred: the driver sends its envelope in order, and the payload follows when
- * credit returns, when the receiver fetches it, or when the sender is in a cycle of waits.
+ * to its window, and the receiver returns credit when its program has received it. While a window
+ * is full a message is deferred: the driver sends its envelope in order, and the payload follows
+ * when credit returns, when the receiver fetches it, or when the sender is in a cycle of waits.
  *
  * Invariants (fc_check): a window's deferred sends are in order, and none of them waits for credit
  * that the window has. Frames and payloads of a pair must arrive in order. */
@@ -171,7 +172,8 @@ static inline bool fc_release(fc_peer *pair, uint64_t bytes)
     return __builtin_expect(w->credit >= w->size / FC_CREDITS_A_WINDOW, 0);
 }
 
-/* The front buffers a payload that is released. It is released again when the program receives it. */
+/* The front buffers a payload that is released. It is released again when the program receives
+ * it. */
 static inline void fc_retain(fc_peer *pair, uint64_t bytes)
 {
     fc_window_of(pair, bytes)->credit -= (int64_t)bytes + FC_OVERHEAD;
@@ -182,8 +184,8 @@ static inline void fc_retain(fc_peer *pair, uint64_t bytes)
 void fc_take_frame(fc_core *core, uint32_t from, const fc_frame *frame);
 
 /* Call one of the next two repeatedly while the program waits or polls, unless something that has
- * arrived or is arriving may end the wait. Times are positive seconds. If `awaited` is no other rank,
- * any rank may end the wait. */
+ * arrived or is arriving may end the wait. Times are positive seconds. If `awaited` is no other
+ * rank, any rank may end the wait. */
 typedef enum fc_wait { FC_RECEIVES, FC_POLLS, FC_SENDS } fc_wait;
 void fc_waits(fc_core *core, fc_wait how, uint32_t awaited, double now);
 /* The same for a deferred send, which gets one more window after `timeout`. */

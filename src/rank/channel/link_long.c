@@ -37,10 +37,10 @@ static announcement in_one_piece(size_t bytes)
     return (announcement){.bytes = bytes, .piece = PIECE_BYTES};
 }
 
-/* Linux copies a TCP message into a page of its own, often at the start and behind Open MPI's header.
- * On AMD's Zen 3 that copy is eight times slower if the target is 1 to 31 bytes further into its page
- * than the source, and large buffers begin just behind a page boundary. So the frame takes the bytes
- * of a payload that lie near the boundary. Returns how many. */
+/* Linux copies a TCP message into a page of its own, often at the start and behind Open MPI's
+ * header. On AMD's Zen 3 that copy is eight times slower if the target is 1 to 31 bytes further
+ * into its page than the source, and large buffers begin just behind a page boundary. So the frame
+ * takes the bytes of a payload that lie near the boundary. Returns how many. */
 static uint32_t near_page_start(const void *data)
 {
     const uint32_t offset = (uint32_t)(((uintptr_t)data + NEAR_BEFORE) % PAGE_BYTES);

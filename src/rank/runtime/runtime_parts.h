@@ -55,7 +55,8 @@ struct cairn_request {
     fc_send deferred;
 };
 
-/* The tags of CAIRN_KIND_FLOW: an fc_frame, or the payload of the deferred message with this sequence. */
+/* The tags of CAIRN_KIND_FLOW: an fc_frame, or the payload of the deferred message with this
+ * sequence. */
 enum { FLOW_FRAME, FLOW_PAYLOAD };
 
 /* The receive that waits. A long message that is its next one goes straight into its buffer. */

@@ -1,6 +1,6 @@
 /* A guest is a second program in the address space of a transparent program, with a dynamic loader,
- * a C library and an environment of its own. No image contains its memory or its descriptors, and no
- * forked child has them. It has no thread and no signal handler: it runs only within guest_call.
+ * a C library and an environment of its own. No image contains its memory or its descriptors, and
+ * no forked child has them. It has no thread and no signal handler: it runs only within guest_call.
  *
  * A process has at most one guest, which one thread at a time may call. A restore removes it. */
 #ifndef CAIRN_GUEST_GUEST_H

@@ -51,7 +51,8 @@ static inline bool cairn_guest_lists_range(const cairn_guest_table *table, uint6
     return false;
 }
 
-/* Sets the thread pointer. A function that returns with another one must have no stack protector. */
+/* Sets the thread pointer. A function that returns with another one must have no stack
+ * protector. */
 static inline void cairn_guest_set_pointer(const cairn_guest_table *table, uint64_t pointer)
 {
     if (table->has_fsgsbase) {

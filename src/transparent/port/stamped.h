@@ -100,10 +100,12 @@ static inline uint32_t stamped_tail(const stamped_lane *lane)
 
 /* Finds the record at `at`, which is the tail or the end of an unreleased record. */
 stamped_peek_stage stamped_peek(const stamped_lane *lane, uint32_t at, stamped_record *record);
-/* The same for a reader that makes all its peeks with one `head`, which is 0 at first. The lane's is
- * loaded only when the reader has reached that one, since each load delays the writer's next put. */
+/* The same for a reader that makes all its peeks with one `head`, which is 0 at first. The lane's
+ * is loaded only when the reader has reached that one, since each load delays the writer's next
+ * put. */
 stamped_peek_stage stamped_peek_next(const stamped_lane *lane, uint32_t at, uint32_t *head, stamped_record *record);
-/* The same in steps, as for a put. The record is zero at first, except for `at` and such a `head`. */
+/* The same in steps, as for a put. The record is zero at first, except for `at` and such a
+ * `head`. */
 bool stamped_peek_step(const stamped_lane *lane, stamped_record *record);
 
 /* Frees all records up to this end. */

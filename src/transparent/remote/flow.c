@@ -2,8 +2,8 @@
  * A deferred message is an offer. The core's state is in the image, so a restore needs nothing.
  *
  * After a resume, a rank that starts its program late may meet ranks with the code of 0.2.0. Those
- * ignore frames, and accept only payloads that they have requested. Such a pair has no windows: each
- * side requests all offers of the other. */
+ * ignore frames, and accept only payloads that they have requested. Such a pair has no windows:
+ * each side requests all offers of the other. */
 #include "transparent/remote/remote.h"
 
 #include <float.h>

@@ -1,5 +1,5 @@
-/* Flow control, on three ranks. Every message is checked, and rank 0 prints "CASE: ok". With PLAIN it
- * is built without Cairn, for --transparent.
+/* Flow control, on three ranks. Every message is checked, and rank 0 prints "CASE: ok". With PLAIN
+ * it is built without Cairn, for --transparent.
  *
  *   bounded          floods of a slow receiver: no rank's memory grows much
  *   oversize         one very long message to a rank that waits for another one; only --transparent

@@ -157,9 +157,9 @@ static range part_of(int64_t parts, int64_t count, MPI_Datatype type, int64_t in
 }
 
 /* Each process gets all operands of one part, sums it up, and gives it to all. Processes wait for
- * each other twice only, which counts where they share cores. The sum begins with the operand of the
- * last rank, in the place of the result unless the process's own one is there (MPI_IN_PLACE). `others`
- * holds the own part once for each rank, and is free again for the next steps. */
+ * each other twice only, which counts where they share cores. The sum begins with the operand of
+ * the last rank, in the place of the result unless the process's own one is there (MPI_IN_PLACE).
+ * `others` holds the own part once for each rank, and is free again for the next steps. */
 static void exchange_parts(schedule *s, const void *in, void *out, int64_t count, MPI_Datatype type, MPI_Op op,
                            void *others)
 {

@@ -34,8 +34,9 @@ static bool has_children(const reduction *r)
     return place_of(r) % 2 == 0 && place_of(r) + 1 < r->size;
 }
 
-/* A binomial tree: the first place of a subtree computes it. MPI puts a result where its second operand
- * was, so the children's operands arrive in the two buffers in turn, and the root's last one in `out`. */
+/* A binomial tree: the first place of a subtree computes it. MPI puts a result where its second
+ * operand was, so the children's operands arrive in the two buffers in turn, and the root's last
+ * one in `out`. */
 static void reduce_slice(schedule *s, const reduction *r, range slice, void *const buffers[2])
 {
     const int place = place_of(r);

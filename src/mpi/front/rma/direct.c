@@ -73,8 +73,9 @@ static bool try_lock(segment_head *head)
     return !atomic_exchange_explicit(&head->is_locked, true, memory_order_acquire);
 }
 
-/* An access must not overtake the orders that were sent to the same rank. The lock is awaited outside
- * of the access, since its holder may be stopped until this rank has recorded for a snapshot. */
+/* An access must not overtake the orders that were sent to the same rank. The lock is awaited
+ * outside of the access, since its holder may be stopped until this rank has recorded for a
+ * snapshot. */
 inline bool direct_begin(window *w, int rank, bool locks)
 {
     const window_peer *peer = &w->peers[rank];

@@ -165,7 +165,8 @@ char *direct_create(window *w);
 bool direct_is_possible(const window *w);
 void direct_free(window *w);
 /* Whether this rank may access that one's memory until direct_end. Its `head` and `base` are set
- * then. With `locks` this rank has the lock of that head, which it passes to direct_end; else NULL. */
+ * then. With `locks` this rank has the lock of that head, which it passes to direct_end; else
+ * NULL. */
 bool direct_begin(window *w, int rank, bool locks);
 void direct_end(segment_head *locked);
 /* Serves the other ranks in a small share of its calls. */

@@ -148,7 +148,8 @@ void cairn_flow_cut(cairn_process *p)
     }
 }
 
-/* A replacement rank knows nothing of what its predecessor was granted, so all windows start anew. */
+/* A replacement rank knows nothing of what its predecessor was granted, so all windows start
+ * anew. */
 void cairn_flow_reset(cairn_process *p)
 {
     channel_table *table = &runtime_of(p)->channels;

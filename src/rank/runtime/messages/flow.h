@@ -1,7 +1,7 @@
 /* Flow control (protocols/flow) for libcairnmpi. Jobs that use Cairn's channels directly have none.
  *
- * Only runtimes take part in it, so neither program has to be in a call. No frame is ever held back,
- * so markers and heartbeats pass a full window. */
+ * Only runtimes take part in it, so neither program has to be in a call. No frame is ever held
+ * back, so markers and heartbeats pass a full window. */
 #ifndef CAIRN_PROCESS_FLOW_H
 #define CAIRN_PROCESS_FLOW_H
 

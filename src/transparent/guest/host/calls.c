@@ -73,7 +73,8 @@ static long keep_output(const struct iovec *parts, int count)
     return total;
 }
 
-/* Only a socket can be written without the risk of SIGPIPE. The guest has both ends of its pipes. */
+/* Only a socket can be written without the risk of SIGPIPE. The guest has both ends of its
+ * pipes. */
 static long write_parts(long number, const long arguments[6], struct iovec *parts, int count)
 {
     const int fd = (int)arguments[0];

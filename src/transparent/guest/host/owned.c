@@ -1,4 +1,5 @@
-/* Enters the guest's memory and descriptors in the table (image/guest_table.h), and removes them. */
+/* Enters the guest's memory and descriptors in the table (image/guest_table.h), and removes
+ * them. */
 #include "transparent/guest/host/parts.h"
 #include "transparent/image/tallies.h"
 

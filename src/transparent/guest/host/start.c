@@ -1,6 +1,7 @@
-/* The start of a guest runs in a child that shares the program's memory and descriptors, and nothing
- * else. So the loader and the constructors can exit, crash or hang without harm. The child has a
- * seccomp filter of its own, which turns every system call into a signal for guest_system_call. */
+/* The start of a guest runs in a child that shares the program's memory and descriptors, and
+ * nothing else. So the loader and the constructors can exit, crash or hang without harm. The child
+ * has a seccomp filter of its own, which turns every system call into a signal for
+ * guest_system_call. */
 #include "transparent/guest/host/parts.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* The RDMA driver returns the descriptors of its event queues within the response to a command. They
- * are adopted, and the response gets their new numbers. */
+/* The RDMA driver returns the descriptors of its event queues within the response to a command.
+ * They are adopted, and the response gets their new numbers. */
 #include "transparent/guest/host/parts.h"
 
 #include <errno.h>

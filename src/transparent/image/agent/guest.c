@@ -1,6 +1,6 @@
 /* Keeps the table of the process's guest (image/guest_table.h), and the program's signals away from
- * the guest. While a thread is in the guest, it has the guest's thread pointer, so neither the agent
- * nor a handler of the program could use thread-local storage. */
+ * the guest. While a thread is in the guest, it has the guest's thread pointer, so neither the
+ * agent nor a handler of the program could use thread-local storage. */
 #include "transparent/image/agent/parts.h"
 
 #include <string.h>

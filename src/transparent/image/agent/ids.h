@@ -45,7 +45,8 @@ int32_t cairn_ids_session(int32_t real);
  * then the program's own business. */
 void cairn_ids_note_own_signal(int signal);
 
-/* clone.c: a restore creates a process's further threads between these two, also if there are none. */
+/* clone.c: a restore creates a process's further threads between these two, also if there are
+ * none. */
 void cairn_ids_begin_clones(bool are_any);
 void cairn_ids_end_clones(bool were_any);
 /* The next thread is the one that had the id `previous`. If its new id is not usable, it must exit,

@@ -1,7 +1,7 @@
 /* Gives restored threads their ids. In a user namespace that needs a capability, which the program
  * must not keep. Each thread that dropped it would get credentials of its own, and an RDMA device
- * accepts a write only with the very credentials that opened it. So the first thread drops it before
- * it creates the others, and a temporary thread keeps it and chooses the ids. */
+ * accepts a write only with the very credentials that opened it. So the first thread drops it
+ * before it creates the others, and a temporary thread keeps it and chooses the ids. */
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/next_id.h"
 
