@@ -2,4 +2,5 @@
 # long
 # timeout: 3600
 # The lane between hosts under 200 kills, and with the faults that only a timeout reveals.
-KILLS=${KILLS:-200} exec bash "$(dirname "$0")/../cluster/transparent_direct.sh" kills frames_vanish ports_drop ports_reject
+KILLS=${KILLS:-200} exec bash "$(dirname "$0")/../cluster/transparent_direct.sh" \
+    kills frames_vanish ports_drop ports_reject
