@@ -73,8 +73,9 @@ if(cairn_other_family IN_LIST cairn_fronts)
   cairn_module(mpi/front NAME cairn_mpi_front_${cairn_other_family} MPI ABI ${cairn_other_family} EXCEPTIONS
                PART_OF cairn_mpi_front WITHOUT ${cairn_mpi_family})
 endif()
-# A short message passes through dozens of small functions in these files, which only link-time optimisation can
-# inline. The objects keep their ordinary code too, for a linker without GCC's plugin.
+# A short message passes through dozens of small functions in these files, which only link-time
+# optimisation can inline. The objects keep their ordinary code too, for a linker without GCC's
+# plugin.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
   file(GLOB message_path CONFIGURE_DEPENDS mpi/match/*.c mpi/front/threads.c mpi/front/p2p/*.c mpi/front/rma/*.c
        mpi/front/comm/communicator.c transparent/port/stamped.c transparent/remote/*.c)

@@ -51,8 +51,8 @@ target_link_options(cairn_loader PRIVATE -static -nostdlib
   "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
 cairn_tool(cairn_loader cairn-loader)
 
-# The two sides of a guest (transparent/guest/guest.h). The host's code also runs with the guest's thread
-# pointer, with which the program's loader cannot bind a symbol.
+# The two sides of a guest (transparent/guest/guest.h). The host's code also runs with the guest's
+# thread pointer, with which the program's loader cannot bind a symbol.
 file(GLOB guest_host_files CONFIGURE_DEPENDS transparent/guest/host/*.c)
 add_library(cairn_guest_host STATIC EXCLUDE_FROM_ALL ${guest_host_files})
 cairn_without_sanitizers(cairn_guest_host)

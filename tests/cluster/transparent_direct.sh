@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 900
 # The lane between hosts (docs/internals/direct.md) under plain_storm, which checks every byte.
-# `bash transparent_direct.sh NAME...` runs only those of the functions at the end, and KILLS=N makes
-# `kills` longer. tests/sites/direct.sh does so, and runs those that have to wait.
+# `bash transparent_direct.sh NAME...` runs only those of the functions at the end, and KILLS=N
+# makes `kills` longer. tests/sites/direct.sh does so, and runs those that have to wait.
 # shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 has_fabric || skip "this build has no libfabric"
@@ -29,8 +29,8 @@ new_storm() {
     await_rounds
 }
 
-# finish_run MOST: at most so many lines report the fallback, and unless that is 0 at least one. Each
-# rank may have its own, since equal ones are merged only between two snapshots.
+# finish_run MOST: at most so many lines report the fallback, and unless that is 0 at least one.
+# Each rank may have its own, since equal ones are merged only between two snapshots.
 finish_run() {
     local lines
     end_storm "$what"

@@ -76,8 +76,8 @@ count() {
     awk -v name="$1" -v event="^($2)\$" '$1 == name && $2 ~ event { sum += $3 } END { print sum + 0 }' "$room/counts"
 }
 
-# Soft-RoCE needs a write for each send, which a card does not. The other calls are those of waiting,
-# whose number depends on the emulator's speed.
+# Soft-RoCE needs a write for each send, which a card does not. The other calls are those of
+# waiting, whose number depends on the emulator's speed.
 calls() {
     local trips=100 name sends
     launch "system calls and context switches of $trips round trips" 1 -n 2 -- site_pingpong "$gate" "$trips"

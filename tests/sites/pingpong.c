@@ -1,5 +1,5 @@
-/* pingpong GATE TRIPS: two ranks make batches of so many round trips of 8 bytes, until the file GATE
- * exists. Each begins with a call of sched_getscheduler, which marks it in a trace. */
+/* pingpong GATE TRIPS: two ranks make batches of so many round trips of 8 bytes, until the file
+ * GATE exists. Each begins with a call of sched_getscheduler, which marks it in a trace. */
 #include <mpi.h>
 #include <sched.h>
 #include <stdint.h>

@@ -40,7 +40,8 @@ typedef struct endpoint_address {
     char bytes[ENDPOINT_ADDRESS_BYTES];
 } endpoint_address;
 
-/* A receive is complete. Sends have no events: their buffers are free once the receiver has them. */
+/* A receive is complete. Sends have no events: their buffers are free once the receiver has
+ * them. */
 typedef struct endpoint_event {
     uint64_t id;
     uint64_t bytes; /* 0 also if the message was too long for the buffer */

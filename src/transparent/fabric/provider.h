@@ -1,4 +1,5 @@
-/* Choosing among the providers and devices of libfabric, once endpoint_load (serve.h) has loaded it. */
+/* Choosing among the providers and devices of libfabric, once endpoint_load (serve.h) has loaded
+ * it. */
 #ifndef CAIRN_FABRIC_PROVIDER_H
 #define CAIRN_FABRIC_PROVIDER_H
 

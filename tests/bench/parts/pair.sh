@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
 # Two ranks, on two hosts and on one: --transparent and libcairnmpi against Open MPI alone.
 #
-# BENCH_ROWS is a regular expression that selects rows by name, such as 'two hosts, libcairnmpi.*MiB'.
+# BENCH_ROWS is a regular expression that selects rows by name, such as 'two hosts,
+# libcairnmpi.*MiB'.
 
 declare -A pair_ways=([transparent]=--transparent [library]=libcairnmpi)
 

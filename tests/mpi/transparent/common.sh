@@ -56,7 +56,8 @@ run_transparent() {
     finish
 }
 
-# by_way lanes|fabric|companions COMMAND...: the messages of its run take that way, also on one host.
+# by_way lanes|fabric|companions COMMAND...: the messages of its run take that way, also on one
+# host.
 by_way() {
     case $1 in
     lanes) "${@:2}" ;;

@@ -1,10 +1,11 @@
-/* A plain MPI program whose ranks access each other's windows of MPI_Win_allocate without a pause. It
- * fails a check if a restore loses an access, repeats one, or continues one on the wrong host.
+/* A plain MPI program whose ranks access each other's windows of MPI_Win_allocate without a pause.
+ * It fails a check if a restore loses an access, repeats one, or continues one on the wrong host.
  *
  *     plain_segments
  *
- * It runs until the file `finish` exists, and only reads while the file `read` does. Rank 0 prints a
- * line for each round. After the first, each rank prints how many ranks' memories it has mapped. */
+ * It runs until the file `finish` exists, and only reads while the file `read` does. Rank 0 prints
+ * a line for each round. After the first, each rank prints how many ranks' memories it has
+ * mapped. */
 #include <mpi.h>
 #include <stdbool.h>
 #include <stdint.h>

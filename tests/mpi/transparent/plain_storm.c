@@ -1,9 +1,10 @@
-/* plain_storm GATE [AWAY]: all ranks send to all without a pause, until the file GATE exists, so that
- * each cut falls among messages and often into one. Every word of a message tells which message it is.
+/* plain_storm GATE [AWAY]: all ranks send to all without a pause, until the file GATE exists, so
+ * that each cut falls among messages and often into one. Every word of a message tells which
+ * message it is.
  *
- * The rounds take turns: short blocking sends, receives from any rank by polling, a ring of blocking
- * sends, and nonblocking ones behind posted receives. The lengths gather at those where a message
- * changes its way. A few are longer than a lane, or than the window of flow control.
+ * The rounds take turns: short blocking sends, receives from any rank by polling, a ring of
+ * blocking sends, and nonblocking ones behind posted receives. The lengths gather at those where a
+ * message changes its way. A few are longer than a lane, or than the window of flow control.
  *
  * With AWAY, the first and the last rank then do what away_round describes. */
 #include <inttypes.h>

@@ -8,8 +8,9 @@ await_rounds() {
     await_text "$out" '^round ' $(($(grep -c '^round ' "$out") + 2))
 }
 
-# kill_often COUNT KILLER: the run takes snapshots by itself, and the function KILLER kills a program.
-# Some kills follow the first snapshot after a restore, which falls among repeats and handshakes.
+# kill_often COUNT KILLER: the run takes snapshots by itself, and the function KILLER kills a
+# program. Some kills follow the first snapshot after a restore, which falls among repeats and
+# handshakes.
 kill_often() {
     local i restored=0
     for ((i = 1; i <= $1; i++)); do

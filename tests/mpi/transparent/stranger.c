@@ -1,5 +1,6 @@
-/* program_stranger ADDRESS PORT: sends to the endpoint of a test's job, which listens there on this host,
- * what a rank of another job might. Each frame would lose pieces or block a buffer if it were read. */
+/* program_stranger ADDRESS PORT: sends to the endpoint of a test's job, which listens there on this
+ * host, what a rank of another job might. Each frame would lose pieces or block a buffer if it were
+ * read. */
 #include "foundation/os/time.h"
 #include "transparent/fabric/serve.h"
 #include "transparent/remote/fabric.h"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 300
-# Windows of MPI_Win_allocate under `cairn run --transparent`: the ranks of a host access each other's
-# memory directly, no access crosses a cut, and any placement can follow. KILLS=N kills more.
+# Windows of MPI_Win_allocate under `cairn run --transparent`: the ranks of a host access each
+# other's memory directly, no access crosses a cut, and any placement can follow. KILLS=N kills
+# more.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

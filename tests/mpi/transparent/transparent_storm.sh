@@ -1,7 +1,7 @@
 #!/bin/bash
-# Messages without a pause, each of them checked, across snapshots and deaths: by lanes, by the fabric
-# and through the companions. A killed job resumes by the next way, as after a new placement of its
-# ranks on hosts. KILLS=N makes it longer.
+# Messages without a pause, each of them checked, across snapshots and deaths: by lanes, by the
+# fabric and through the companions. A killed job resumes by the next way, as after a new placement
+# of its ranks on hosts. KILLS=N makes it longer.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,8 +1,8 @@
 /* Flow control (src/protocols/flow) under random MPI programs (world.c) on 3 to 70 ranks.
  *
  *   delivery    each payload arrives once, behind its envelope
- *   memory      a receiver buffers no more than a sender's window and two messages; in a program that
- *               needs no buffering, no window exceeds its maximum, nor all together their budget
+ *   memory      a receiver buffers no more than a sender's window and two messages; in a program
+ *               that needs no buffering, no window exceeds its maximum, nor all their budget
  *   liveness    every program ends that would with unlimited buffering, and only one that waits
  *               outside MPI needs the timeout for that
  *   growth      a window is in a logarithmic number of cycles

@@ -71,7 +71,8 @@ static void draw_buffering(world *w, chance *c)
     }
 }
 
-/* Senders flood a receiver, which computes, or waits for a rank that does. No buffering is needed. */
+/* Senders flood a receiver, which computes, or waits for a rank that does. No buffering is
+ * needed. */
 static void draw_flood(world *w, chance *c)
 {
     const uint32_t receiver = (uint32_t)chance_below(c, w->count);

@@ -1,5 +1,6 @@
-/* A rank's program, and what src/transparent/remote does with the core. The driver here is freer than
- * that one: its steps come in any order, and it may notice a restore or a failure very late. */
+/* A rank's program, and what src/transparent/remote does with the core. The driver here is freer
+ * than that one: its steps come in any order, and it may notice a restore or a failure very
+ * late. */
 #include "world.h"
 
 #include <string.h>

@@ -14,7 +14,8 @@
  *   timeout    ticks give an endpoint up only after a loss, however long a receiver computes
  *   hang       all ranks end
  *
- * Ticks normally come only when nothing else can happen. One of the faults is a tick at any time. */
+ * Ticks normally come only when nothing else can happen. One of the faults is a tick at any
+ * time. */
 #include "world.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
-/* The fabric. It reads a sender's memory late, writes a receiver's before it reports that, and reports
- * in any order. */
+/* The fabric. It reads a sender's memory late, writes a receiver's before it reports that, and
+ * reports in any order. */
 #include "world.h"
 
 #include <string.h>

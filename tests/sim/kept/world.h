@@ -1,5 +1,5 @@
-/* The state of sim_kept; main.c has its properties. Each function that returns bool is one event, and
- * returns false if that cannot happen now. */
+/* The state of sim_kept; main.c has its properties. Each function that returns bool is one event,
+ * and returns false if that cannot happen now. */
 #ifndef CAIRN_TESTS_SIM_KEPT_WORLD_H
 #define CAIRN_TESTS_SIM_KEPT_WORLD_H
 
