@@ -2,7 +2,7 @@
 #ifndef CAIRN_MPI_REMOTE_DIRECT_H
 #define CAIRN_MPI_REMOTE_DIRECT_H
 
-#include "transparent/chooser/front.h"
+#include "mpi/route.h"
 #include "transparent/remote/fabric.h"
 
 typedef struct direct_user {

@@ -86,7 +86,7 @@ static int leave(void)
     return cairn_leave(process, CAIRN_OK, "the trial");
 }
 #else
-#include "transparent/chooser/front.h"
+#include "mpi/route.h"
 
 #include <dlfcn.h>
 #include <mpi.h>
