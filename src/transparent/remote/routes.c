@@ -33,7 +33,7 @@ typedef struct route {
     stamped_writer writer;
     port_header *neighbour; /* NULL: there is no lane */
     uint32_t epoch;
-    uint32_t sent; /* pieces */
+    uint32_t sent;    /* pieces */
     bool was_distant; /* in any epoch, so pieces may still be kept for it */
 } route;
 
