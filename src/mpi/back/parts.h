@@ -5,6 +5,28 @@
 #include "mpi/back.h"
 #include "rank/runtime/runtime.h"
 
+/* ---------------------------------------------------------------- back.c */
+
+typedef struct back_state {
+    cairn_process *process;
+    const back_events *front;
+    double deadline;  /* of a whole wait, in seconds */
+    bool may_restore; /* the program knows Cairn, and has not called cairn_restore yet */
+    bool is_serving;  /* in back_serve */
+} back_state;
+
+extern back_state back;
+
+/* Returns to where the program resumes after a rollback, or ends the process. */
+_Noreturn void leave_failed_call(cairn_status status, const char *what);
+
+static inline void require(cairn_status status, const char *what)
+{
+    if (__builtin_expect(status != CAIRN_OK, 0)) {
+        leave_failed_call(status, what);
+    }
+}
+
 /* ---------------------------------------------------------------- libraries.c */
 
 /* Loads HDF5 and Cairn's other libraries once, or ends the process. It runs as a constructor, but
@@ -24,6 +46,11 @@ void refuse_preloaded_job(const void *caller);
 typedef enum setup_mode { SETUP_OVER, SETUP_RECORDING, SETUP_REPLAYING, SETUP_FINALIZED } setup_mode;
 extern setup_mode setup_state;
 
+static inline bool is_in_setup(void)
+{
+    return __builtin_expect(setup_state != SETUP_OVER, 0);
+}
+
 void setup_begin(cairn_process *process); /* in MPI_Init */
 /* In cairn_restore. Ends the launch if a replay has differed from the record. */
 void setup_end(void);
@@ -37,6 +64,18 @@ void setup_record(const back_message *message, const void *data);
 bool setup_replay(back_wait wait, void *data, size_t capacity, back_message *message);
 void setup_replay_fetch(void *data);
 const back_message *setup_replay_next(void);
+
+/* ---------------------------------------------------------------- receive.c */
+
+/* Gives up the attempt at a snapshot that holds back a message of `from`, for which the program has
+ * been polling since then. */
+void stop_holding(uint32_t from, double since);
+
+/* ---------------------------------------------------------------- serve.c */
+
+/* After a failed call. The progress thread does not return from it, and leaves the failure to the
+ * program's next call. */
+void serve_abandon(cairn_status status);
 
 /* ---------------------------------------------------------------- return.c */
 

@@ -1,0 +1,373 @@
+/* The back's receives, and how it polls and waits for them. */
+#include "mpi/back/parts.h"
+
+#include "rank/channel/link.h"
+#include "rank/runtime/messages/flow.h"
+#include "rank/runtime/messages/transmit.h"
+#include "rank/runtime/standstill.h"
+#include "rank/runtime/tracing.h"
+
+#include <cairn/cairn.h>
+#include <sched.h>
+
+#define HELD_SECONDS    0.01   /* polling in vain for so long may be for a message that a snapshot holds back */
+#define DENSE_SECONDS   0.0002 /* between two polls of a program that does nothing else */
+#define SPARSE_SECONDS  0.5    /* HELD_SECONDS for a program that computes between its polls */
+#define POLLING_SECONDS 2e-5   /* a program that polls again so soon yields the core */
+#define GLANCE_SECONDS  1e-6   /* the two timeouts of let_go */
+#define ANYBODY_SECONDS 0.008
+#define YIELD_MISSES    20 /* empty polls in a row before the first yield */
+#define QUICK_POLLS     63 /* between two yields of a rank that has its own core */
+#define ROUNDS_A_DRIVE  8  /* of a wait that spins: the others look only at the awaited rank */
+#define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
+#define POLLS_A_LOOK    64 /* at whether a wait is to be recorded */
+#define YIELD_ROUNDS    200
+#define YIELD_SECONDS   0.002 /* a slow yield */
+#define NO_YIELDS       2000  /* rounds that sleep instead, after a slow yield */
+#define SLEEP_MIN_NS    16000L
+#define SLEEP_STEPS     4
+/* Set in the number of a recorded message that back_serve has taken. */
+#define NUMBER_SERVED (UINT64_C(1) << 63)
+
+struct back_landing {
+    node message;
+};
+
+struct back_deferred {
+    node message;
+};
+
+static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
+static unsigned misses;         /* in a row */
+static unsigned quick_polls;    /* to come, which neither drive the runtime nor read the clock */
+static double missed_at;        /* the first of them */
+static const uint32_t *awaited; /* back_await_any_of */
+static size_t awaited_count;
+static bool has_yielded; /* since the last poll */
+
+void back_count_buffered(uint32_t from, size_t bytes, bool begins)
+{
+    cairn_flow_buffers(back.process, from, bytes, begins);
+}
+
+const void *back_deferred_bytes(const back_deferred *deferred)
+{
+    return deferred->message.transfer == NULL ? deferred->message.payload : NULL;
+}
+
+void back_discard(back_deferred *deferred)
+{
+    deferred->message.next = discarded;
+    discarded = &deferred->message;
+}
+
+static back_deferred *detach(uint32_t from)
+{
+    cairn_enter(back.process);
+    while (discarded != NULL) {
+        node *n = discarded;
+
+        discarded = n->next;
+        cairn_node_release(back.process, n);
+    }
+    back_deferred *deferred = (back_deferred *)(void *)cairn_flow_detach(back.process, from);
+
+    cairn_exit_call(back.process);
+    return deferred;
+}
+
+static void describe(const cairn_message *from, back_message *to)
+{
+    *to = (back_message){.from = from->from, .word = from->tag, .bytes = from->bytes, .number = from->sequence};
+}
+
+/* The outcome of a receive. CAIRN_E_TRUNCATED: it stays first in its channel, or is deferred. */
+static bool got(cairn_status status, const cairn_message *message, back_message *out)
+{
+    if (status == CAIRN_E_AGAIN) {
+        return false;
+    }
+    if (status != CAIRN_E_TRUNCATED) {
+        require(status, "receiving");
+    }
+    describe(message, out);
+    if (status == CAIRN_E_TRUNCATED) {
+        out->deferred = detach(out->from);
+    }
+    misses = quick_polls = 0;
+    return true;
+}
+
+/* A wait, unlike a poll, gives up the attempt at a snapshot that holds back what is waited for.
+ * This is the shortest one; for a message of anybody the runtime takes a moment before it does
+ * so. */
+static void let_go(uint32_t from)
+{
+    cairn_message message;
+    cairn_status status;
+
+    require(cairn_set_deadline(back.process, from == BACK_ANY ? ANYBODY_SECONDS : GLANCE_SECONDS), "receiving");
+    status = cairn_probe(back.process, from, &message);
+    require(cairn_set_deadline(back.process, back.deadline), "receiving");
+    if (status != CAIRN_E_TIMEOUT) {
+        require(status, "receiving");
+    }
+}
+
+void stop_holding(uint32_t from, double since)
+{
+    cairn_enter(back.process);
+    cairn_unblock_held(back.process, from, 0, &(waiting){.since = since});
+    cairn_exit_call(back.process);
+}
+
+static bool poll_channels(uint32_t likely, bool drives, void *data, size_t capacity, back_message *out)
+{
+    static unsigned polls;
+    cairn_message message;
+
+    if (++polls % POLLS_A_LOOK == 0 && !back.is_serving) {
+        cairn_enter(back.process);
+        cairn_standstill_look(back.process, NULL);
+        cairn_exit_call(back.process);
+    }
+    return got(cairn_try_recv_likely(back.process, likely, drives, data, capacity, &message), &message, out);
+}
+
+/* Has this program polled in vain for so long that a snapshot may hold back what it polls for? One
+ * that computes between its polls is given more time, since a wait would cost it some. */
+static bool may_be_held(double elapsed)
+{
+    return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
+}
+
+/* Nothing was there, for a program that may call MPI_Test in a loop. One that computes between its
+ * polls keeps the core: on a busy machine each yield would cost it a time slice. */
+static void missed(uint32_t from)
+{
+    static double returned_at;
+
+    if (misses++ == 0) {
+        missed_at = cairn_monotonic();
+    }
+    if (quick_polls > 0) {
+        quick_polls--;
+        return;
+    }
+    cairn_flow_polls(back.process, from);
+    if (misses > YIELD_MISSES) {
+        if (!has_yielded && cairn_monotonic() - returned_at < POLLING_SECONDS) {
+            (void)sched_yield();
+            quick_polls = cairn_shares_cores(back.process) ? 0 : QUICK_POLLS;
+        }
+        has_yielded = false;
+        returned_at = cairn_monotonic();
+        if (may_be_held(returned_at - missed_at)) {
+            misses = 0;
+            if (!back.front->release_sends()) {
+                stop_holding(from, missed_at);
+            }
+        }
+    }
+}
+
+void back_yielded(void)
+{
+    has_yielded = true;
+}
+
+void back_idle(void)
+{
+}
+
+/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
+ * busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
+static void rest(unsigned round)
+{
+    static unsigned no_yields;
+    const unsigned spins = cairn_spins(back.process); /* few where processes share cores */
+    const unsigned steps = round < spins + YIELD_ROUNDS ? 0 : (round - spins - YIELD_ROUNDS) / 8;
+
+    if (round < spins) {
+        return;
+    }
+    if (round < spins + YIELD_ROUNDS && no_yields == 0) {
+        const double before = cairn_monotonic();
+
+        (void)sched_yield();
+        no_yields = cairn_monotonic() - before > YIELD_SECONDS ? NO_YIELDS : 0;
+        return;
+    }
+    no_yields -= no_yields > 0;
+    cairn_enter(back.process);
+    cairn_link_rest(back.process->link, SLEEP_MIN_NS << (steps < SLEEP_STEPS ? steps : SLEEP_STEPS));
+    cairn_exit_call(back.process);
+}
+
+static bool is_excused(void)
+{
+    cairn_enter(back.process);
+    const bool excuses = back.process->hooks->excuses_wait(back.process);
+
+    cairn_exit_call(back.process);
+    return excuses;
+}
+
+_Noreturn static void give_up(uint32_t from)
+{
+    back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from rank %u within %.3g s", from, back.deadline);
+}
+
+/* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
+ * polls all channels, and waits for `from` and the first `others` of `awaited` alone. */
+static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
+{
+    double began = 0;
+    double let_go_at = HELD_SECONDS;
+
+    for (unsigned round = 0;; round++) {
+        const bool drives =
+            round % ROUNDS_A_DRIVE == ROUNDS_A_DRIVE - 1 || (round > 0 && round >= cairn_spins(back.process));
+
+        if (poll_channels(from, drives, data, capacity, out)) {
+            break;
+        }
+        rest(round);
+        if (round == CLOCK_ROUNDS) {
+            began = cairn_monotonic();
+        } else if (round > CLOCK_ROUNDS && cairn_monotonic() - began > let_go_at) {
+            if (back.front->release_sends()) {
+                return false;
+            }
+            if (let_go_at > back.deadline && !is_excused()) {
+                give_up(from);
+            }
+            let_go(from);
+            for (size_t i = 0; i < others; i++) {
+                stop_holding(awaited[i], began);
+            }
+            let_go_at += HELD_SECONDS;
+        }
+    }
+    if (began > 0 && back.process->trace != NULL) {
+        cairn_enter(back.process);
+        cairn_note_wait(back.process, began);
+        cairn_exit_call(back.process);
+    }
+    return true;
+}
+
+void back_await_any_of(const uint32_t *senders, size_t count)
+{
+    awaited = senders;
+    awaited_count = back_is_replaying() ? 0 : count;
+}
+
+static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
+{
+    const size_t others = awaited_count;
+    cairn_message message;
+
+    awaited_count = 0;
+    if (wait == BACK_POLL) {
+        if (poll_channels(from, quick_polls == 0 || back.is_serving, data, capacity, out)) {
+            return true;
+        }
+        if (!back.is_serving) {
+            missed(from);
+        }
+        return false;
+    }
+    if ((wait == BACK_WAIT_ANY || others > 1) && from != BACK_ANY) {
+        return wait_for_any(from, others, data, capacity, out);
+    }
+    return got(cairn_recv(back.process, from, data, capacity, &message), &message, out);
+}
+
+static void record_received(const back_message *message, const void *data)
+{
+    back_message noted = *message;
+
+    noted.deferred = NULL;
+    noted.number |= back.is_serving ? NUMBER_SERVED : 0;
+    setup_record(&noted, data);
+}
+
+/* A replacement rank serves only what was served the first time. Any other message must wait for
+ * the call that took it then: the program may not have filled its window before. */
+static bool replay(back_wait wait, void *data, size_t capacity, back_message *out)
+{
+    if (back.is_serving && wait == BACK_POLL &&
+        (setup_replay_next() == NULL || (setup_replay_next()->number & NUMBER_SERVED) == 0)) {
+        return false;
+    }
+    if (!setup_replay(wait, data, capacity, out)) {
+        return false;
+    }
+    out->number &= ~NUMBER_SERVED;
+    return true;
+}
+
+bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
+{
+    if (setup_state >= SETUP_REPLAYING) {
+        return replay(wait, data, capacity, out);
+    }
+    if (!receive(from, wait, data, capacity, out)) {
+        return false;
+    }
+    if (is_in_setup() && out->bytes <= capacity && out->deferred == NULL) {
+        record_received(out, data);
+    }
+    return true;
+}
+
+bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *out)
+{
+    cairn_wanted wanted = {
+        .tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->capacity};
+    cairn_message message;
+
+    if (is_in_setup()) {
+        (void)back_receive(from, BACK_WAIT, data, capacity, out);
+        return false;
+    }
+    (void)got(cairn_recv_wanted(back.process, from, &wanted, data, capacity, &message), &message, out);
+    return wanted.placed;
+}
+
+void back_fetch(const back_message *message, void *data)
+{
+    if (setup_state == SETUP_REPLAYING) {
+        setup_replay_fetch(data);
+        return;
+    }
+    require(message->deferred != NULL ? cairn_flow_fetch(back.process, &message->deferred->message, data)
+                                      : cairn_recv(back.process, message->from, data, message->bytes, NULL),
+            "receiving");
+    if (is_in_setup()) {
+        record_received(message, data);
+    }
+}
+
+back_landing *back_fetch_begin(const back_message *message, void *data)
+{
+    node *landing = NULL;
+
+    if (is_in_setup() || message->deferred != NULL) {
+        back_fetch(message, data);
+    } else {
+        require(cairn_recv_begin(back.process, message->from, data, message->bytes, &landing), "receiving");
+    }
+    return (back_landing *)(void *)landing;
+}
+
+bool back_fetch_await(back_landing *landing)
+{
+    const cairn_status status = cairn_await_landing(back.process, &landing->message);
+
+    if (status != CAIRN_E_AGAIN) {
+        require(status, "receiving");
+    }
+    return status == CAIRN_OK;
+}

@@ -1,0 +1,100 @@
+/* The back's sends. */
+#include "mpi/back/parts.h"
+
+#include "rank/runtime/messages/flow.h"
+#include "rank/runtime/messages/transmit.h"
+
+#include <cairn/cairn.h>
+
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (is_in_setup()) {
+        setup_count_send(to, word, data, bytes);
+        if (setup_state == SETUP_REPLAYING) {
+            return;
+        }
+    }
+    require(cairn_send(back.process, to, word, data, bytes), "sending");
+}
+
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    cairn_request *request = NULL;
+
+    if (is_in_setup()) {
+        setup_count_send(to, word, data, bytes);
+        if (setup_state == SETUP_REPLAYING) {
+            return NULL;
+        }
+    }
+    require(cairn_isend(back.process, to, word, data, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
+}
+
+/* The receiver's driver thread takes any message. */
+back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    return back_send_begin(to, word, data, bytes);
+}
+
+static bool sent(cairn_status status, cairn_request *request, back_sending **sending)
+{
+    *sending = (back_sending *)(void *)request;
+    if (status == CAIRN_E_AGAIN) {
+        return false;
+    }
+    require(status, "sending");
+    return true;
+}
+
+bool back_send_complete(back_sending **sending, bool wait)
+{
+    cairn_request *request = (cairn_request *)(void *)*sending;
+    const cairn_status status =
+        wait ? cairn_wait(back.process, &request, NULL) : cairn_test(back.process, &request, NULL);
+
+    return sent(status, request, sending);
+}
+
+/* A replay has no sends to wait for, and must receive at the same places. */
+bool back_send_await(back_sending **sending)
+{
+    cairn_request *request = (cairn_request *)(void *)*sending;
+    const cairn_status status =
+        is_in_setup() ? cairn_wait(back.process, &request, NULL) : cairn_await_send(back.process, &request);
+
+    return sent(status, request, sending);
+}
+
+/* The setup phase is recorded and replayed in the order of its channels. */
+bool back_may_defer(void)
+{
+    return !is_in_setup();
+}
+
+/* A replay must also receive at the same places as the record, which a released send would not. */
+bool back_needs_buffering(void)
+{
+    return back.process->is_active || is_in_setup() || back.may_restore;
+}
+
+bool back_is_congested(uint32_t to, size_t bytes)
+{
+    return flow_is_congested(back.process, to, bytes) && back_may_defer();
+}
+
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    cairn_request *request = NULL;
+
+    require(cairn_flow_defer(back.process, to, word, data, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
+}
+
+/* The record of a setup phase, which a replay is compared with, has heads. */
+bool back_is_zero_copy(uint32_t to, size_t bytes)
+{
+    (void)to;
+    (void)bytes;
+    return !is_in_setup();
+}
