@@ -297,7 +297,9 @@ cairn_status cairn_finalize(cairn_process *p)
     }
     /* MPI_Finalize may wait for ever for one that dies now, or that others know to be lost. */
     if (!p->survive) {
+        cairn_enter(p); /* its last frames may go to a dead rank (gate.h) */
         cairn_link_close(p->link);
+        cairn_exit_call(p);
     }
     /* The handle itself stays: the exit handler writes the last sign of life through it. */
     cairn_process_free(p);

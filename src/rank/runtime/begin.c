@@ -3,6 +3,7 @@
 
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
+#include "rank/runtime/gate.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,8 +21,8 @@ cairn_process *cairn_process_new(const cairn_hooks *hooks)
     own->process.started = cairn_monotonic();
     own->process.step = CAIRN_NO_STEP;
     own->process.deadline = CAIRN_WAIT_TIMEOUT_DEFAULT;
-    /* The driver thread stays out until the end of cairn_init. */
-    atomic_store(&own->process.gate.inside, 1);
+    cairn_enter(&own->process); /* the driver thread stays out until the end of cairn_init */
+    cairn_gate_catch_sigpipe(&own->process);
     return &own->process;
 }
 

@@ -2,6 +2,7 @@
 
 #include <linux/membarrier.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 enum { FREE, BORROWED, RETURNED };
 
 static _Thread_local bool is_borrower;
+static _Atomic(const cairn_gate *) gate_of_handler;
 
 /* A seccomp filter may refuse membarrier in the middle of a run. From then on the job's thread uses
  * a fence. The pause outlasts any store that it has made without one. */
@@ -64,4 +66,28 @@ void cairn_enter_slowly(cairn_process *p)
         atomic_store_explicit(&p->gate.inside, 1, memory_order_relaxed);
         atomic_thread_fence(memory_order_seq_cst);
     } while (atomic_load_explicit(&p->gate.wanted, memory_order_acquire) != FREE);
+}
+
+/* The kernel sends the signal in the name of the process that has written. */
+static void on_sigpipe(int number, siginfo_t *info, void *context)
+{
+    const cairn_gate *gate = atomic_load(&gate_of_handler);
+
+    (void)context;
+    if (info->si_pid != getpid() || atomic_load(&gate->inside) == 0 ||
+        !pthread_equal(atomic_load(&gate->holder), pthread_self())) {
+        (void)signal(number, SIG_DFL);
+        (void)raise(number);
+    }
+}
+
+void cairn_gate_catch_sigpipe(cairn_process *p)
+{
+    const struct sigaction ours = {.sa_sigaction = on_sigpipe, .sa_flags = SA_SIGINFO};
+    struct sigaction now;
+
+    atomic_store(&gate_of_handler, &p->gate);
+    if (sigaction(SIGPIPE, NULL, &now) == 0 && now.sa_handler == SIG_DFL) {
+        (void)sigaction(SIGPIPE, &ours, NULL);
+    }
 }

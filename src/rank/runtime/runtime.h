@@ -27,6 +27,7 @@
 #include "rank/runtime/writer.h"
 
 #include <cairn/cairn.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -45,10 +46,11 @@
 /* Dekker's mutual exclusion, made one-sided. The job's way in and out is plain loads and stores.
  * The driver thread pays for the order of memory with a membarrier system call. */
 typedef struct cairn_gate {
-    atomic_int inside;  /* the job's thread is in     */
-    atomic_int wanted;  /* another thread is in, wants to be, or has been (gate.c) */
-    bool fence;         /* there is no membarrier: the job's thread pays for the order */
-    atomic_bool is_due; /* timers are to be looked at */
+    atomic_int inside;         /* the job's thread is in     */
+    atomic_int wanted;         /* another thread is in, wants to be, or has been (gate.c) */
+    bool fence;                /* there is no membarrier: the job's thread pays for the order */
+    atomic_bool is_due;        /* timers are to be looked at */
+    _Atomic(pthread_t) holder; /* the thread that has entered last */
 } cairn_gate;
 
 /* Only the files of runtime/ write to what is marked so; the modules above read it, and have the
@@ -219,6 +221,7 @@ static inline void cairn_enter(cairn_process *p)
     if (atomic_load_explicit(&p->gate.wanted, memory_order_acquire) != 0) {
         cairn_enter_slowly(p);
     }
+    atomic_store_explicit(&p->gate.holder, pthread_self(), memory_order_relaxed);
 }
 
 void cairn_wait_over(cairn_process *p);

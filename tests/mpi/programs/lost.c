@@ -3,10 +3,14 @@
  *   lost COUNT CASE VICTIM       under `cairn run --survive` */
 #include "support/program.h"
 
+#include "foundation/os/proc.h"
+
 #include <cairn/coord.h>
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define SMALL      5
@@ -327,6 +331,62 @@ static void case_unready(cairn_process *p)
     exit(cairn_leave(p, CAIRN_E_PEER, "unready"));
 }
 
+static void *write_to_closed_pipe(void *unused)
+{
+    int ends[2];
+
+    CHECK(pipe(ends) == 0 && close(ends[0]) == 0 && write(ends[1], "", 1) < 0);
+    return unused;
+}
+
+static bool is_ended_by_closed_pipe(bool in_other_thread)
+{
+    const pid_t child = fork();
+    pthread_t thread;
+    int status = 0;
+
+    if (child == 0 && in_other_thread) {
+        _exit(pthread_create(&thread, NULL, write_to_closed_pipe, NULL) != 0 || pthread_join(thread, NULL) != 0);
+    }
+    if (child == 0) {
+        _exit(write_to_closed_pipe(NULL) != NULL);
+    }
+    return waitpid(child, &status, 0) == child && WIFSIGNALED(status) && WTERMSIG(status) == SIGPIPE;
+}
+
+/* A neighbour kills the victim, and sends to it before MPI can have noticed. Over TCP that raises
+ * SIGPIPE, which must end a rank only where the program's own write is the cause. */
+static void case_unnoticed(cairn_process *p)
+{
+    const uint32_t neighbour = victim ^ 1U;
+    pid_t pid = getpid();
+
+    if (is_victim(p)) {
+        MUST(cairn_send(p, neighbour, 0, &pid, sizeof pid));
+        GIVES(cairn_recv(p, neighbour, NULL, 0, NULL), CAIRN_OK); /* never returns */
+    }
+    if (cairn_id(p) == neighbour) {
+        MUST(cairn_recv(p, victim, &pid, sizeof pid, NULL));
+        cairn_mpi_begin(p);
+        CHECK(kill(pid, SIGKILL) == 0);
+        while (!cairn_proc_has_ended(pid)) {
+            (void)usleep(100);
+        }
+        cairn_mpi_end(p);
+        for (uint32_t i = 0; i < SMALL; i++) {
+            const cairn_status status = cairn_send(p, victim, i, NULL, 0);
+
+            CHECK(status == CAIRN_OK || status == CAIRN_E_PEER);
+        }
+    }
+    GIVES(cairn_recv(p, victim, NULL, 0, NULL), CAIRN_E_PEER);
+    cairn_mpi_begin(p);
+    CHECK(is_ended_by_closed_pipe(true));
+    cairn_mpi_end(p);
+    CHECK(is_ended_by_closed_pipe(false));
+    talk(p);
+}
+
 /* A job's own failure is the end of all. */
 static void case_failure(cairn_process *p)
 {
@@ -342,10 +402,10 @@ static void case_failure(cairn_process *p)
 int main(int argc, char **argv)
 {
     static const program_test cases[] = {
-        {"received", case_received},     {"torn", case_torn},      {"sent", case_sent},
-        {"collective", case_collective}, {"serve", case_serve},    {"snapshot", case_snapshot},
-        {"leaving", case_leaving},       {"late", case_leaving},   {"stopped", case_stopped},
-        {"unready", case_unready},       {"failure", case_failure}};
+        {"received", case_received},     {"torn", case_torn},       {"sent", case_sent},
+        {"collective", case_collective}, {"serve", case_serve},     {"snapshot", case_snapshot},
+        {"leaving", case_leaving},       {"late", case_leaving},    {"stopped", case_stopped},
+        {"unready", case_unready},       {"failure", case_failure}, {"unnoticed", case_unnoticed}};
     const char *name = argc > 2 ? argv[2] : "";
     int code;
 

@@ -31,6 +31,9 @@ for name in ${1:-received torn sent collective serve snapshot leaving late}; do
 done
 
 [ $# -eq 0 ] || report
+echo "- sends over TCP to a rank that has just died"
+CAIRN_SHARED_MEMORY=0 OMPI_MCA_btl=self,tcp lose 4 unnoticed 3
+
 survive() {
     run "$cairn" run --survive -n 4 --dir "$room/run" -- "$tools/program_lost" 4 "$@"
     rm -rf "$room/run"
