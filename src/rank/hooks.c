@@ -94,6 +94,9 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
     case CONTROL_RECOVERED:
         cairn_recovery_announced(p, frame);
         break;
+    case CONTROL_RESUMED:
+        cairn_recovery_resumed(p, frame);
+        break;
     case CONTROL_END:
         _exit((int)number);
     case CONTROL_SPAWN:

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define NAME_SECONDS  2.0 /* for the snapshot's record to be here */
 #define PAUSE_SECONDS 0.002
@@ -226,20 +227,45 @@ cairn_status cairn_stored_layout_at(cairn_process *p, size_t index, cairn_layout
     return stored_layout(p, NULL, index, out);
 }
 
-/* This launch goes on from that snapshot. No view goes back to another one of an earlier launch. */
-static void note_restored(cairn_process *p, const cairn_restored *restored)
+/* How this launch has begun. No view rolls back to another snapshot of an earlier launch. */
+typedef struct resumption {
+    uint64_t before;   /* the newest snapshot of earlier launches */
+    uint64_t snapshot; /* 0: none, or it has another number of ranks */
+    uint64_t local;    /* the newest that is not in DIR */
+} resumption;
+
+static void note_resumption(cairn_process *p, const resumption *from)
 {
     recovery *r = p->recovery;
-    uint64_t local = cairn_levels_local(p);
-    uint64_t latest = cairn_checkpoint_before(p);
 
-    r->before = latest > r->before ? latest : r->before;
-    r->latest = latest > r->latest ? latest : r->latest;
-    if (restored->restored && restored->old_count == p->count) {
-        rc_event event = {.kind = RC_COMMITTED, .number = restored->number};
+    r->before = from->before > r->before ? from->before : r->before;
+    r->latest = from->before > r->latest ? from->before : r->latest;
+    if (from->snapshot != 0) {
+        r->begun_from = from->snapshot == from->local ? 0 : from->snapshot;
+        recovery_act(p, &(rc_event){.kind = RC_COMMITTED, .number = from->snapshot});
+    }
+}
 
-        r->begun_from = restored->number == local ? 0 : restored->number;
-        recovery_act(p, &event);
+/* A spare restores nothing, but may be the leader after the first failure. */
+static void note_restored(cairn_process *p, const cairn_restored *restored)
+{
+    const resumption from = {.before = cairn_checkpoint_before(p),
+                             .snapshot = restored->restored && restored->old_count == p->count ? restored->number : 0,
+                             .local = cairn_levels_local(p)};
+
+    note_resumption(p, &from);
+    if (p->self == COORDINATOR && from.snapshot != 0) {
+        cairn_send_control_bytes(p, CAIRN_SPREAD_ALL, CONTROL_RESUMED, 0, &from, sizeof from);
+    }
+}
+
+void cairn_recovery_resumed(cairn_process *p, const cairn_frame *frame)
+{
+    resumption from;
+
+    if (p->recovery != NULL && p->self >= p->count && frame->envelope->bytes == sizeof from) {
+        memcpy(&from, frame->payload, sizeof from);
+        note_resumption(p, &from);
     }
 }
 

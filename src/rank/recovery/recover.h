@@ -17,6 +17,9 @@ void cairn_recovery_told(cairn_process *p, const cairn_frame *frame); /* CONTROL
 /* --- announce.c --- */
 void cairn_recovery_announced(cairn_process *p, const cairn_frame *frame); /* CONTROL_RECOVERED came */
 
+/* --- go_back.c --- */
+void cairn_recovery_resumed(cairn_process *p, const cairn_frame *frame); /* CONTROL_RESUMED came */
+
 /* --- leader.c --- */
 /* As often as anything is driven. */
 void cairn_recovery_drive(cairn_process *p, double now);

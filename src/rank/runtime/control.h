@@ -20,6 +20,7 @@ enum control {
     CONTROL_UNDECIDED,
     CONTROL_RECOVERY,  /* payload: rc_message */
     CONTROL_RECOVERED, /* to a view's proposer. sequence: the view; payload: text for the user */
+    CONTROL_RESUMED,   /* from the coordinator, for the spares. payload: resumption (go_back.c) */
     CONTROL_END,       /* sequence: exit status. Somebody ends the whole job           */
     /* From the leader. sequence: place << 32 | rank that is to spawn it; payload: silent ranks. */
     CONTROL_SPAWN,
