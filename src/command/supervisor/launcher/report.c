@@ -20,7 +20,8 @@ bool cairn_report_init(cairn_report *report, uint32_t rank_count, bool tasks_are
                              .rank_without_mpi = -1,
                              .ends = calloc(rank_count, sizeof *report->ends),
                              .rank_count = rank_count,
-                             .first_abnormal_rank = -1};
+                             .first_abnormal_rank = -1,
+                             .highest_aborted_rank = -1};
     return report->ends != NULL;
 }
 
@@ -87,6 +88,11 @@ static void note_failure(cairn_report *report, int32_t rank, int signal, int exi
     }
 }
 
+static void note_abort(cairn_report *report, int32_t rank)
+{
+    report->highest_aborted_rank = rank > report->highest_aborted_rank ? rank : report->highest_aborted_rank;
+}
+
 /* `name` ends at a space or comma, and may be NULL. */
 static void note_lost_host(cairn_report *report, const char *name)
 {
@@ -140,6 +146,7 @@ static void parse_abort(cairn_report *report, const char *text)
     code = code != NULL ? code : after(rank, "Errorcode: ");
     if (code != NULL) {
         note_failure(report, number_at(rank), -1, (uint8_t)cairn_leading_i64(code, 0));
+        note_abort(report, number_at(rank));
     }
 }
 
@@ -235,6 +242,9 @@ static void parse_orte_state(cairn_report *report, const char *line)
 
     if (at == NULL || !cairn_take_u32(&at, &rank) || rank > INT32_MAX || !cairn_take_text(&at, "] STATE ")) {
         return;
+    }
+    if (cairn_starts_with(at, "CALLED ABORT")) { /* Open MPI 4 loses some messages of its ranks */
+        note_abort(report, (int32_t)rank);
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(states); i++) {
         if (cairn_starts_with(at, states[i].name)) {

@@ -43,6 +43,7 @@ typedef struct cairn_report {
     uint32_t rank_count;
     int32_t first_abnormal_rank; /* on any host */
     bool first_abnormal_by_signal;
+    int32_t highest_aborted_rank; /* of those that have called MPI_Abort; it may be a spare */
     /* Open MPI 4 then outlives a daemon, and reports only its number. It reports the same for all
      * daemons at its own end, so only the first `lost_daemon_count` have failed. */
     uint32_t *ended_daemons;

@@ -77,10 +77,18 @@ cairn_awaited cairn_failures_wait(const cairn_ranks *ranks, bool in_place)
                            sum.first_dead};
 }
 
+/* A spare that leads may end the launch. No heartbeat shows that, and mpirun may never exit. */
+static bool has_spare_aborted(const cairn_evidence *evidence)
+{
+    return evidence->plan->options->in_place && evidence->report.highest_aborted_rank >= (int64_t)evidence->ranks.count;
+}
+
 static cairn_verdict check_tolerant(cairn_failure_watch *watch, const cairn_evidence *evidence, cairn_console *console,
                                     double now)
 {
-    const cairn_awaited wait = cairn_failures_wait(&evidence->ranks, evidence->plan->options->in_place);
+    const cairn_awaited wait = has_spare_aborted(evidence)
+                                   ? (cairn_awaited){CAIRN_WAIT_FOR_LAUNCHER, EXIT_SECONDS, -1}
+                                   : cairn_failures_wait(&evidence->ranks, evidence->plan->options->in_place);
     const bool is_over = wait.what == CAIRN_WAIT_FOR_LAUNCHER;
 
     /* A wrapper continues after its rank, and may still fail. */
@@ -138,7 +146,7 @@ static bool needs_attention(const cairn_ranks *ranks)
 cairn_verdict cairn_failures_check(cairn_failure_watch *watch, const cairn_evidence *evidence, cairn_console *console,
                                    double now)
 {
-    if (!needs_attention(&evidence->ranks)) {
+    if (!needs_attention(&evidence->ranks) && !has_spare_aborted(evidence)) {
         watch->since = 0;
         return CAIRN_VERDICT(NONE);
     }
