@@ -201,6 +201,9 @@ static void report_in_a_line(void)
     CU_ASSERT(has_ended(1, CAIRN_END_FAILURE, 3));
     CU_ASSERT(has_ended(2, CAIRN_END_FAILURE, 4));
     CU_ASSERT(has_ended(3, CAIRN_END_FAILURE, 5));
+    check("[b][[24249,1],3][btl_tcp_endpoint.c:1065:send_handler] invalid state (2)" ENDED("1", "3") "\nafter\n\n",
+          "after\n\n", -1, -1, -1);
+    CU_ASSERT(has_ended(1, CAIRN_END_FAILURE, 3));
 }
 
 static void mpi_error(void)

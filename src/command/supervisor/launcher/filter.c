@@ -164,7 +164,7 @@ typedef enum urgency {
 
 static size_t show(cairn_filter *filter, const char *data, size_t bytes)
 {
-    filter->after_launcher = false;
+    filter->after_launcher = filter->hides_newline = false;
     cairn_console_write_err(filter->console, data, bytes);
     return bytes;
 }
@@ -234,8 +234,15 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         if (!filter->report->is_mpich || !cairn_hydra_parse_line(filter->report, interruption)) {
             cairn_report_parse_line(filter->report, interruption);
         }
-        (void)show(filter, line, (size_t)(interruption - line));
+        filter->hides_newline = !continues_line && is_library_line(line);
+        if (!filter->hides_newline) {
+            (void)show(filter, line, (size_t)(interruption - line));
+        }
         return length + 1;
+    }
+    if (length == 0 && filter->hides_newline) {
+        filter->hides_newline = false;
+        return 1;
     }
     if (filter->report->is_mpich && cairn_hydra_parse_line(filter->report, line)) {
         return length + 1;

@@ -16,6 +16,7 @@ typedef struct cairn_filter {
     size_t pending_bytes;
     double pending_since;
     bool after_launcher; /* the last thing consumed was a message of the launcher itself */
+    bool hides_newline;  /* such a message has cut off the end of a hidden line */
 } cairn_filter;
 
 void cairn_filter_feed(cairn_filter *filter, const char *data, size_t bytes, double now);
