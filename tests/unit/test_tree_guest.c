@@ -100,6 +100,11 @@ static void what_the_program_has_replaced_is_saved(void)
     run_with_restore("replaced");
 }
 
+static void closed_descriptors_end_the_guest(void)
+{
+    run_with_restore("closed");
+}
+
 static void handlers_run_outside_the_guest(void)
 {
     run_with_restore("signals");
@@ -163,6 +168,7 @@ UNIT_MAIN("tree guest", {"no image has the guest", no_image_has_the_guest},
           {"a guest ends without its host", a_guest_ends_without_its_host},
           {"a child has no guest", a_child_has_no_guest},
           {"what the program has replaced is saved", what_the_program_has_replaced_is_saved},
+          {"closed descriptors end the guest", closed_descriptors_end_the_guest},
           {"handlers run outside the guest", handlers_run_outside_the_guest},
           {"the journal sees no call", the_journal_sees_no_call},
           {"a socket of the program is refused", a_socket_of_the_program_is_refused},

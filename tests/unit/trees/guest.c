@@ -187,6 +187,26 @@ static void case_replaced(void)
     CHECK(*page == 'p' && epoll_wait(fd, &(struct epoll_event){0}, 1, 0) == 0);
 }
 
+/* The program's own socket gets all numbers that the guest has had. */
+static void case_closed(void)
+{
+    int pair[2];
+    char byte = 0;
+
+    start();
+    const int highest = (int)call(TEST_ACQUIRE, 0, NULL).value + 8;
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+    for (int fd = pair[1] + 1; fd <= highest; fd++) {
+        CHECK(fcntl(fd, F_GETSIG) != CAIRN_GUEST_MARK || close(fd) == 0);
+    }
+    for (int fd = 0; fd < highest;) {
+        CHECK((fd = dup(pair[0])) >= 0);
+    }
+    CHECK(!guest_call(&(test_request){.operation = TEST_USE}));
+    CHECK(recv(pair[1], &byte, 1, MSG_DONTWAIT) < 0 && write(highest - 8, "x", 1) == 1);
+    gate();
+}
+
 static _Thread_local volatile int host_mark;
 static _Atomic unsigned long handled;
 static char *protected_page;
@@ -302,10 +322,17 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"restores", case_restores}, {"endings", case_endings},          {"fork", case_fork},
-                 {"replaced", case_replaced}, {"signals", case_signals_in_calls}, {"cuts", case_cuts},
-                 {"slow", case_slow},         {"journal", case_journal},          {"socket", case_own_socket},
-                 {"fabric", case_fabric}};
+    } cases[] = {{"restores", case_restores},
+                 {"endings", case_endings},
+                 {"fork", case_fork},
+                 {"replaced", case_replaced},
+                 {"signals", case_signals_in_calls},
+                 {"cuts", case_cuts},
+                 {"slow", case_slow},
+                 {"journal", case_journal},
+                 {"socket", case_own_socket},
+                 {"fabric", case_fabric},
+                 {"closed", case_closed}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

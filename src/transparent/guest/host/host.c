@@ -5,6 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <x86intrin.h>
+
+#define PAUSE_CYCLES 100000 /* too few for a program to open hundreds of descriptors */
 
 /* A program of an older image may load this code beside its own agent. */
 #pragma weak cairn_agent_guest_table
@@ -32,6 +35,24 @@ void guest_end(void)
     cairn_agent_allow();
 }
 
+/* A program may close all descriptors, and later reach the guest's numbers with its own. The guest
+ * would then read and write those. A check before each call would cost a system call. */
+static bool has_lost_descriptors(const cairn_guest_table *table)
+{
+    static uint64_t called_at;
+    const uint64_t before = called_at;
+
+    called_at = __rdtsc();
+    for (size_t i = 0; called_at - before > PAUSE_CYCLES && i * 64 < table->descriptor_end; i++) {
+        if (table->descriptors[i] != 0) {
+            const size_t lowest = (i * 64) + (size_t)__builtin_ctzll(table->descriptors[i]);
+
+            return CAIRN_SYSTEM_CALL(SYS_fcntl, lowest, F_GETSIG) != CAIRN_GUEST_MARK;
+        }
+    }
+    return false;
+}
+
 bool guest_call(void *request)
 {
     cairn_guest_table *table = guest.table;
@@ -40,6 +61,9 @@ bool guest_call(void *request)
         return false;
     }
     cairn_agent_defer();
+    if (has_lost_descriptors(table)) {
+        guest_end();
+    }
     if (table->thread_pointer == 0 || table->host_pointer != 0) {
         cairn_agent_allow();
         return false;
