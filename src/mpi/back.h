@@ -77,6 +77,8 @@ void back_finalize(void);
 /* Ends all ranks with this exit status, after one line on standard error unless `format` is NULL.
  * It may be called before back_init and after back_finalize. */
 _Noreturn void back_abort(int exit_status, const char *format, ...) CAIRN_PRINTF(2, 3);
+/* The same when an allocation has failed, which is no error of the program's. */
+_Noreturn void back_out_of_memory(void);
 /* Comes before back_abort if the program calls an MPI function that the front lacks. */
 void back_report_missing(const char *function);
 

@@ -108,7 +108,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     const cairn_status status = cairn_init(&back.process, argc, argv);
 
     if (threads && !cairn_sleepers_adopt(sleepers)) {
-        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+        back_out_of_memory();
     }
     if (status != CAIRN_OK) {
         exit(cairn_exit_code(status));
@@ -258,4 +258,9 @@ void back_abort(int exit_status, const char *format, ...)
         cairn_end_all(back.process, exit_status);
     }
     exit(exit_status);
+}
+
+void back_out_of_memory(void)
+{
+    back_abort(CAIRN_EXIT_FAILURE, "out of memory");
 }

@@ -243,7 +243,7 @@ void setup_begin(cairn_process *p)
     (void)cairn_path_format(unfinished, NULL, "%s.part", path);
     to_each = calloc(p->count, sizeof *to_each);
     if (to_each == NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+        back_out_of_memory();
     }
     if (p->fatal == CAIRN_E_ROLLBACK) {
         begin_replay();

@@ -8,7 +8,7 @@
 static inline void memory_require(bool is_allocated)
 {
     if (!is_allocated) {
-        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+        back_out_of_memory();
     }
 }
 

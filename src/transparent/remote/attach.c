@@ -83,6 +83,11 @@ void remote_fail(const char *what, int cause)
     back_abort(CAIRN_EXIT_FAILURE, "%s%s%s", what, cause != 0 ? ": " : "", cause != 0 ? strerror(cause) : "");
 }
 
+void back_out_of_memory(void)
+{
+    remote_fail("out of memory in a call of MPI", 0);
+}
+
 /* A later exit handler may still call MPI_Finalize. */
 static void report_exit(int status, void *unused)
 {
@@ -187,7 +192,7 @@ static void attach_alone(void)
     void *const memory = remote_map_private(port_layout_for(1).bytes);
 
     if (memory == NULL || (bell_file = remote_map_private(CAIRN_BELL_FILE_BYTES)) == NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");
+        back_out_of_memory();
     }
     remote_port = port_at(memory, 1);
     remote_port.header->run = (uint64_t)getpid(); /* tells its temporary files from other commands' */
@@ -217,7 +222,7 @@ void remote_attach(void)
         back_abort(CAIRN_EXIT_FAILURE, "%s", failure);
     }
     if (pthread_atfork(NULL, NULL, unmap) != 0 || on_exit(report_exit, NULL) != 0) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");
+        back_out_of_memory();
     }
 }
 

@@ -53,6 +53,11 @@ void back_abort(int exit_status, const char *format, ...)
     exit(exit_status);
 }
 
+void back_out_of_memory(void)
+{
+    back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+}
+
 void back_report_missing(const char *function)
 {
     fprintf(stderr, "loopback: missing %s\n", function);

@@ -133,6 +133,11 @@ static void act(const char *action)
     } else if (is(action, "abort")) {
         fprintf(stderr, "last error of rank %d\n", rank);
         MPI_Abort(MPI_COMM_WORLD, number);
+    } else if (is(action, "starve")) {
+        require(setrlimit(RLIMIT_AS, &(struct rlimit){0, 0}) == 0, "setrlimit");
+        for (MPI_Request request;;) {
+            MPI_Recv_init(NULL, 0, MPI_BYTE, 0, 0, MPI_COMM_WORLD, &request);
+        }
     } else if (is(action, "raise")) {
         (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
         (void)raise(number);

@@ -26,6 +26,8 @@ ends 1@1:abort=7 7 'rank 1 called MPI_Abort with error code 7' --spares 1
 expect_count "$err" '^last error of rank 1' 1
 ends 0@1:exit=0 1 'rank 0 exited without calling MPI_Finalize'
 expect_text "$out" 'last words of rank 0' "$what"
+ends 1@1:starve 1 "Cairn's MPI library has failed in rank 1"
+expect_count "$err" '^cairn: rank 1: out of memory' 1
 
 afresh "a crash that repeats, after a relaunch"
 open_gates

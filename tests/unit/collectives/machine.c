@@ -51,6 +51,11 @@ void back_abort(int exit_status, const char *format, ...)
     exit(exit_status);
 }
 
+void back_out_of_memory(void)
+{
+    back_abort(EXIT_FAILURE, "out of memory");
+}
+
 /* ---------------------------------------------------------------- datatypes */
 
 bool fault_is_bad_type(MPI_Datatype type)
