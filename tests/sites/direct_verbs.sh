@@ -13,17 +13,19 @@
 unset FI_PROVIDER
 vm_files=(bin/unit_endpoint tests/plain_storm)
 gate=/tmp/gate
-spares=3
+counter=/sys/class/infiniband/rxe0/ports/1/hw_counters/rcvd_pkts
+spares=6
 
-# launch WHAT SLOTS-OF-A ARGUMENT...: an emulated host that waits for a processor of this machine
+# launch WHAT ARGUMENT...: an emulated host that waits for a processor of this machine
 # would count as lost.
 launch() {
     what=$1 dir=/nfs/dir$((++launches))
     echo "- $what"
     vm_root_all "rm -f $gate" a b
-    vm_begin a "printf 'a slots=$2\nb slots=$((spares + 2))\n' >/tmp/hosts
+    vm_begin a "printf '%s slots=16\n' a b >/tmp/hosts
         CAIRN_SPAWNS=0 CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
-        exec cairn run --transparent --dir $dir --hostfile /tmp/hosts --interval off ${*:3}"
+        exec cairn run --transparent --dir $dir --hostfile /tmp/hosts --mpirun-args '--map-by node' \
+        --interval off ${*:2}"
 }
 
 has_printed_or_ended() {
@@ -47,7 +49,7 @@ conclude() {
 }
 
 packets() {
-    vm_on b 'cat /sys/class/infiniband/rxe0/ports/1/hw_counters/rcvd_pkts'
+    vm_on b "cat $counter"
 }
 
 # has_traffic PATTERN: the device receives until another such line is printed.
@@ -80,7 +82,7 @@ count() {
 # waiting, whose number depends on the emulator's speed.
 calls() {
     local trips=100 name sends
-    launch "system calls and context switches of $trips round trips" 1 -n 2 -- site_pingpong "$gate" "$trips"
+    launch "system calls and context switches of $trips round trips" -n 2 -- site_pingpong "$gate" "$trips"
     expect_verbs batch
     vm_root_all 'count-calls start' a
     await_more batch "$out" 3
@@ -96,26 +98,32 @@ calls() {
     conclude
 }
 
-# kill_program GUEST: any of those there, at a random time.
-kill_program() {
-    vm_on "$1" "sleep 0.$((RANDOM % 10)); programs=(\$(pgrep -x plain_storm))
-        kill -KILL \${programs[$RANDOM % \${#programs[@]}]}" || give_up "$what: nothing to kill on $1"
+# after_traffic GUEST COMMAND: runs it there once the device has received a random number of packets.
+after_traffic() {
+    vm_on "$1" "exec 3<> <(:) && read -r first <$counter
+        until read -r now <$counter && ((now > first + 300 + $RANDOM % 1000)); do read -t 0.2 -u 3; done
+        $2" >"$room/command" 2>&1 || give_up "$what: on $1, '$2' fails: $(<"$room/command")"
 }
 
-# The spares are on b, and replace its rank. Once they are used up, a rank of a dies and all are
-# relaunched. Some roll back to the same snapshot as the one before.
+# Ranks and spares alternate between the hosts, and each death is on the host of the next spare. So
+# the ranks never gather on one. The death after the last spare causes a relaunch. A snapshot takes
+# long here, least so with few spares left. So several deaths roll back to the same one, and some
+# interrupt an attempt.
 kills() {
-    local count=${KILLS:-4} ranks=${RANKS:-2} i
-    launch "$count kills under all-to-all traffic" $((ranks - 1)) -n "$ranks" --spares "$spares" \
-        --restarts "$count" -- plain_storm "$gate"
+    local count=${KILLS:-8} ranks=${RANKS:-2} hosts=(a b) used i
+    launch "$count kills under all-to-all traffic" -n "$ranks" --spares "$spares" --restarts "$count" \
+        -- plain_storm "$gate"
     for ((i = 1; i <= count; i++)); do
-        expect_verbs '^round '
-        expect_no_text "$err" 'through the companions' "$what"
-        if ((i == 1 || RANDOM % 4 > 0)); then
-            vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 || give_up "$what: $(<"$room/snapshot")"
+        used=$(((i - 1) % (spares + 1)))
+        if ((i == 1 || used == spares - 2 || used == spares)); then
+            after_traffic a "cairn snapshot $dir"
+        elif ((RANDOM % 8 == 0)); then
+            after_traffic a "cairn snapshot --timeout 0 $dir"
         fi
-        if ((i % (spares + 1) == 0)); then kill_program a; else kill_program b; fi
+        after_traffic "${hosts[(ranks + used) % 2]}" \
+            "programs=(\$(pgrep -x plain_storm)) && kill -KILL \${programs[$RANDOM % \${#programs[@]}]}"
         await_lines 'recovered in place|restarted from snapshot' "$err" "$i"
+        expect_no_text "$err" 'through the companions' "$what"
         echo "  kill $i after $SECONDS s"
     done
     expect_verbs '^round '
