@@ -105,6 +105,11 @@ static void closed_descriptors_end_the_guest(void)
     run_with_restore("closed");
 }
 
+static void a_crash_ends_only_the_guest(void)
+{
+    run_with_restore("crash");
+}
+
 static void handlers_run_outside_the_guest(void)
 {
     run_with_restore("signals");
@@ -169,6 +174,7 @@ UNIT_MAIN("tree guest", {"no image has the guest", no_image_has_the_guest},
           {"a child has no guest", a_child_has_no_guest},
           {"what the program has replaced is saved", what_the_program_has_replaced_is_saved},
           {"closed descriptors end the guest", closed_descriptors_end_the_guest},
+          {"a crash ends only the guest", a_crash_ends_only_the_guest},
           {"handlers run outside the guest", handlers_run_outside_the_guest},
           {"the journal sees no call", the_journal_sees_no_call},
           {"a socket of the program is refused", a_socket_of_the_program_is_refused},

@@ -34,6 +34,7 @@ typedef struct cairn_guest_table {
     uint32_t descriptor_end;                            /* no higher number has been listed */
     uint64_t descriptors[CAIRN_GUEST_DESCRIPTORS / 64]; /* a bit for each number */
     cairn_guest_range ranges[CAIRN_GUEST_RANGES];       /* ascending; no two are adjacent */
+    uint64_t abandon;                                   /* the code at which a call continues after a crash */
 } cairn_guest_table;
 
 static inline bool cairn_guest_lists_descriptor(const cairn_guest_table *table, int fd)

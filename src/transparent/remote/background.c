@@ -7,6 +7,8 @@
 #include "foundation/os/time.h"
 #include "transparent/remote/direct.h"
 
+#include <signal.h>
+
 /* The pause is short after progress, and doubles from there. */
 #define PAUSE_MIN_SECONDS 30e-6
 #define PAUSE_MAX_SECONDS 0.004
@@ -65,8 +67,12 @@ static void park(work left)
 static void *run(void *unused)
 {
     double pause = PAUSE_MAX_SECONDS;
+    sigset_t fault;
 
     (void)unused;
+    (void)sigemptyset(&fault);
+    (void)sigaddset(&fault, SIGSEGV);
+    (void)pthread_sigmask(SIG_UNBLOCK, &fault, NULL); /* or a crash of the guest would end the program */
     for (bool ends = false; !ends;) {
         cairn_sleep(pause);
         pause = 2 * pause < PAUSE_MAX_SECONDS ? 2 * pause : PAUSE_MAX_SECONDS;

@@ -32,7 +32,7 @@ static bool call(endpoint_request *request)
     request->version = ENDPOINT_VERSION;
     request->text = text;
     if (!guest_call(request)) {
-        (void)snprintf(text, sizeof text, "the endpoint has aborted, or the program has closed its descriptors");
+        (void)snprintf(text, sizeof text, "libfabric has crashed, or the program has closed its descriptors");
         request->outcome = ENDPOINT_FAILED;
     }
     has_failed = request->outcome == ENDPOINT_FAILED;

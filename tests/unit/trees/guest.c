@@ -63,6 +63,7 @@ static traits read_traits(void)
     traits now;
 
     memset(&now, 0, sizeof now);
+    (void)cairn_agent_guest_table(); /* from then on the agent catches SIGSEGV */
     while (fgets(line, sizeof line, status) != NULL) {
         for (size_t i = 0; i < sizeof labels / sizeof *labels; i++) {
             if (strncmp(line, labels[i], strlen(labels[i])) == 0) {
@@ -207,6 +208,43 @@ static void case_closed(void)
     gate();
 }
 
+static void exit_at_fault(int signal)
+{
+    _exit(signal);
+}
+
+static int status_of_own_fault(void)
+{
+    const pid_t child = fork();
+    int status = 0;
+
+    if (child == 0) {
+        (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+        *(volatile char *)mmap(NULL, PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) = 1;
+        _exit(0);
+    }
+    CHECK(waitpid(child, &status, 0) == child);
+    return status;
+}
+
+/* Without a handler, and with one that is for a single fault, as Open MPI's. */
+static void case_crash(void)
+{
+    start();
+    gate();
+    for (int handles = 0; handles < 2; handles++) {
+        struct sigaction action = {.sa_handler = exit_at_fault, .sa_flags = (int)SA_RESETHAND};
+
+        CHECK(!handles || sigaction(SIGSEGV, &action, NULL) == 0);
+        start();
+        CHECK(!guest_call(&(test_request){.operation = TEST_STORE}) && !has_guest());
+        CHECK(sigaction(SIGSEGV, NULL, &action) == 0 && action.sa_handler == (handles ? exit_at_fault : SIG_DFL));
+        CHECK((action.sa_flags & SA_SIGINFO) == 0);
+        const int status = status_of_own_fault();
+        CHECK(handles ? WEXITSTATUS(status) == SIGSEGV : WTERMSIG(status) == SIGSEGV);
+    }
+}
+
 static _Thread_local volatile int host_mark;
 static _Atomic unsigned long handled;
 static char *protected_page;
@@ -332,7 +370,8 @@ int main(int argc, char **argv)
                  {"journal", case_journal},
                  {"socket", case_own_socket},
                  {"fabric", case_fabric},
-                 {"closed", case_closed}};
+                 {"closed", case_closed},
+                 {"crash", case_crash}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

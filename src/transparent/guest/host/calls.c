@@ -12,9 +12,6 @@ enum { SYSTEM_CALL_RSEQ = 334, SYSTEM_CALL_CLONE3 = 435 }; /* the headers of Lin
 
 #define FRAME_BYTES 512 /* more than the function that ends the start needs */
 
-/* guest_abandon makes guest_switch return false. */
-_Noreturn void guest_abandon(void);
-
 __asm__(".pushsection .text\n"
         ".globl guest_switch, guest_abandon\n"
         ".hidden guest_switch, guest_abandon\n"

@@ -136,6 +136,7 @@ bool guest_start(const char *path, const char *const *environment, char *text, s
     cairn_agent_note_guest_start(true);
     guest_end();
     guest = (guest_state){.table = cairn_agent_guest_table()};
+    guest.table->abandon = (uint64_t)guest_abandon;
     const bool is_started = start(path, environment, text, capacity);
     if (!is_started) {
         guest_end();

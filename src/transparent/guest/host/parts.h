@@ -46,8 +46,10 @@ long guest_run_start(void);
 
 /* calls.c */
 guest_system_call_function guest_system_call;
-/* Calls the function on another stack. false: the guest has exited. */
+/* Calls the function on another stack. false: the guest has exited or crashed. */
 bool guest_switch(void *request, void (*serve)(void *request), uint64_t stack);
+/* Makes guest_switch return false. */
+_Noreturn void guest_abandon(void);
 
 /* owned.c: the one instruction that makes system calls during the start, and the address behind
  * it. */

@@ -12,6 +12,9 @@ cairn_guest_table *cairn_agent_guest_table(void)
     if (cairn_agent_attach() != NULL && cairn_self.control->forbids_guests) {
         return NULL;
     }
+    if (cairn_self.control != NULL) {
+        cairn_handlers_take_faults();
+    }
     cairn_guest.vdso = cairn_cut_vdso();
     cairn_shown_process.guest_table = (uint64_t)&cairn_guest;
     cairn_shown_process.has_guest_table = true;
@@ -57,11 +60,9 @@ void cairn_agent_drop_guest(void)
     cairn_guest_forget();
 }
 
-/* The signal becomes pending again, and stays blocked until the call is over, as during a system
- * call. So does that of a cut: no image may have a signal that the filter is yet to judge. */
-static void hold(int signal, const siginfo_t *info, ucontext_t *context)
+/* The program's handler has not run, so SA_RESETHAND must not remove it. */
+static void keep_action(int signal)
 {
-    const uint64_t signals = CAIRN_SIGNAL_BIT(signal) | CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
     cairn_kernel_action action = {0};
 
     (void)cairn_agent_set_mask(UINT64_MAX);
@@ -70,19 +71,43 @@ static void hold(int signal, const siginfo_t *info, ucontext_t *context)
         action.handler = (uint64_t)cairn_handler_entry;
         (void)cairn_agent_set_action(signal, &action, NULL);
     }
+}
+
+/* The signal becomes pending again, and stays blocked until the call is over, as during a system
+ * call. So does that of a cut: no image may have a signal that the filter is yet to judge. */
+static void hold(int signal, const siginfo_t *info, ucontext_t *context)
+{
+    const uint64_t signals = CAIRN_SIGNAL_BIT(signal) | CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+
+    keep_action(signal);
     cairn_guest.held_signals |= signals & ~context->uc_sigmask.__val[0];
     context->uc_sigmask.__val[0] |= signals;
     (void)CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, CAIRN_SYSTEM_CALL(SYS_getpid), CAIRN_SYSTEM_CALL(SYS_gettid), signal,
                             info);
 }
 
-/* A fault cannot wait. The program may have protected a buffer, and make it accessible now. */
+/* The program may have protected a buffer, for its handler to make it accessible. */
+static bool is_for_handler(const siginfo_t *info)
+{
+    const uint64_t address = (uint64_t)info->si_addr;
+
+    return cairn_program_actions[SIGSEGV].handler != (uint64_t)SIG_DFL && info->si_code != SEGV_MAPERR &&
+           info->si_code != SI_KERNEL && !cairn_guest_lists_range(&cairn_guest, address, address + 1);
+}
+
+/* A fault cannot wait. If it is the guest's own, it ends the guest and not the program. A bad buffer
+ * of the program faults again when its message takes the other way. */
 void cairn_guest_on_signal(int signal, siginfo_t *info, ucontext_t *context)
 {
     const uint64_t pointer = cairn_guest.thread_pointer;
 
     if (!cairn_signal_is_crash(signal) || info->si_code <= 0) {
         hold(signal, info, context);
+        return;
+    }
+    if (signal == SIGSEGV && !is_for_handler(info)) {
+        keep_action(signal);
+        context->uc_mcontext.gregs[REG_RIP] = (greg_t)cairn_guest.abandon;
         return;
     }
     cairn_guest_set_pointer(&cairn_guest, cairn_guest.host_pointer);

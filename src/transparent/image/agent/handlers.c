@@ -21,6 +21,7 @@ _Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by 
 _Static_assert(offsetof(ucontext_t, uc_sigmask) + sizeof(uint64_t) == 304, "the entry finds the siginfo there");
 
 static _Atomic bool is_changing;
+static _Atomic bool takes_faults;
 static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
 
 static bool is_of_batch_system(int signal)
@@ -185,22 +186,24 @@ static bool is_of_go(int signal, const cairn_kernel_action *action)
 /* Keeps an action of the program, and returns the kernel's for it. */
 static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
 {
+    const bool is_fault = signal == SIGSEGV && takes_faults;
+
     if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_handler_entry ||
-        (action.handler == (uint64_t)SIG_DFL && !is_filtered(signal))) {
+        (action.handler == (uint64_t)SIG_DFL && !is_filtered(signal) && !is_fault)) {
         return action;
     }
     if (is_of_go(signal, &action)) {
         cairn_stack_note_adoption();
     }
     cairn_program_actions[signal] = action;
-    if (is_filtered(signal)) {
+    if (is_filtered(signal) || action.handler == (uint64_t)SIG_DFL) {
         action.flags = (action.flags & ~FILTER_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER;
         /* An image must not hold a signal that is yet to be judged: its next launch may have no
          * signal filter. */
         action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action.restorer = (uint64_t)cairn_agent_sigreturn;
     }
-    action.flags |= SA_RESTART;
+    action.flags |= SA_RESTART | (is_fault ? SA_SIGINFO : 0U);
     action.handler = (uint64_t)cairn_handler_entry;
     return action;
 }
@@ -250,6 +253,29 @@ void cairn_handlers_take_cancel(void)
     install(CAIRN_CANCEL_SIGNAL);
 }
 
+static void begin_change(void)
+{
+    while (atomic_exchange(&is_changing, true)) {
+        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+    }
+}
+
+/* A handler that was set by a raw system call stays, as in cairn_handlers_restore. */
+void cairn_handlers_take_faults(void)
+{
+    const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
+    cairn_kernel_action now = {0};
+
+    begin_change();
+    takes_faults = true;
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, SIGSEGV, NULL, &now, 8);
+    if (now.handler == (uint64_t)SIG_DFL || now.handler == (uint64_t)cairn_handler_entry) {
+        install(SIGSEGV);
+    }
+    is_changing = false;
+    (void)cairn_agent_set_mask(mask);
+}
+
 void cairn_handlers_after_fork(void)
 {
     is_changing = false;
@@ -261,8 +287,8 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
 {
     const bool owns_memory = CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid;
 
-    while (owns_memory && atomic_exchange(&is_changing, true)) {
-        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+    if (owns_memory) {
+        begin_change();
     }
     const cairn_kernel_action before = cairn_program_actions[signal];
 

@@ -258,6 +258,8 @@ void cairn_handlers_start(void);
 void cairn_handlers_restore(void);
 /* Takes over glibc's handler of CAIRN_CANCEL_SIGNAL too. */
 void cairn_handlers_take_cancel(void);
+/* From now on SIGSEGV comes to the entry, with its siginfo, also if it has its default action. */
+void cairn_handlers_take_faults(void);
 void cairn_handlers_after_fork(void);
 bool cairn_signal_filter_drops(const siginfo_t *info);
 
