@@ -98,7 +98,7 @@ calls() {
     conclude
 }
 
-# after_traffic GUEST COMMAND: runs it there once the device has received a random number of packets.
+# after_traffic GUEST COMMAND: runs it there once the device has got a random number of packets.
 after_traffic() {
     vm_on "$1" "exec 3<> <(:) && read -r first <$counter
         until read -r now <$counter && ((now > first + 300 + $RANDOM % 1000)); do read -t 0.2 -u 3; done

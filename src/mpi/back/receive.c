@@ -180,8 +180,8 @@ void back_idle(void)
 {
 }
 
-/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
- * busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
+/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On
+ * a busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
 static void rest(unsigned round)
 {
     static unsigned no_yields;

@@ -19,9 +19,10 @@ void serve_abandon(cairn_status status)
     back.is_serving = false;
 }
 
-/* A program that polls its window may be waiting for a put that a snapshot holds back, and then never
- * reaches its safe point. From outside it looks like one that computes. So the attempt is abandoned
- * after a while, and the next one gets twice as long: a long step has its snapshot in the end. */
+/* A program that polls its window may be waiting for a put that a snapshot holds back, and then
+ * never reaches its safe point. From outside it looks like one that computes. So the attempt is
+ * abandoned after a while, and the next one gets twice as long: a long step has its snapshot in the
+ * end. */
 static void release_held(void)
 {
     static double limit = POLL_SECONDS;

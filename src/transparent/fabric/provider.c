@@ -59,7 +59,7 @@ static const struct {
     {"FI_OFI_RXM_TX_SIZE", "256", false},
     {"FI_OFI_RXM_RX_SIZE", "256", false},
     {"FI_OFI_RXM_CM_PROGRESS_INTERVAL", "1000", false},
-    /* ofi_rxm crashes or loops for ever if a connection breaks between the segments of a message. */
+    /* ofi_rxm crashes or hangs if a connection breaks between the segments of a message. */
     {"FI_OFI_RXM_SAR_LIMIT", "1", false},
 };
 

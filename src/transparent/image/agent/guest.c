@@ -95,8 +95,8 @@ static bool is_for_handler(const siginfo_t *info)
            info->si_code != SI_KERNEL && !cairn_guest_lists_range(&cairn_guest, address, address + 1);
 }
 
-/* A fault cannot wait. If it is the guest's own, it ends the guest and not the program. A bad buffer
- * of the program faults again when its message takes the other way. */
+/* A fault cannot wait. If it is the guest's own, it ends the guest and not the program. A bad
+ * buffer of the program faults again when its message takes the other way. */
 void cairn_guest_on_signal(int signal, siginfo_t *info, ucontext_t *context)
 {
     const uint64_t pointer = cairn_guest.thread_pointer;
