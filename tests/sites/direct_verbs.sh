@@ -114,7 +114,7 @@ kills() {
     launch "$count kills under all-to-all traffic" -n "$ranks" --spares "$spares" --restarts "$count" \
         -- plain_storm "$gate"
     for ((i = 1; i <= count; i++)); do
-        used=$(((i - 1) % (spares + 1)))
+        used=$(awk '/recovered in place/ { used++ } /restarted from/ { used = 0 } END { print used + 0 }' "$err")
         if ((i == 1 || used == spares - 2 || used == spares)); then
             after_traffic a "cairn snapshot $dir"
         elif ((RANDOM % 8 == 0)); then
