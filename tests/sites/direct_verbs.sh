@@ -94,6 +94,7 @@ calls() {
     sends=$(count site_pingpong verbs)
     echo "  $sends writes to the device"
     ((sends >= trips && sends < trips * 5 / 4)) || fail "$what: not one write for a message"
+    [ "$(count cairn-companion '20|44|46')" -lt $((trips / 4)) ] || fail "$what: the companion sends the messages"
     conclude
 }
 
