@@ -12,7 +12,7 @@ void cairn_gate_return(cairn_process *p);
 
 /* Open MPI writes to its TCP sockets with writev, so a message to a dead rank raises SIGPIPE. This
  * lets such a write fail instead, in the thread that holds the gate. Anywhere else the signal ends
- * the process as before, and a program that handles or ignores it is not affected. */
+ * the process, and a program that handles or ignores it is not affected. */
 void cairn_gate_catch_sigpipe(cairn_process *p);
 
 #endif

@@ -15,8 +15,8 @@
  * an earlier guest. false: `text` has the cause, such as a missing library. */
 bool guest_start(const char *path, const char *const *environment, char *text, size_t capacity);
 /* Passes the request to the guest's function. No cut falls within the call, and errno is kept.
- * false: there is no guest, as after a restore or its crash, or when the program has closed its
- * descriptors. */
+ * false: there is no guest, as after a restore, after a crash of the guest, or when the program has
+ * closed the guest's descriptors. */
 bool guest_call(void *request);
 /* Unmaps the guest's memory and closes its descriptors, if there is a guest. */
 void guest_end(void);
