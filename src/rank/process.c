@@ -1,4 +1,5 @@
 /* Joining and leaving the job. */
+#include "foundation/os/notify.h"
 #include "rank/hooks.h"
 #include "rank/membership/result.h"
 #include "rank/recovery/partner/partner.h"
@@ -152,7 +153,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 
     *out = NULL;
     if (p == NULL) {
-        fprintf(stderr, "cairn: out of memory\n");
+        cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_E_NOMEM;
     }
     cairn_choose_checks();
@@ -161,7 +162,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     }
     status = cairn_process_meet(p, argc, argv, &options);
     if (status != CAIRN_OK) {
-        fprintf(stderr, "cairn: %s\n", p->error.text);
+        cairn_notify(CAIRN_ERROR, "%s", p->error.text);
         cairn_link_abort(NULL, cairn_exit_code(status));
     }
     spawned = cairn_link_facts(p->link, &facts) != NULL;
@@ -181,7 +182,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     }
     worst = (uint64_t)status;
     if (!spawned && cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
+        cairn_notify(CAIRN_ERROR, "rank %u: %s", p->self, p->error.text);
         cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
     }
     if (status != CAIRN_OK && p->error.text[0] == '\0') {
@@ -189,7 +190,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     }
     if (worst != (uint64_t)CAIRN_OK) {
         if (status != CAIRN_OK && (p->self == 0 || status == CAIRN_E_NOMEM || status == CAIRN_E_PEER)) {
-            fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
+            cairn_notify(CAIRN_ERROR, "rank %u: %s", p->self, p->error.text);
         }
         if (worst == (uint64_t)CAIRN_E_PEER) { /* MPI_Finalize would wait for who has ended */
             cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
@@ -206,7 +207,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     cairn_births_done(p);
     cairn_link_part(p->link);
     if (p->self >= p->count && cairn_spare_wait(p) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u cannot be replaced: %s\n", p->self, p->error.text);
+        cairn_notify(CAIRN_ERROR, "rank %u cannot be replaced: %s", p->self, p->error.text);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     CAIRN_FOR_MODULES_WITH(joined) {
@@ -323,8 +324,8 @@ int cairn_leave(cairn_process *p, cairn_status status, const char *what)
         status = end;
         what = "leaving the job";
     }
-    fprintf(stderr, "cairn: rank %u: %s%s%s\n", p->self, what == NULL ? "" : what, what == NULL ? "" : ": ",
-            p->error.status == status && p->error.text[0] != '\0' ? p->error.text : cairn_status_text(status));
+    cairn_notify(CAIRN_ERROR, "rank %u: %s%s%s", p->self, what == NULL ? "" : what, what == NULL ? "" : ": ",
+                 p->error.status == status && p->error.text[0] != '\0' ? p->error.text : cairn_status_text(status));
     fflush(NULL);
     cairn_enter(p);
     cairn_end_all(p, cairn_exit_code(status));

@@ -15,6 +15,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/input/reference.h"
@@ -121,7 +122,7 @@ static int run_rank(cairn_child *child, connection *c, uint32_t rank, const char
     pid_t pid;
 
     if (input != NULL && file < 0) {
-        (void)fprintf(stderr, "cairn: rank 0 cannot read its standard input on %s: put that file beside DIR\n", host);
+        cairn_notify(CAIRN_ERROR, "rank 0 cannot read its standard input on %s: put that file beside DIR", host);
         return W_EXITCODE(CAIRN_EXIT_USAGE, 0);
     }
     (void)sigfillset(&all);
@@ -129,7 +130,7 @@ static int run_rank(cairn_child *child, connection *c, uint32_t rank, const char
     (void)prctl(PR_SET_PDEATHSIG, ORPHANED);
     child->fds[0] = (cairn_child_fd){STDIN_FILENO, file};
     if (cairn_child_start(child, &pid, &error) != CAIRN_OK) {
-        (void)fprintf(stderr, "cairn: rank %u on %s: %s\n", rank, host, error.text);
+        cairn_notify(CAIRN_ERROR, "rank %u on %s: %s", rank, host, error.text);
         return W_EXITCODE(error.status == CAIRN_E_NOT_FOUND ? NOT_FOUND : CANNOT_EXECUTE, 0);
     }
     cairn_close(&file);

@@ -15,7 +15,8 @@ typedef enum cairn_probe_mode { SITE_NAMED, SITE_UNDO_FILES, SITE_TRANSPARENT, S
 #define SITE_ALL_MODES (SITE_BIT(SITE_MODE_COUNT) - 1)
 
 /* Begins the line in which `cairn run` shows a result. */
-#define SITE_WARNING "warning: check of the "
+#define SITE_CHECK   "check of the "
+#define SITE_WARNING "warning: " SITE_CHECK
 
 typedef struct cairn_probe_result {
     const char *topic;

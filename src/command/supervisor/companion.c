@@ -141,7 +141,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     if (found.is_static) {
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
         program->static_cure = cure;
-        cairn_console_print(console,
+        cairn_console_print(console, CAIRN_WARNING,
                             "%s is linked statically, so --transparent cannot save it: it runs without snapshots, and "
                             "%s after a failure. To have it saved, %s",
                             name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
@@ -149,7 +149,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     if (found.missing > 0 || found.uses_gpu) {
         cairn_inspection_describe_gap(&found, gap, sizeof gap);
-        cairn_console_print(console, "%s; %s", gap,
+        cairn_console_print(console, CAIRN_NOTE, "%s; %s", gap,
                             found.missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;

@@ -12,9 +12,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define CAIRN_PREFIX "cairn: "
-#define OWN_PREFIX   CAIRN_PREFIX "run: "
-#define LINE_BYTES   8192
+#define SOURCE     "run"
+#define OWN_PREFIX CAIRN_NOTIFY_PREFIX SOURCE ": "
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error)
 {
@@ -75,8 +74,8 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     }
     cairn_console_erase_bar(console);
     /* The program's own lines stay as they are. */
-    if (console->timestamps && !console->err_mid_line && bytes > strlen(CAIRN_PREFIX) &&
-        memcmp(data, CAIRN_PREFIX, strlen(CAIRN_PREFIX)) == 0) {
+    if (console->timestamps && !console->err_mid_line && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
+        memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
         (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
     }
     cairn_output_copy_add(&console->copy, data, bytes);
@@ -105,9 +104,9 @@ static void tell_line(cairn_console *console, const char *line, size_t bytes)
         write_err(console, line, bytes);
         return;
     }
-    (void)(cairn_take_text(&text, OWN_PREFIX) || cairn_take_text(&text, CAIRN_PREFIX));
+    (void)(cairn_take_text(&text, OWN_PREFIX) || cairn_take_text(&text, CAIRN_NOTIFY_PREFIX));
     const size_t length = bytes - (size_t)(text - line) - (line[bytes - 1] == '\n');
-    (void)snprintf(named, sizeof named, CAIRN_PREFIX "step %u: %.*s\n", console->diversion.step,
+    (void)snprintf(named, sizeof named, CAIRN_NOTIFY_PREFIX "step %u: %.*s\n", console->diversion.step,
                    (int)(length < sizeof named - 32 ? length : sizeof named - 32), text);
     (void)cairn_write_all(console->diversion.user, named, strlen(named));
 }
@@ -122,24 +121,14 @@ void cairn_console_tell_user(cairn_console *console, const char *data, size_t by
     }
 }
 
-/* Whether a message warns of wrong results or of lost work. */
-static bool is_warning(const char *line, size_t bytes)
-{
-    static const char *const marks[] = {"warning: ",   "WARNING: ",     " cannot be saved",    " may be lost",
-                                        " not used: ", "No space left", " has changed since ", " without snapshots"};
-    bool found = false;
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(marks); i++) {
-        found = found || memmem(line, bytes, marks[i], strlen(marks[i])) != NULL;
-    }
-    return found;
-}
-
-static void divert(cairn_console *console, const char *line, size_t bytes)
+static void divert(cairn_console *console, cairn_notify_level level, const char *line, size_t bytes)
 {
     char *const held = console->diversion.held;
 
-    if (is_warning(line, bytes)) {
+    if (level == CAIRN_ERROR) {
+        cairn_console_release(console);
+    }
+    if (level != CAIRN_NOTE) {
         cairn_console_tell_user(console, line, bytes);
         return;
     }
@@ -169,49 +158,54 @@ void cairn_console_forget(cairn_console *console)
 
 void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes)
 {
-    if (console->diversion.is_on && bytes > strlen(CAIRN_PREFIX) &&
-        memcmp(data, CAIRN_PREFIX, strlen(CAIRN_PREFIX)) == 0) {
-        divert(console, data, bytes);
+    if (console->diversion.is_on && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
+        memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
+        divert(console, cairn_notify_level_of(data, bytes), data, bytes);
     } else {
         write_err(console, data, bytes);
     }
 }
 
-static void print_line(cairn_console *console, const char *text, bool is_logged)
+CAIRN_PRINTF(4, 0)
+static void print_line(cairn_console *console, cairn_notify_line *line, cairn_notify_level level, const char *format,
+                       va_list arguments)
 {
-    char line[LINE_BYTES + sizeof OWN_PREFIX];
-
-    (void)snprintf(line, sizeof line, OWN_PREFIX "%s\n", text);
-    if (!console->diversion.is_on) {
+    cairn_notify_format(line, level, SOURCE, format, arguments);
+    if (console->diversion.is_on) {
+        divert(console, level, line->text, line->bytes);
+    } else {
         end_open_line(console);
-    }
-    cairn_console_write_err(console, line, strlen(line));
-    if (is_logged) {
-        (void)snprintf(console->last_message, sizeof console->last_message, "%s", text);
-        cairn_console_log(console, line, strlen(line));
+        write_err(console, line->text, line->bytes);
     }
 }
 
-void cairn_console_print_unlogged(cairn_console *console, const char *text)
+void cairn_console_print_unlogged(cairn_console *console, const char *format, ...)
 {
-    print_line(console, text, false);
-}
-
-void cairn_console_print(cairn_console *console, const char *format, ...)
-{
-    char text[LINE_BYTES];
+    cairn_notify_line line;
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
+    print_line(console, &line, CAIRN_NOTE, format, arguments);
     va_end(arguments);
-    print_line(console, text, true);
+}
+
+void cairn_console_print(cairn_console *console, cairn_notify_level level, const char *format, ...)
+{
+    cairn_notify_line line;
+    va_list arguments;
+
+    va_start(arguments, format);
+    print_line(console, &line, level, format, arguments);
+    va_end(arguments);
+    cairn_console_log(console, line.text, line.bytes);
+    (void)snprintf(console->last_message, sizeof console->last_message, "%.*s", (int)(line.bytes - line.message - 1),
+                   line.text + line.message);
 }
 
 void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
 {
     cairn_run_event recorded = *event;
-    char text[LINE_BYTES];
+    char text[CAIRN_NOTIFY_LINE_BYTES];
     va_list arguments;
 
     va_start(arguments, format);
@@ -219,5 +213,5 @@ void cairn_console_event(cairn_console *console, const cairn_run_event *event, c
     va_end(arguments);
     recorded.message = text;
     cairn_event_log_add(&console->record, &recorded);
-    print_line(console, recorded.message, true);
+    cairn_console_print(console, CAIRN_NOTE, "%s", text);
 }

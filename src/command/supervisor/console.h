@@ -4,6 +4,7 @@
 #define CAIRN_SUPERVISOR_CONSOLE_H
 
 #include "command/supervisor/output_copy.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/event_log.h"
 
 #include <cairn/status.h>
@@ -11,8 +12,7 @@
 #include <stdio.h>
 
 /* The streams of a job script and of its steps are those of a job without Cairn. So Cairn's lines
- * go only to the log, except for warnings, and for those that explain why the run cannot
- * continue. */
+ * of the level "note" go only to the log, unless they explain why the run cannot continue. */
 typedef struct cairn_diversion {
     bool is_on;
     uint32_t step;   /* 0: it is the script's */
@@ -38,13 +38,13 @@ void cairn_console_close_log(cairn_console *console);
 void cairn_console_log(cairn_console *console, const char *data, size_t bytes);
 
 /* Prints the line "cairn: run: ..." on standard error and appends it to the log. */
-void cairn_console_print(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
-/* Records an event of the run with this line as its message, and prints the line likewise. An event
+void cairn_console_print(cairn_console *console, cairn_notify_level level, const char *format, ...) CAIRN_PRINTF(3, 4);
+/* Records an event of the run with this line as its message, and prints it as a note. An event
  * without a message goes straight to `record`. */
 void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
     CAIRN_PRINTF(3, 4);
-/* Prints a line without the log. */
-void cairn_console_print_unlogged(cairn_console *console, const char *text);
+/* Prints a note without the log. */
+void cairn_console_print_unlogged(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
 
 /* Writes to standard output. Returns false with errno set. */
 bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes);

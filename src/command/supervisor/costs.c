@@ -71,21 +71,23 @@ static void print_costs(const cairn_costs *costs, double response, cairn_console
     char work[48] = "";
 
     if (costs->seconds > 0) {
-        cairn_console_print(console, "response time %.3f s, of which the job took %.3f s", response, costs->seconds);
+        cairn_console_print(console, CAIRN_NOTE, "response time %.3f s, of which the job took %.3f s", response,
+                            costs->seconds);
     } else {
-        cairn_console_print(console, "response time %.3f s", response);
+        cairn_console_print(console, CAIRN_NOTE, "response time %.3f s", response);
     }
     if (!costs->has_counts) {
-        cairn_console_print(console, "messages: unknown, since the program runs without Cairn");
+        cairn_console_print(console, CAIRN_NOTE, "messages: unknown, since the program runs without Cairn");
         return;
     }
     if (costs->work > 0) {
         (void)snprintf(work, sizeof work, "%.4g units of work/s, ", (double)costs->work / seconds);
     }
-    cairn_console_print(console, "throughput %s%.4g messages/s, %s/s", work, (double)costs->messages / seconds,
+    cairn_console_print(console, CAIRN_NOTE, "throughput %s%.4g messages/s, %s/s", work,
+                        (double)costs->messages / seconds,
                         cairn_format_bytes(sizes[0], (uint64_t)((double)costs->bytes / seconds)));
-    cairn_console_print(console, "%llu message%s of %s on average, %s in all", (unsigned long long)costs->messages,
-                        cairn_plural(costs->messages),
+    cairn_console_print(console, CAIRN_NOTE, "%llu message%s of %s on average, %s in all",
+                        (unsigned long long)costs->messages, cairn_plural(costs->messages),
                         cairn_format_bytes(sizes[0], costs->messages > 0 ? costs->bytes / costs->messages : 0),
                         cairn_format_bytes(sizes[1], costs->bytes));
 }
@@ -98,12 +100,12 @@ void cairn_costs_report(const cairn_costs *costs, double response, uint32_t rest
     cairn_error error;
 
     if (json == NULL) {
-        cairn_console_print(console, "cannot report the costs: out of memory");
+        cairn_console_print(console, CAIRN_NOTE, "cannot report the costs: out of memory");
         return;
     }
     if (cairn_rundir_path(path, options->dir, RUNDIR_COSTS, &error) != CAIRN_OK ||
         cairn_replace_file(path, json, strlen(json), &error) != CAIRN_OK) {
-        cairn_console_print(console, "%s", error.text);
+        cairn_console_print(console, CAIRN_NOTE, "%s", error.text);
     }
     if (options->json) {
         cairn_console_write_err(console, json, strlen(json));

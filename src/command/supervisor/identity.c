@@ -51,7 +51,7 @@ void cairn_identity_print_other(const cairn_run_record *record, const char *dir,
     cairn_pack job = {0};
 
     cairn_shell_join(&job, (const char *const *)record->arguments);
-    cairn_console_print(console, "%s %s with different arguments (%s)", dir, state, cairn_shell_text(&job));
+    cairn_console_print(console, CAIRN_NOTE, "%s %s with different arguments (%s)", dir, state, cairn_shell_text(&job));
     free(job.data);
 }
 
@@ -134,11 +134,12 @@ static cairn_status resume_transparent(const cairn_identity *identity, const cai
                           options->dir, difference);
     }
     if (difference != NULL && !is_empty(identity->input)) {
-        cairn_console_print(console, "warning: the run in %s continues with its original input, and not with this one",
-                            options->dir);
+        cairn_console_print(console, CAIRN_WARNING,
+                            "the run in %s continues with its original input, and not with this one", options->dir);
     }
     if (differ(record->program, identity->program)) {
-        cairn_console_print(console, "%s has changed since this run began; the run continues with the earlier version",
+        cairn_console_print(console, CAIRN_WARNING,
+                            "%s has changed since this run began; the run continues with the earlier version",
                             identity->job[0]);
     }
     return CAIRN_OK;
@@ -159,12 +160,13 @@ cairn_status cairn_identity_enter(const cairn_identity *identity, cairn_run_reco
                           options->dir, difference);
     }
     if (difference != NULL) {
-        cairn_console_print(console, "warning: the run in %s continues with this input, although %s", options->dir,
-                            difference);
+        cairn_console_print(console, CAIRN_WARNING, "the run in %s continues with this input, although %s",
+                            options->dir, difference);
     }
     if (differ(record->program, identity->program)) {
-        cairn_console_print(console, "warning: %s has been rebuilt or changed since the last launch of this run%s",
-                            identity->job[0], has_state ? "; it resumes from what the earlier program saved" : "");
+        cairn_console_print(console, CAIRN_WARNING,
+                            "%s has been rebuilt or changed since the last launch of this run%s", identity->job[0],
+                            has_state ? "; it resumes from what the earlier program saved" : "");
     }
     if (identity->input[0] != '\0') {
         memcpy(record->input, identity->input, sizeof record->input);

@@ -84,17 +84,17 @@ static void ask_to_yield(const holder *other, const cairn_run_options *options, 
     cairn_error error;
 
     if (other->job[0] != '\0' && describe_own_job(job)[0] != '\0' && strcmp(other->job, job) != 0) {
-        cairn_console_print(console, "%s is in use by %s (%s): waiting up to %.0f s for it to end", options->dir,
-                            other->job, other->process.text, options->take_over);
+        cairn_console_print(console, CAIRN_NOTE, "%s is in use by %s (%s): waiting up to %.0f s for it to end",
+                            options->dir, other->job, other->process.text, options->take_over);
         return;
     }
-    cairn_console_print(console,
+    cairn_console_print(console, CAIRN_NOTE,
                         "%s is in use by another `cairn run` (%s): asking it to stop, and waiting up to %.0f s",
                         options->dir, other->process.text, options->take_over);
     /* A request of `cairn stop` must stay in place. */
     if (cairn_stop_read(options->dir, by, sizeof by) == CAIRN_STOP_NONE &&
         cairn_stop_write(options->dir, CAIRN_STOP_YIELD, &error) != CAIRN_OK) {
-        cairn_console_print(console, "%s", error.text);
+        cairn_console_print(console, CAIRN_NOTE, "%s", error.text);
     }
 }
 
@@ -192,8 +192,9 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
         busy_since = status == CAIRN_E_BUSY ? busy_since : now;
         if (status == CAIRN_E_AGAIN && waited > PROBE_SECONDS && !has_explained) {
             has_explained = true;
-            cairn_console_print(console, "%s was in use by %s: checking for up to %.0f s whether it still is",
-                                options->dir, other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
+            cairn_console_print(console, CAIRN_NOTE,
+                                "%s was in use by %s: checking for up to %.0f s whether it still is", options->dir,
+                                other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
         }
         if (options->take_over > 0 && waited > PROBE_SECONDS && !has_asked) {
             if (check_resumable(options, identity, console, error) != CAIRN_OK) {

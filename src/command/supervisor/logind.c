@@ -38,7 +38,7 @@ void cairn_logind_warn(const char *directory, cairn_console *console)
                           "b false\n"))) {
         return;
     }
-    cairn_console_print(console,
+    cairn_console_print(console, CAIRN_WARNING,
                         "--local %s: systemd removes your files there, snapshots included, when you log out. Run "
                         "`loginctl enable-linger`%s, or choose another directory",
                         directory, is_ipc ? ", set RemoveIPC=no in /etc/systemd/logind.conf" : "");

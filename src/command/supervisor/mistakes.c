@@ -79,7 +79,7 @@ static void print_call(const findings *same, int side, uint32_t ranks, cairn_sym
         cairn_symbols_print(json_object_get(cairn_symbols_resolve(symbols, call->site), "frames"), 2, &line);
     }
     if (cairn_pack_string(&line) != NULL) {
-        cairn_console_print(console, "  %s", (const char *)line.data);
+        cairn_console_print(console, CAIRN_NOTE, "  %s", (const char *)line.data);
     }
     free(line.data);
     json_decref(list);
@@ -102,14 +102,14 @@ static size_t print_mistakes(const findings *found, uint32_t ranks, cairn_consol
         if (++count > SHOWN_MAX) {
             continue;
         }
-        cairn_console_print(console, "%s (%s): %s", same.all->is_warning ? "warning" : "mistake", same.all->kind,
-                            same.all->text);
+        cairn_console_print(console, CAIRN_NOTE, "%s (%s): %s", same.all->is_warning ? "warning" : "mistake",
+                            same.all->kind, same.all->text);
         for (int side = 0; side < 2 && same.all->calls[side].function[0] != '\0'; side++) {
             print_call(&same, side, ranks, symbols, console);
         }
     }
     if (count > SHOWN_MAX) {
-        cairn_console_print(console, "and %zu more", count - SHOWN_MAX);
+        cairn_console_print(console, CAIRN_NOTE, "and %zu more", count - SHOWN_MAX);
     }
     cairn_symbols_free(symbols);
     return mistakes;

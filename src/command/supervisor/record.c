@@ -117,19 +117,19 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
             return cairn_fail(error, CAIRN_E_CORRUPT, "--from-finished: %s holds no snapshot of a finished run",
                               options->dir);
         }
-        cairn_console_print(run->console, "a new run starts in %s, from snapshot %llu of the finished one",
+        cairn_console_print(run->console, CAIRN_NOTE, "a new run starts in %s, from snapshot %llu of the finished one",
                             options->dir, kept);
         run->newest_snapshot = kept;
         return cairn_store_adopt_here(options->dir, run->record->run, kept, error);
     }
     if (follows_finished && kept > 0 && !options->transparent) {
         cairn_console_print(
-            run->console,
+            run->console, CAIRN_NOTE,
             "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to "
             "start from it instead, add --start-over --from-finished",
             options->dir, kept);
     } else if (follows_finished && !options->quiet) {
-        cairn_console_print(run->console, "the run in %s was finished; a new run starts from the beginning",
+        cairn_console_print(run->console, CAIRN_NOTE, "the run in %s was finished; a new run starts from the beginning",
                             options->dir);
     }
     return CAIRN_OK;
@@ -158,15 +158,16 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
                               "use another --dir, discard that run with --start-over, or resume it with: %s",
                               run->options->resume_command);
         }
-        cairn_console_print(
-            run->console, "%s holds an unfinished run with different arguments and no snapshot; a new run starts", dir);
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "%s holds an unfinished run with different arguments and no snapshot; a new run starts",
+                            dir);
         return begin(run, identity, error);
     }
     if (cairn_identity_check_mode(run->record, run->options, error) != CAIRN_OK) {
         if (point.may_exist || run->record->local != NULL) {
             return CAIRN_E_STATE;
         }
-        cairn_console_print(run->console,
+        cairn_console_print(run->console, CAIRN_NOTE,
                             "%s holds an unfinished run with different options and no snapshot; a new run starts", dir);
         return begin(run, identity, error);
     }
@@ -183,7 +184,7 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     run->has_started = run->record->launches > 0;
     const cairn_status status = enter_identity(run, identity, point.may_exist, error);
     if (status == CAIRN_OK) {
-        cairn_console_print(run->console, "resuming the unfinished run in %s%s", dir,
+        cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s", dir,
                             cairn_run_describe_start(run, point));
     }
     return status;
@@ -245,7 +246,7 @@ static bool is_done_already(const cairn_run *run, const cairn_identity *identity
         (!options->keeps_finished && (double)file.st_mtime < options->unless_done)) {
         return false;
     }
-    cairn_console_print(run->console,
+    cairn_console_print(run->console, CAIRN_NOTE,
                         "the run in %s was finished at %s by %s, whose output has the answer: not started again",
                         options->dir, cairn_timestamp(when, file.st_mtime),
                         previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
@@ -326,7 +327,8 @@ bool cairn_run_finish(cairn_run *run)
 
     const bool is_recorded = cairn_run_record_finish(dir, run->record, &error) == CAIRN_OK;
     if (!is_recorded) {
-        cairn_console_print(run->console, "the job is done, but that could not be recorded: %s", error.text);
+        cairn_console_print(run->console, CAIRN_WARNING, "the job is done, but that could not be recorded: %s",
+                            error.text);
     }
     cairn_rundir_clear_status(dir);
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);

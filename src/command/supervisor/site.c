@@ -74,8 +74,9 @@ void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_trai
         const json_t *const result = json_array_get(results, i);
 
         if (cairn_probe_verdict_of(result) != SITE_OK) {
-            cairn_console_print(console, SITE_WARNING "%s: %s; cure: %s", cairn_probe_text(result, "topic"),
-                                cairn_probe_text(result, "text"), cairn_probe_text(result, "cure"));
+            cairn_console_print(console, CAIRN_WARNING, SITE_CHECK "%s: %s; cure: %s",
+                                cairn_probe_text(result, "topic"), cairn_probe_text(result, "text"),
+                                cairn_probe_text(result, "cure"));
         }
     }
     json_decref(results);

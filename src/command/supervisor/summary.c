@@ -38,8 +38,8 @@ void cairn_summary_resumed(const cairn_run *run)
 
     if (run->options->script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
         end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
-        cairn_console_print(run->console,
-                            "warning: this run had failed with exit status %llu, and the script resumes from its last "
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "this run had failed with exit status %llu, and the script resumes from its last "
                             "snapshot. Steps that "
                             "have ended are not run again, even if they failed; to begin anew, add --start-over",
                             (unsigned long long)end->exit_status);
@@ -100,10 +100,10 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
     if (run->console->timestamps && !run->options->quiet &&
         cairn_run_account_of(&run->console->record.events, (double)cairn_wall_ms() / 1000, snapshot, &account) &&
         account.availability >= 0) {
-        cairn_console_print(run->console, "availability %.1f%% over %s: %s paused by snapshots, %s of work lost",
-                            account.availability * 100, cairn_format_duration(texts[0], account.total),
-                            cairn_format_duration(texts[1], account.paused),
-                            cairn_format_duration(texts[2], account.lost));
+        cairn_console_print(
+            run->console, CAIRN_NOTE, "availability %.1f%% over %s: %s paused by snapshots, %s of work lost",
+            account.availability * 100, cairn_format_duration(texts[0], account.total),
+            cairn_format_duration(texts[1], account.paused), cairn_format_duration(texts[2], account.lost));
     }
     cairn_run_account_free(&account);
 }
@@ -114,10 +114,12 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     char snapshot[64] = "";
 
     if (run->options->kill_count > 0 && evidence->ranks.joined == 0) {
-        cairn_console_print(run->console, "--kill did nothing, since %s does not use Cairn", run->options->job[0]);
+        cairn_console_print(run->console, CAIRN_NOTE, "--kill did nothing, since %s does not use Cairn",
+                            run->options->job[0]);
     }
     if (run->options->from != NULL && evidence->ranks.joined == 0) {
-        cairn_console_print(run->console, "--from did nothing, since %s does not use Cairn", run->options->job[0]);
+        cairn_console_print(run->console, CAIRN_NOTE, "--from did nothing, since %s does not use Cairn",
+                            run->options->job[0]);
     }
     if (run->newest_snapshot > 0) {
         (void)snprintf(snapshot, sizeof snapshot, ", last committed snapshot %llu",
@@ -220,7 +222,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
     if (loss[0] != '\0') {
         end.warning = loss;
-        cairn_console_print(run->console, "WARNING: %s", loss);
+        cairn_console_print(run->console, CAIRN_WARNING, "%s", loss);
     }
     end.warning = of_steps[0] != '\0' ? of_steps : end.warning;
     print_account(run, snapshot);
@@ -241,16 +243,18 @@ static void suggest_without(const cairn_run *run)
     const cairn_run_options *const options = run->options;
 
     if (options->container != NULL || cairn_is_container_runtime(cairn_path_base(options->job[0]))) {
-        cairn_console_print(run->console, "a rank's container must see Cairn and DIR at the host's paths, have the "
-                                          "same MPI, and share the host's process ids and network");
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "a rank's container must see Cairn and DIR at the host's paths, have the "
+                            "same MPI, and share the host's process ids and network");
     }
     if (options->launcher_arguments != NULL) {
-        cairn_console_print(
-            run->console, "--%s-args '%s' is remembered; if it is the cause, give it anew, or: %s --without %s-args",
-            options->launcher->name, options->launcher_arguments, options->resume_command, options->launcher->name);
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "--%s-args '%s' is remembered; if it is the cause, give it anew, or: %s --without %s-args",
+                            options->launcher->name, options->launcher_arguments, options->resume_command,
+                            options->launcher->name);
     }
     if (options->hostfile != NULL) {
-        cairn_console_print(run->console,
+        cairn_console_print(run->console, CAIRN_NOTE,
                             "--hostfile %s is remembered; if it is the cause, give it anew, or: %s --without hostfile",
                             options->hostfile, options->resume_command);
     }
@@ -293,7 +297,7 @@ static void print_failed_launch(const cairn_run *run, size_t index, uint64_t new
     if (newest > 0) {
         (void)snprintf(snapshot, sizeof snapshot, "newest snapshot: %llu", (unsigned long long)newest);
     }
-    cairn_console_print(run->console, "  launch %llu: %s; %s", (unsigned long long)failure->launch,
+    cairn_console_print(run->console, CAIRN_NOTE, "  launch %llu: %s; %s", (unsigned long long)failure->launch,
                         failure->text != NULL ? failure->text : "", snapshot);
 }
 
@@ -314,7 +318,7 @@ void cairn_summary_gave_up(const cairn_run *run, uint32_t count)
 
     print_account(run, snapshot);
     (void)snprintf(reason, sizeof reason, "still failing after %u restart%s", count - 1, cairn_plural(count - 1));
-    cairn_console_print(run->console, "%s; giving up:", reason);
+    cairn_console_print(run->console, CAIRN_NOTE, "%s; giving up:", reason);
     while (index > 0 && found < count) {
         found += has_ended_launch(&events->of[--index]);
     }

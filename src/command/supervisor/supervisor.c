@@ -65,7 +65,7 @@ typedef struct supervisor {
 
 static int fail(supervisor *s, const cairn_error *error, int exit_status)
 {
-    cairn_console_print(&s->console, "%s", error->text);
+    cairn_console_print(&s->console, CAIRN_ERROR, "%s", error->text);
     return exit_status;
 }
 
@@ -108,8 +108,8 @@ static int examine(supervisor *s)
     }
     if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images &&
         !options->has_changed_mode) {
-        cairn_console_print(&s->console,
-                            "warning: nothing shows that %s uses MPI, and without -n it is started %u times, once for "
+        cairn_console_print(&s->console, CAIRN_WARNING,
+                            "nothing shows that %s uses MPI, and without -n it is started %u times, once for "
                             "each core. To run it once, give -n 1%s",
                             s->program.name, options->ranks,
                             options->transparent ? ", or --script if it is a job script" : "");
@@ -122,8 +122,8 @@ static int examine(supervisor *s)
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
-        cairn_console_print(&s->console, "--from: %s protects no state, so it cannot start from a snapshot",
-                            s->program.name);
+        cairn_console_print(&s->console, CAIRN_ERROR,
+                            "--from: %s protects no state, so it cannot start from a snapshot", s->program.name);
         return CAIRN_EXIT_USAGE;
     }
     /* An unmodified program may compute for hours without an MPI call. */
@@ -197,7 +197,7 @@ static void remember_invocation(supervisor *s)
     invocation->dir = realpath(options->dir, NULL);
     if (cairn_job_input_remember(&s->input, options->dir, !options->transparent, invocation, &error) != CAIRN_OK ||
         cairn_invocation_write(options->dir, invocation, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, "warning: `cairn resume` will not know the options of this start: %s",
+        cairn_console_print(&s->console, CAIRN_WARNING, "`cairn resume` will not know the options of this start: %s",
                             error.text);
     }
 }
@@ -256,7 +256,7 @@ static int set_up(supervisor *s)
         remember_invocation(s);
     }
     if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, "%s; nothing is recorded for `cairn status`", error.text);
+        cairn_console_print(&s->console, CAIRN_NOTE, "%s; nothing is recorded for `cairn status`", error.text);
     }
     cairn_summary_resumed(&s->run);
     s->restarts = cairn_restarts_begin(&s->run);
@@ -354,8 +354,9 @@ static int sync_output(supervisor *s, int exit_status)
     if (cairn_output_sync(s->output, &s->console, &error) == CAIRN_OK) {
         return exit_status;
     }
-    cairn_console_print(&s->console, "%s. Output may be lost, and the run is not finished; to resume it: %s",
-                        error.text, s->options.resume_command);
+    cairn_console_print(&s->console, CAIRN_WARNING,
+                        "%s. Output may be lost, and the run is not finished; to resume it: %s", error.text,
+                        s->options.resume_command);
     return exit_status == CAIRN_EXIT_OK || exit_status == CAIRN_EXIT_STOPPED ? cairn_exit_code(error.status)
                                                                              : exit_status;
 }
@@ -368,11 +369,11 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
         return exit_status;
     }
     if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
-        cairn_console_print(&s->console, "%s, but the job had ended by then", verdict->text);
+        cairn_console_print(&s->console, CAIRN_NOTE, "%s, but the job had ended by then", verdict->text);
     }
     if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
         !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
-        cairn_console_print(&s->console, "WARNING: the job is done, but has NO FINAL SNAPSHOT; %s",
+        cairn_console_print(&s->console, CAIRN_WARNING, "the job is done, but has NO FINAL SNAPSHOT; %s",
                             s->run.newest_snapshot > 0 && !s->options.transparent
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
@@ -400,7 +401,8 @@ static int stop(supervisor *s, const char *failure)
 
     if (steps.failed > 0) {
         cairn_console_forget(&s->console);
-        cairn_console_print(&s->console, "step %llu cannot continue, so the run has stopped. To resume: %s",
+        cairn_console_print(&s->console, CAIRN_ERROR,
+                            "step %llu cannot continue, so the run has stopped. To resume: %s",
                             (unsigned long long)steps.failed, s->options.resume_command);
         return steps.exit_status;
     }
@@ -438,7 +440,8 @@ static void back_off(supervisor *s, const cairn_evidence *evidence)
         return;
     }
     s->backoff = fmin(fmax(2 * s->backoff, 1), BACKOFF_SECONDS_MAX);
-    cairn_console_print(&s->console, "no rank started running; waiting %.0f s before the next launch", s->backoff);
+    cairn_console_print(&s->console, CAIRN_NOTE, "no rank started running; waiting %.0f s before the next launch",
+                        s->backoff);
     cairn_monitor_control_pause(&s->control, s->backoff);
 }
 
@@ -477,7 +480,8 @@ static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const 
         return stop(s, NULL);
     }
     if (recheck_input(s, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, "%s; not restarted, since the input file has changed", verdict->text);
+        cairn_console_print(&s->console, CAIRN_ERROR, "%s; not restarted, since the input file has changed",
+                            verdict->text);
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     s->is_failure_unannounced = true;
@@ -493,7 +497,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
 
     if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
         !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
-        cairn_console_print(&s->console,
+        cairn_console_print(&s->console, CAIRN_ERROR,
                             "%s was removed during the run, which cannot be resumed. If the program cleans its working "
                             "directory, choose a --dir outside of it",
                             s->options.dir);
@@ -550,7 +554,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     }
     if (verdict.outcome == CAIRN_OUTCOME_STOPPED) {
         if (verdict.text[0] != '\0') {
-            cairn_console_print(&s->console, "%s", verdict.text);
+            cairn_console_print(&s->console, CAIRN_NOTE, "%s", verdict.text);
         }
         return stop(s, NULL);
     }
@@ -588,7 +592,7 @@ static cairn_status count_launch(supervisor *s, cairn_error *error)
         cairn_transparent_remove_earlier(&s->run);
     }
     if (status == CAIRN_E_FULL && s->failure_count > 0) {
-        cairn_console_print(&s->console, "restarting, although that cannot be recorded: %s", error->text);
+        cairn_console_print(&s->console, CAIRN_NOTE, "restarting, although that cannot be recorded: %s", error->text);
         return CAIRN_OK;
     }
     return status;

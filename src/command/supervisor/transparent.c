@@ -28,7 +28,7 @@ static void remove_tree(const cairn_run *run, const char *path)
     cairn_error error;
 
     if (cairn_remove_tree(path, &error) != CAIRN_OK) {
-        cairn_console_print(run->console, "warning: %s", error.text);
+        cairn_console_print(run->console, CAIRN_WARNING, "%s", error.text);
     }
 }
 
@@ -58,7 +58,7 @@ static cairn_status make_directories(const cairn_run *run, cairn_error *error)
 
     /* Some file systems have no modes. */
     if (status == CAIRN_OK && chmod(parent, 0700) != 0) {
-        cairn_console_print(run->console, "warning: %s cannot be made private: %s", parent, strerror(errno));
+        cairn_console_print(run->console, CAIRN_WARNING, "%s cannot be made private: %s", parent, strerror(errno));
     }
     for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
         status = cairn_make_directories(path_of(path, run, entries[i]), error);
@@ -148,7 +148,7 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identit
         cairn_output_allow_repeats(*output);
     }
     if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
-        cairn_console_print(run->console, "the run's earlier output is in %s", path);
+        cairn_console_print(run->console, CAIRN_NOTE, "the run's earlier output is in %s", path);
     }
     return status;
 }
@@ -192,8 +192,8 @@ void cairn_undo_files_check_used(const cairn_run *run)
 
     if (cairn_rundir_child(path, path_of(path, run, RUNDIR_OUTPUT), RUNDIR_RANK_OUTPUT, 0, NULL) == CAIRN_OK &&
         access(path, F_OK) != 0) {
-        cairn_console_print(run->console,
-                            "warning: --undo-files had no effect: %s is not linked with a Cairn that has this option",
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "--undo-files had no effect: %s is not linked with a Cairn that has this option",
                             run->options->job[0]);
     }
 }
@@ -299,7 +299,8 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
 
     cairn_output_allow_repeats(output);
     if (point.snapshot > 0 && !run->options->quiet) {
-        cairn_console_print(run->console, "to resume from snapshot %llu: %s (--start-over begins a new run)",
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "to resume from snapshot %llu: %s (--start-over begins a new run)",
                             (unsigned long long)point.snapshot, run->options->resume_command);
     }
     /* With nothing to resume, the next attempt finds the files as the program and the user have

@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -282,8 +283,7 @@ cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_positi
     }
     /* It may have been removed to make space, which is no reason to give up the run. */
     if (before.st_size < end) {
-        (void)fprintf(stderr, "cairn: warning: %s is shorter than at the snapshot; the missing part reads as zeros\n",
-                      file->path);
+        cairn_notify(CAIRN_WARNING, "%s is shorter than at the snapshot; the missing part reads as zeros", file->path);
     }
     return cairn_output_write_rollback(file->directory, file->rank, to, &file->epoch, error);
 }

@@ -2,6 +2,7 @@
 #include "mpi/back/parts.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/asleep.h"
 #include "rank/channel/link.h"
 #include "rank/membership/membership.h"
@@ -247,9 +248,9 @@ void back_abort(int exit_status, const char *format, ...)
         (void)vsnprintf(why, sizeof why, format, arguments);
         va_end(arguments);
         if (back.process != NULL) {
-            fprintf(stderr, "cairn: rank %u: %s\n", cairn_id(back.process), why);
+            cairn_notify(CAIRN_ERROR, "rank %u: %s", cairn_id(back.process), why);
         } else {
-            fprintf(stderr, "cairn: %s\n", why);
+            cairn_notify(CAIRN_ERROR, "%s", why);
         }
     }
     (void)fflush(NULL);

@@ -1,5 +1,6 @@
 /* Error handling for programs that only want to end the job. */
 
+#include "foundation/os/notify.h"
 #include "mpi/back/parts.h"
 
 #include <cairn/mpi.h>
@@ -20,7 +21,7 @@ void cairn_mpi_exit(cairn_status status, const char *message)
 
     (void)cairn_fail(&error, status, "%s", message != NULL ? message : cairn_status_text(status));
     if (process == NULL) {
-        fprintf(stderr, "cairn: %s\n", error.text);
+        cairn_notify(CAIRN_ERROR, "%s", error.text);
     } else {
         cairn_enter(process);
         process->error = error;

@@ -4,6 +4,7 @@
  *   cairn_mpi_restore   its state is loaded here, and longjmp brings it back to that line
  *   cairn_mpi_unwind    a function of its own leaves the call, and the program calls cairn_recover
  *   neither             a safe point returns CAIRN_E_ROLLBACK; an MPI call ends the launch */
+#include "foundation/os/notify.h"
 #include "mpi/back/parts.h"
 
 #include <cairn/cairn.h>
@@ -91,24 +92,24 @@ void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context)
 void return_to_program(cairn_process *process, const back_events *front)
 {
     if (!front->is_single_threaded()) { /* others are in the middle of something else */
-        fprintf(stderr, "cairn: rank %u: several threads have called MPI, so the job is relaunched\n", process->self);
+        cairn_notify(CAIRN_ERROR, "rank %u: several threads have called MPI, so the job is relaunched", process->self);
         return;
     }
     if (unwinder != NULL) {
         front->rolled_back();
         unwinder(unwinder_context);
-        fprintf(stderr, "cairn: rank %u: the function given to cairn_mpi_unwind has returned, which it must not\n",
-                process->self);
+        cairn_notify(CAIRN_ERROR, "rank %u: the function given to cairn_mpi_unwind has returned, which it must not",
+                     process->self);
         return;
     }
     if (!place.is_set) {
         return;
     }
     if (!is_under_way(&place.of)) {
-        fprintf(stderr,
-                "cairn: rank %u: the function that called cairn_mpi_restore has returned, so a rollback in place is "
-                "impossible: the job is relaunched\n",
-                process->self);
+        cairn_notify(CAIRN_ERROR,
+                     "rank %u: the function that called cairn_mpi_restore has returned, so a rollback in place is "
+                     "impossible: the job is relaunched",
+                     process->self);
         return;
     }
     place.status = cairn_recover(process, place.restored);

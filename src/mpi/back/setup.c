@@ -12,6 +12,7 @@
 #include "mpi/back/parts.h"
 
 #include "foundation/base/checksum.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/input/reference.h"
 #include "foundation/rundir/paths.h"
@@ -59,8 +60,8 @@ static bool is_last(void)
 static void refuse_after_finalize(void)
 {
     if (setup_state == SETUP_FINALIZED) {
-        fprintf(stderr, "cairn: MPI is called after the job has ended, for example by the delete callback of a "
-                        "datatype attribute\n");
+        cairn_notify(CAIRN_ERROR, "MPI is called after the job has ended, for example by the delete callback of a "
+                                  "datatype attribute");
         exit(CAIRN_EXIT_JOB_USAGE);
     }
 }
@@ -80,8 +81,8 @@ static void stop_recording(void)
 
 static void fail_recording(void)
 {
-    fprintf(stderr, "cairn: rank %u: %s: %s: if this rank fails, the job is relaunched\n", process->self, unfinished,
-            strerror(errno));
+    cairn_notify(CAIRN_NOTE, "rank %u: %s: %s: if this rank fails, the job is relaunched", process->self, unfinished,
+                 strerror(errno));
     stop_recording();
 }
 
@@ -252,8 +253,8 @@ void setup_begin(cairn_process *p)
     }
     /* A spare has found its input empty when it came here. */
     if (setup_state == SETUP_RECORDING && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
-        fprintf(stderr,
-                "cairn: rank 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched\n");
+        cairn_notify(CAIRN_NOTE,
+                     "rank 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched");
         stop_recording();
     }
 }
@@ -316,10 +317,10 @@ void setup_remove_record(void)
 void setup_end(void)
 {
     if (recorded > RECORD_MAX) {
-        fprintf(stderr,
-                "cairn: rank %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
-                "relaunched\n",
-                process->self);
+        cairn_notify(CAIRN_NOTE,
+                     "rank %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
+                     "relaunched",
+                     process->self);
         recorded = 0;
     }
     if (setup_state == SETUP_RECORDING) {

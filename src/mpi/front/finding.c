@@ -1,6 +1,7 @@
 #include "mpi/front/finding.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/site.h"
 
 #include <stdio.h>
@@ -55,7 +56,7 @@ static void print(const back_finding *finding)
                                 finding->calls[i].function, finding->calls[i].site[0] != '\0' ? " at " : "",
                                 finding->calls[i].site);
     }
-    (void)fprintf(stderr, "cairn: rank %u: %s\n", back_rank(), line);
+    cairn_notify(CAIRN_NOTE, "rank %u: %s", back_rank(), line);
     if (!finding->is_warning) {
         finding_end();
     }

@@ -7,6 +7,7 @@
 #include "protocols/trace/trace.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
@@ -95,7 +96,7 @@ static cairn_status write_state(cairn_trace *t, cairn_error *error)
 /* The disk is full, say. The job goes on, and what was written stays. */
 static void give_up(cairn_trace *t, const cairn_error *error)
 {
-    fprintf(stderr, "cairn: rank %" PRIu32 ": its trace ends here: %s\n", t->state.process, error->text);
+    cairn_notify(CAIRN_NOTE, "rank %" PRIu32 ": its trace ends here: %s", t->state.process, error->text);
     (void)close(t->fd);
     t->fd = -1;
 }

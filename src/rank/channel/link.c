@@ -1,4 +1,5 @@
 /* Links are opened and closed, and lose peers. */
+#include "foundation/os/notify.h"
 #include "rank/channel/launched.h"
 #include "rank/channel/link_parts.h"
 #include "rank/channel/link_shortcuts.h"
@@ -144,10 +145,10 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
                                          : link_open_later(link, parent, error);
     }
     if (status == CAIRN_OK && !link->owns_mpi && options->spares > 0 && link->self == 0 && parent == MPI_COMM_NULL) {
-        fprintf(stderr,
-                "cairn: this job initialises MPI itself, and MPI_COMM_WORLD includes the spares (%u): a collective "
-                "call on it will hang\n",
-                options->spares);
+        cairn_notify(CAIRN_WARNING,
+                     "this job initialises MPI itself, and MPI_COMM_WORLD includes the spares (%u): a collective "
+                     "call on it will hang",
+                     options->spares);
     }
     cairn_link_yield(link, false);
     if (status == CAIRN_OK) {

@@ -2,15 +2,14 @@
  * time. If one is missing, as all are in MPICH, the link is slower but still correct. */
 #include "rank/channel/link_parts.h"
 
+#include "foundation/os/notify.h"
+
 #include <dlfcn.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define HEADER_BYTES  128 /* Open MPI's own count towards an eager limit */
-#define ABORT_SECONDS 1.0 /* for the launcher to read the last output */
+#define HEADER_BYTES 128 /* Open MPI's own count towards an eager limit */
 
 int cairn_link_threads = MPI_THREAD_SERIALIZED;
 
@@ -99,19 +98,6 @@ void link_acknowledge_failures(const cairn_link *link)
     }
 }
 
-/* Hydra ends the job as soon as it hears of an abort, and drops what it has not read yet. */
-static void await_reader(int fd)
-{
-    const double deadline = cairn_monotonic() + ABORT_SECONDS;
-    struct stat file;
-    int unread = 0;
-
-    while (fstat(fd, &file) == 0 && S_ISFIFO(file.st_mode) && ioctl(fd, FIONREAD, &unread) == 0 && unread > 0 &&
-           cairn_monotonic() < deadline) {
-        cairn_sleep(ABORT_SECONDS / 1000);
-    }
-}
-
 void cairn_link_abort(cairn_link *link, int code)
 {
     /* Other threads still use MPI, so it may crash on its way out. Its own handler would then print the
@@ -119,8 +105,8 @@ void cairn_link_abort(cairn_link *link, int code)
     (void)signal(SIGSEGV, SIG_DFL);
     (void)signal(SIGBUS, SIG_DFL);
     (void)signal(SIGABRT, SIG_DFL);
-    await_reader(STDOUT_FILENO);
-    await_reader(STDERR_FILENO);
+    cairn_notify_await_reader(STDOUT_FILENO);
+    cairn_notify_await_reader(STDERR_FILENO);
     MPI_Abort(link == NULL ? MPI_COMM_WORLD : link->comm, code);
     _Exit(code);
 }

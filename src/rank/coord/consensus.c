@@ -1,5 +1,6 @@
 /* The runtime's member of the coordination service: the log's thread, messages in frames,
  * timers. */
+#include "foundation/os/notify.h"
 #include "rank/coord/consensus_parts.h"
 #include "rank/runtime/tracing.h"
 
@@ -102,7 +103,7 @@ static void image_written(cairn_process *p, cairn_task *task)
     cairn_image *image = &((image_task *)(void *)task)->image;
 
     if (task->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: %s\n", p->self, task->error.text);
+        cairn_notify(CAIRN_ERROR, "rank %u: %s", p->self, task->error.text);
     }
     if (!p->consensus->failed) {
         consensus_check(p, cairn_replica_imaged(p->consensus->replica, image->slot, task->status, cairn_now_us()));
@@ -127,7 +128,7 @@ static void host_image(void *context, cairn_image *image)
 
 static void host_say(void *context, const char *line)
 {
-    fprintf(stderr, "cairn: rank %u: %s\n", ((cairn_process *)context)->self, line);
+    cairn_notify(CAIRN_NOTE, "rank %u: %s", ((cairn_process *)context)->self, line);
 }
 
 static cairn_trace_phase phase_of(mp_kind message)

@@ -1,4 +1,5 @@
 /* Questions to the coordination service, and their answers. */
+#include "foundation/os/notify.h"
 #include "rank/coord/consensus_parts.h"
 
 #include <stdlib.h>
@@ -109,7 +110,7 @@ void consensus_out_of_service(cairn_process *p, const char *why)
         return;
     }
     c->failed = true;
-    fprintf(stderr, "cairn: rank %u has left the coordination service: %s\n", p->self, why);
+    cairn_notify(CAIRN_NOTE, "rank %u has left the coordination service: %s", p->self, why);
     consensus_refuse_all(c);
     cairn_send_control(p, CAIRN_SPREAD_ALL, CONTROL_UNSERVED, 0);
     cairn_consensus_unserved(p, p->self);

@@ -1,6 +1,7 @@
 /* Who votes: all processes agree on the group, and on whether enough of it is left. */
 #include "rank/coord/consensus_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -44,10 +45,10 @@ static cairn_status begin_group(cairn_process *p, const cairn_group *group, cair
             record);
     }
     if (p->incarnation > 0 || (cairn_store_has_committed(p->dir) && !began_from_snapshot(p->dir))) {
-        fprintf(stderr,
-                "cairn: %s/consensus is missing, and is created again: the key-value store starts empty, and snapshots "
-                "with an intact commit record count as committed\n",
-                p->dir);
+        cairn_notify(CAIRN_WARNING,
+                     "%s/consensus is missing, and is created again: the key-value store starts empty, and snapshots "
+                     "with an intact commit record count as committed",
+                     p->dir);
     }
     return write_group(p, group, error);
 }
@@ -140,7 +141,7 @@ cairn_status consensus_count_logs(cairn_process *p, cairn_status opened, cairn_e
     }
     if (worst != CAIRN_OK) {
         if (opened != CAIRN_OK && opened != worst) {
-            fprintf(stderr, "cairn: rank %u: %s\n", p->self, error->text);
+            cairn_notify(CAIRN_ERROR, "rank %u: %s", p->self, error->text);
         }
         return opened == worst ? opened : cairn_fail(error, worst, "another rank cannot open its consensus log");
     }

@@ -2,6 +2,7 @@
 #include "rank/coord/consensus_parts.h"
 
 #include "foundation/os/lock.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "rank/runtime/modules.h"
@@ -157,8 +158,8 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
     }
     if (status == CAIRN_E_FULL && !c->group.formed) {
         if (p->self == 0) {
-            fprintf(stderr, "cairn: %s: the job runs without snapshots and without a coordination service\n",
-                    error->text);
+            cairn_notify(CAIRN_WARNING, "%s: the job runs without snapshots and without a coordination service",
+                         error->text);
         }
         cairn_consensus_end(p);
         return CAIRN_OK;

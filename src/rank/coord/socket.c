@@ -2,6 +2,7 @@
  * own are. */
 #include "rank/coord/coord_handle.h"
 
+#include "foundation/os/notify.h"
 #include "protocols/coord/socket.h"
 #include "protocols/coord/socket_server.h"
 #include "rank/runtime/modules.h"
@@ -357,7 +358,7 @@ cairn_status cairn_socket_start(cairn_process *p, cairn_error *error)
     status = cairn_server_start(&p->sockets->server, p->dir, p->self, on_news, p, &why);
     if (status != CAIRN_OK) {
         /* Not every file system can hold a socket, and the job does not need it. */
-        fprintf(stderr, "cairn: rank %u: %s; `cairn kv` cannot connect to this rank\n", p->self, why.text);
+        cairn_notify(CAIRN_NOTE, "rank %u: %s; `cairn kv` cannot connect to this rank", p->self, why.text);
         free(p->sockets);
         p->sockets = NULL;
     }

@@ -3,6 +3,7 @@
 #include "rank/membership/membership_parts.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "protocols/recovery/roll_call.h"
 #include "rank/channel/launched.h"
@@ -77,8 +78,8 @@ void cairn_attendance_close(cairn_process *p)
     membership *own = p->membership;
 
     if (cairn_config_flag(CONFIG_STATS)) {
-        fprintf(stderr, "cairn: rank %u: sent %llu messages to join and %llu to leave\n", p->self,
-                (unsigned long long)own->ready.sent, (unsigned long long)own->left.sent);
+        cairn_notify(CAIRN_NOTE, "rank %u: sent %llu messages to join and %llu to leave", p->self,
+                     (unsigned long long)own->ready.sent, (unsigned long long)own->left.sent);
     }
     free(own->ready.core);
     free(own->left.core);

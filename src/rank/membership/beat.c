@@ -5,6 +5,7 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -359,7 +360,7 @@ void cairn_report_memory_kill(const cairn_process *p)
 
     if (cairn_memory_kill_claim(p->dir, p->run, text)) {
         cairn_allowance_note_failure();
-        fprintf(stderr, "cairn: %s\n", text);
+        cairn_notify(CAIRN_NOTE, "%s", text);
     }
 }
 

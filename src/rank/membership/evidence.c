@@ -1,5 +1,6 @@
 #include "rank/membership/evidence.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 
 #include <errno.h>
@@ -16,8 +17,8 @@ static void warn_no_sockets(const cairn_process *p, int error)
     } else if (error == EADDRINUSE) {
         (void)snprintf(why, sizeof why, "no port is free (%s)", cairn_config_name(CONFIG_LIVENESS_PORTS));
     }
-    (void)fprintf(stderr, "cairn: rank %u has no liveness sockets, and may be declared lost when it is only slow: %s\n",
-                  p->self, why[0] != '\0' ? why : strerror(error));
+    cairn_notify(CAIRN_NOTE, "rank %u has no liveness sockets, and may be declared lost when it is only slow: %s",
+                 p->self, why[0] != '\0' ? why : strerror(error));
 }
 
 /* If that fails, the next look finds the event. */

@@ -1,6 +1,7 @@
 /* When a process dies and the others go on: what is dropped, what ends, who is told. That a process
  * is lost is not decided here. */
 #include "foundation/base/array.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/coord/consensus.h"
 #include "rank/membership/launch_history.h"
@@ -24,7 +25,7 @@ void cairn_fenced(cairn_process *p)
     /* Not through exit(): what is left in stdio's buffers may have been said by another one by now.
      * And its last sign of life stays that of a process that was killed. */
     if (p->self < p->count) {
-        fprintf(stderr, "cairn: rank %u: declared lost by the others\n", p->self);
+        cairn_notify(CAIRN_NOTE, "rank %u: declared lost by the others", p->self);
     }
     _exit(CAIRN_EXIT_AGAIN);
 }
@@ -113,7 +114,7 @@ static void end_launch(cairn_process *p, uint32_t who)
 {
     cairn_set_fatal(p, CAIRN_E_PEER, "rank %u is lost", who);
     if (cairn_consensus_leads(p)) {
-        fprintf(stderr, "cairn: rank %u is lost, and this job cannot continue without it\n", who);
+        cairn_notify(CAIRN_ERROR, "rank %u is lost, and this job cannot continue without it", who);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }
@@ -139,8 +140,8 @@ static void lose(cairn_process *p, uint32_t who)
     cairn_launch_history_survived(who);
     /* The others may have finished leaving, or have elected another leader, since the proposal. */
     if (reports && own->on_lost != NULL) {
-        fprintf(stderr, "cairn: rank %u is lost; the others continue%s\n", who,
-                p->gone == 1 && p->dir[0] != '\0' ? "; no more snapshots in this launch" : "");
+        cairn_notify(CAIRN_NOTE, "rank %u is lost; the others continue%s", who,
+                     p->gone == 1 && p->dir[0] != '\0' ? "; no more snapshots in this launch" : "");
     }
     cairn_attendance_lost(p, who);
 }

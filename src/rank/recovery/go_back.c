@@ -2,6 +2,7 @@
  * launch begins. */
 #include "rank/recovery/recover_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/recovery/partner/partner.h"
 #include "rank/runtime/tracing.h"
@@ -39,9 +40,9 @@ static cairn_status cannot(cairn_process *p, uint64_t number)
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
-    fprintf(stderr,
-            "cairn: rank %u: its part of snapshot %llu was not in DIR and is lost: rolling back to an older snapshot\n",
-            p->self, (unsigned long long)number);
+    cairn_notify(CAIRN_NOTE,
+                 "rank %u: its part of snapshot %llu was not in DIR and is lost: rolling back to an older snapshot",
+                 p->self, (unsigned long long)number);
     cairn_levels_void(p, rc_current(&p->recovery->core)->number, number);
     while (status == CAIRN_OK) {
         status = cairn_pause(p, &w);
@@ -97,10 +98,10 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
         cairn_sleep(PAUSE_SECONDS);
     }
     if (status == CAIRN_OK && p->copies != NULL && out != NULL) {
-        fprintf(stderr,
-                "cairn: rank %u: no copy of its part of snapshot %llu is in memory; it was read from its "
-                "file\n",
-                p->self, (unsigned long long)number);
+        cairn_notify(CAIRN_NOTE,
+                     "rank %u: no copy of its part of snapshot %llu is in memory; it was read from its "
+                     "file",
+                     p->self, (unsigned long long)number);
     }
     return relaunch_if_unreadable(p, number, status);
 }

@@ -1,5 +1,6 @@
 /* The leader surveys the suspects, has lost processes replaced, and ends a launch that cannot
  * recover. */
+#include "foundation/os/notify.h"
 #include "rank/recovery/recover_parts.h"
 #include "rank/runtime/tracing.h"
 
@@ -26,9 +27,9 @@ static void on_heard(void *context, const cairn_response *response)
     if (!cairn_consensus_leads(p) || (who = rc_lost(&r->core)) == RC_NONE) {
         return;
     }
-    fprintf(stderr, "cairn: rank %u is lost, and %s\n", who,
-            r->obstacle == RC_NO_SPARE ? "there is no spare left to replace it"
-                                       : "no snapshot is committed to roll back to");
+    cairn_notify(CAIRN_ERROR, "rank %u is lost, and %s", who,
+                 r->obstacle == RC_NO_SPARE ? "there is no spare left to replace it"
+                                            : "no snapshot is committed to roll back to");
     cairn_end_all(p, CAIRN_EXIT_AGAIN);
 }
 
@@ -66,8 +67,8 @@ static void go_further_back(cairn_process *p)
     event.older = event.older == 0 ? p->recovery->begun_from : event.older;
     event.older = cairn_levels_below(p, event.older, event.number);
     if (event.older == 0) {
-        fprintf(stderr, "cairn: snapshot %llu is lost, and there is no older one to roll back to\n",
-                (unsigned long long)event.number);
+        cairn_notify(CAIRN_ERROR, "snapshot %llu is lost, and there is no older one to roll back to",
+                     (unsigned long long)event.number);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     recovery_act(p, &event);
@@ -87,7 +88,7 @@ static void look_at_start(cairn_process *p, double now)
     } else if (r->early <= 0.0) {
         r->early = now;
     } else if (now > r->early + EARLY_SECONDS) {
-        fprintf(stderr, "cairn: rank %u has ended before it called cairn_restore\n", process);
+        cairn_notify(CAIRN_ERROR, "rank %u has ended before it called cairn_restore", process);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }

@@ -1,6 +1,7 @@
 /* Recovery in place: begin and end of the shell of recovery/recovery.h, and its messages. */
 #include "rank/recovery/recover_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "rank/recovery/partner/partner.h"
 
@@ -54,8 +55,8 @@ void cairn_recovery_free(cairn_process *p)
         return;
     }
     if (cairn_config_flag(CONFIG_STATS)) {
-        fprintf(stderr, "cairn: rank %u: sent %llu messages to recover, in %u views\n", p->self,
-                (unsigned long long)r->sent, rc_current(&r->core)->number);
+        cairn_notify(CAIRN_NOTE, "rank %u: sent %llu messages to recover, in %u views", p->self,
+                     (unsigned long long)r->sent, rc_current(&r->core)->number);
     }
     free(r->moves);
     free(r->proposed_moves);

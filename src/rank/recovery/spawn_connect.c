@@ -1,5 +1,6 @@
 /* A rank that is to spawn another does so, and hands out its ports. The others connect. */
 #include "foundation/base/pack.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/recovery/origin.h"
 #include "rank/recovery/recover_parts.h"
@@ -218,7 +219,7 @@ static void spawn_one(cairn_process *p)
     if (status == CAIRN_OK) {
         invite(p);
     } else {
-        fprintf(stderr, "cairn: rank %u: no spare rank could be spawned: %s\n", p->self, error.text);
+        cairn_notify(CAIRN_NOTE, "rank %u: no spare rank could be spawned: %s", p->self, error.text);
         give_up(p);
     }
     free(peer_of);
@@ -233,7 +234,7 @@ static void connect_one(cairn_process *p, uint32_t parent)
     cairn_error error;
 
     if (cairn_link_connect(p->link, offer->place, recovery_own_rank(p), offer->port, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: %s\n", p->self, error.text);
+        cairn_notify(CAIRN_NOTE, "rank %u: %s", p->self, error.text);
         return;
     }
     cairn_set_host(p, offer->place, offer->host);

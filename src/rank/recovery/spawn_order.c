@@ -1,4 +1,5 @@
 /* The leader has ranks spawned: when, and by which rank. */
+#include "foundation/os/notify.h"
 #include "rank/recovery/recover_parts.h"
 
 #include <stdlib.h>
@@ -140,7 +141,7 @@ void spawn_consider(cairn_process *p, uint32_t lost, double now)
         return;
     }
     if (!is_settled(p, now)) { /* its parent has ended, or hangs in Open MPI */
-        fprintf(stderr, "cairn: a spawned rank has not connected in time: spawning another one\n");
+        cairn_notify(CAIRN_NOTE, "a spawned rank has not connected in time: spawning another one");
     }
     order(p, now);
 }

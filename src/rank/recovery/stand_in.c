@@ -10,6 +10,7 @@
  * was. That it has ended is the kernel's word (detector/watch.h), never a suspicion. */
 #include "rank/recovery/recover_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 
 #include <unistd.h>
@@ -99,7 +100,7 @@ static bool can(const cairn_process *p)
 
 static void leave(const cairn_error *error)
 {
-    fprintf(stderr, "cairn: a spare cannot vote: %s\n", error->text);
+    cairn_notify(CAIRN_NOTE, "a spare cannot vote: %s", error->text);
     _exit(CAIRN_EXIT_AGAIN); /* the others hear nothing of it any more, and find another one */
 }
 

@@ -7,6 +7,7 @@
 #include "rank/recovery/recover_parts.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/coord/keys.h"
 #include "rank/membership/launch_history.h"
@@ -147,7 +148,7 @@ static void end_if_finishing(cairn_process *p)
 {
     if (p->finishing) {
         /* Its part of the answer is out already; that of the lost process is not. */
-        fprintf(stderr, "cairn: a rank was lost while others were exiting\n");
+        cairn_notify(CAIRN_NOTE, "a rank was lost while others were exiting");
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }

@@ -6,6 +6,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/lock.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
@@ -91,7 +92,7 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
         status = new_run_id(record.run, error);
     }
     if (old != NULL && old->finished) {
-        fprintf(stderr, "cairn: the run in %s was finished; a new run starts from the beginning\n", p->dir);
+        cairn_notify(CAIRN_NOTE, "the run in %s was finished; a new run starts from the beginning", p->dir);
     }
     if (status == CAIRN_OK) {
         (void)snprintf(p->run, sizeof p->run, "%s", record.run);
@@ -204,7 +205,7 @@ void cairn_close_run(cairn_process *p)
         status = cairn_run_record_finish(p->dir, record, &error);
     }
     if (status != CAIRN_OK) {
-        fprintf(stderr, "cairn: %s\n", error.text);
+        cairn_notify(CAIRN_NOTE, "%s", error.text);
     }
     cairn_run_record_free(record);
 }
@@ -226,8 +227,8 @@ static bool has_successor(const cairn_process *p)
 void cairn_end_if_superseded(const cairn_process *p)
 {
     if (has_successor(p)) {
-        fprintf(stderr, "cairn: rank %u: launch %u of %s was superseded by a later one: this process exits\n", p->self,
-                p->launch, p->dir);
+        cairn_notify(CAIRN_NOTE, "rank %u: launch %u of %s was superseded by a later one: this process exits", p->self,
+                     p->launch, p->dir);
         _exit(CAIRN_EXIT_AGAIN); /* its heartbeat is another rank's by now */
     }
 }

@@ -1,5 +1,6 @@
 #include "rank/runtime/tracing.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 
 #define MIB 1048576.0
@@ -54,7 +55,7 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
         return;
     }
     if (p->traced != p->incarnation && begin(p) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u is not traced any more: %s\n", p->self, p->error.text);
+        cairn_notify(CAIRN_NOTE, "rank %u is not traced any more: %s", p->self, p->error.text);
         cairn_tracing_end(p);
         return;
     }

@@ -3,6 +3,7 @@
  *
  * Either it needs a message that was sent after the cut, and abandons the attempt; or it needs
  * none, and the attempt waits for it without end. */
+#include "foundation/os/notify.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include <inttypes.h>
@@ -15,10 +16,10 @@ static void warn(cairn_process *p, const char *what)
 {
     if (!p->checkpoint->absence.warned) {
         p->checkpoint->absence.warned = true;
-        fprintf(stderr,
-                "cairn: rank %" PRIu32 ": %s; the job is not protected until every rank calls cairn_safepoint in "
-                "every step, or is in cairn_serve\n",
-                p->self, what);
+        cairn_notify(CAIRN_WARNING,
+                     "rank %" PRIu32 ": %s; the job is not protected until every rank calls cairn_safepoint in "
+                     "every step, or is in cairn_serve",
+                     p->self, what);
     }
 }
 

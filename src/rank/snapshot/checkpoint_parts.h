@@ -32,6 +32,7 @@
 #ifndef CAIRN_PROCESS_CHECKPOINT_PARTS_H
 #define CAIRN_PROCESS_CHECKPOINT_PARTS_H
 
+#include "foundation/os/notify.h"
 #include "protocols/snapshot/store/store.h"
 #include "rank/membership/membership.h"
 #include "rank/snapshot/checkpoint.h"
@@ -338,6 +339,9 @@ bool cairn_result_take(cairn_process *p, core_result *out);
 cut *cairn_cut_new(cairn_process *p, size_t state_count); /* NULL: no memory */
 /* Nobody needs it any more: its memory serves the next one. */
 void cairn_cut_recycle(cairn_process *p, cut *c);
+/* The level for a cut that was lost with this status. The death of a program while it is saved is a
+ * failure like any other, and no reason to warn. */
+cairn_notify_level cairn_cut_failure_level(cairn_status status);
 /* The one that is under way: it is of no use, or it is committed and to be gone back to. */
 void cairn_cut_forget(cairn_process *p);
 void cairn_cut_keep_current(cairn_process *p);

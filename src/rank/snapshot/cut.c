@@ -250,3 +250,8 @@ uint64_t cairn_cut_checksum(const cut *c)
     }
     return sum;
 }
+
+cairn_notify_level cairn_cut_failure_level(cairn_status status)
+{
+    return status == CAIRN_E_PEER || status == CAIRN_E_AGAIN ? CAIRN_NOTE : CAIRN_WARNING;
+}

@@ -1,6 +1,7 @@
 /* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
@@ -132,7 +133,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
     }
     why = own->stop_requested && !p->stopped && !p->finishing ? why_no_last(p, now) : NULL;
     if (why != NULL) {
-        fprintf(stderr, "cairn: the job stops without a last snapshot: %s\n", why);
+        cairn_notify(CAIRN_NOTE, "the job stops without a last snapshot: %s", why);
         cairn_stop_all(p);
     }
     if (!own->can_snapshot || p->finishing || p->stopped || own->undecided) {

@@ -18,6 +18,7 @@
  * lost one away in the same transaction. */
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"
@@ -128,10 +129,10 @@ void cairn_levels_heed_lenders(cairn_process *p)
     level->of = CAIRN_LEVEL_SHARED;
     if (!level->has_warned) {
         level->has_warned = true;
-        fprintf(stderr,
-                "cairn: snapshot %" PRIu64 " is written to DIR instead of memory, since a whole copy of a rank's state "
-                "does not fit; so are later ones, until it does\n",
-                level->attempt);
+        cairn_notify(CAIRN_NOTE,
+                     "snapshot %" PRIu64 " is written to DIR instead of memory, since a whole copy of a rank's state "
+                     "does not fit; so are later ones, until it does",
+                     level->attempt);
     }
 }
 
@@ -292,8 +293,8 @@ static void chosen(void *context, const cairn_response *response)
     cairn_process *p = c->process;
 
     if (c->incarnation == p->incarnation && response->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", c->number,
-                cairn_status_text(response->status));
+        cairn_notify(CAIRN_WARNING, "snapshot %" PRIu64 " not committed: %s", c->number,
+                     cairn_status_text(response->status));
         cairn_result_put(p, RESULT_COMMIT, c->number, false);
     } else if (c->incarnation == p->incarnation && response->held) {
         cairn_result_put(p, RESULT_COMMIT, c->number, true);
@@ -353,8 +354,8 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
         *c = (choice){.process = p, .incarnation = p->incarnation, .number = attempt};
     }
     if (c == NULL || !cairn_pack_ok(&value) || cairn_submit_txn(p, &txn, chosen, c) != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be written to the consensus log\n",
-                attempt);
+        cairn_notify(CAIRN_WARNING, "snapshot %" PRIu64 " not committed: it cannot be written to the consensus log",
+                     attempt);
         free(c);
         cairn_result_put(p, RESULT_COMMIT, attempt, false);
     }

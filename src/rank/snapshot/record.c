@@ -1,4 +1,5 @@
 /* Recording: the state of the job and of its in-channels, copied aside. */
+#include "foundation/os/notify.h"
 #include "rank/runtime/tracing.h"
 #include "rank/snapshot/captured/parts.h"
 
@@ -63,8 +64,8 @@ static bool locate_regions(cairn_process *p, cut *c)
 {
     for (cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
         if (cairn_region_locate(r, NULL) != CAIRN_OK) {
-            fprintf(stderr, "cairn: rank %u: snapshot %llu not recorded: %s\n", p->self,
-                    (unsigned long long)c->head.number, p->error.text);
+            cairn_notify(CAIRN_WARNING, "rank %u: snapshot %llu not recorded: %s", p->self,
+                         (unsigned long long)c->head.number, p->error.text);
             c->refused = true;
             return false;
         }
@@ -89,8 +90,8 @@ static bool list_states(cairn_process *p, cut *c)
             const cairn_status status = cairn_region_save(r, s);
 
             if (status != CAIRN_OK) {
-                fprintf(stderr, "cairn: rank %u: snapshot %llu: state %s was not saved: %s\n", p->self,
-                        (unsigned long long)c->head.number, s->name, cairn_status_text(status));
+                cairn_notify(CAIRN_WARNING, "rank %u: snapshot %llu: state %s was not saved: %s", p->self,
+                             (unsigned long long)c->head.number, s->name, cairn_status_text(status));
                 c->refused = true;
                 return false;
             }

@@ -7,6 +7,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -183,10 +184,10 @@ static void warn(cairn_process *p, uint64_t attempt, const cairn_region *r, cons
 {
     if (change != NULL && !p->checkpoint->index.warned) {
         p->checkpoint->index.warned = true;
-        fprintf(stderr,
-                "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " cannot be loaded by a restart: state %s %s "
-                "cairn_restore; state that changes needs cairn_region_track or cairn_on_restore\n",
-                p->self, attempt, r->state.name, change);
+        cairn_notify(CAIRN_WARNING,
+                     "rank %" PRIu32 ": snapshot %" PRIu64 " cannot be loaded by a restart: state %s %s "
+                     "cairn_restore; state that changes needs cairn_region_track or cairn_on_restore",
+                     p->self, attempt, r->state.name, change);
     }
 }
 

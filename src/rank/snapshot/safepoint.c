@@ -1,4 +1,5 @@
 /* Safe points of loop-style jobs, and the event loop of event-style ones. */
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/messages/flow.h"
@@ -130,12 +131,13 @@ static __attribute__((cold, noinline)) void check_earlier_step(cairn_process *p,
         p->checkpoint->restored_step = 0;
         return;
     }
-    fprintf(stderr,
-            "cairn: cairn_safepoint: rank %" PRIu32 " is at step %" PRIu64 ", "
-            "but the restored state is that of step %" PRIu64 ". Protect the step counter, and start the loop from "
-            "its restored value: `for (; step < n; step++)`, or in Fortran `do while (step < n)`. If no result "
-            "depends on the count, set %s=1. The snapshots are intact\n",
-            p->self, step, p->checkpoint->restored_step, cairn_config_name(CONFIG_RENUMBER_STEPS));
+    cairn_notify(CAIRN_ERROR,
+                 "cairn_safepoint: rank %" PRIu32 " is at step %" PRIu64 ", "
+                 "but the restored state is that of step %" PRIu64
+                 ". Protect the step counter, and start the loop from "
+                 "its restored value: `for (; step < n; step++)`, or in Fortran `do while (step < n)`. If no result "
+                 "depends on the count, set %s=1. The snapshots are intact",
+                 p->self, step, p->checkpoint->restored_step, cairn_config_name(CONFIG_RENUMBER_STEPS));
     cairn_end_all(p, CAIRN_EXIT_JOB_USAGE);
 }
 

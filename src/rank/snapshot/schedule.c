@@ -2,6 +2,7 @@
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"
@@ -51,8 +52,9 @@ void cairn_miss_restore(cairn_process *p)
     first = first_due(p);
     if (first >= 0.0 && cairn_monotonic() - p->started >= first) {
         own->restore_missed = true;
-        fprintf(stderr, "cairn: no snapshots are taken, and a restart would start from the beginning: this job has not "
-                        "called cairn_restore\n");
+        cairn_notify(CAIRN_WARNING,
+                     "no snapshots are taken, and a restart would start from the beginning: this job has not "
+                     "called cairn_restore");
     }
 }
 
@@ -100,9 +102,9 @@ static void print_partial(const char *which, const gather_totals *totals)
     char copied[CAIRN_SIZE_TEXT_BYTES];
     char all[CAIRN_SIZE_TEXT_BYTES];
 
-    fprintf(stderr, "cairn: %s: %s of %s was copied; ranks waited up to %.3g s while the rest was written\n", which,
-            cairn_format_bytes(copied, totals->copied_bytes),
-            cairn_format_bytes(all, totals->copied_bytes + totals->lent_bytes), totals->blocked);
+    cairn_notify(CAIRN_NOTE, "%s: %s of %s was copied; ranks waited up to %.3g s while the rest was written", which,
+                 cairn_format_bytes(copied, totals->copied_bytes),
+                 cairn_format_bytes(all, totals->copied_bytes + totals->lent_bytes), totals->blocked);
 }
 
 /* However short the interval is, the job computes for at least as long as it has waited. */
@@ -147,9 +149,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
     if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {
-        fprintf(stderr, "cairn: snapshot %llu was not %s: the next one will be written to DIR\n",
-                (unsigned long long)attempt,
-                cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");
+        cairn_notify(CAIRN_NOTE, "snapshot %llu was not %s: the next one will be written to DIR",
+                     (unsigned long long)attempt,
+                     cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");
         own->next_snapshot = now;
     }
     if (failed) {
@@ -200,10 +202,10 @@ void cairn_snapshot_get_stats(const cairn_process *p, cairn_snapshot_stats *out)
 
 static void print_traffic(const cairn_process *p, const snapshot_traffic *t)
 {
-    fprintf(stderr,
-            "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": markers %" PRIu32 " sent, %" PRIu32
-            " received; other messages %" PRIu32 " sent, %" PRIu32 " received\n",
-            p->self, t->attempt, t->sent.markers, t->received.markers, t->sent.others, t->received.others);
+    cairn_notify(CAIRN_NOTE,
+                 "rank %" PRIu32 ": snapshot %" PRIu64 ": markers %" PRIu32 " sent, %" PRIu32
+                 " received; other messages %" PRIu32 " sent, %" PRIu32 " received",
+                 p->self, t->attempt, t->sent.markers, t->received.markers, t->sent.others, t->received.others);
 }
 
 void cairn_checkpoint_say_stats(const cairn_process *p)
@@ -223,9 +225,9 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
                        "; the last one cost the job %.3g s, so with %g s between failures the interval is %.3g s",
                        own->cost, own->mtbf, cairn_snapshot_period(p));
     }
-    fprintf(stderr, "cairn: snapshots: %llu attempt%s, %llu committed, %llu abandoned%s\n",
-            (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
-            (unsigned long long)own->stats.committed, (unsigned long long)own->stats.abandoned, cost);
+    cairn_notify(CAIRN_NOTE, "snapshots: %llu attempt%s, %llu committed, %llu abandoned%s",
+                 (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
+                 (unsigned long long)own->stats.committed, (unsigned long long)own->stats.abandoned, cost);
     if (own->copying.partial_count > 0) {
         (void)snprintf(cost, sizeof cost, "snapshots without a whole copy: %" PRIu64 "; the last one",
                        own->copying.partial_count);

@@ -3,6 +3,7 @@
  * reported once, and one that the check finds leaves the files untouched. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/os/notify.h"
 #include "rank/snapshot/captured.h"
 
 #include <signal.h>
@@ -152,7 +153,7 @@ static cairn_status give_up(companion *c, const failure *own, uint64_t worst)
         return CAIRN_OK;
     }
     if (own->number == worst) {
-        fprintf(stderr, "cairn: %s\n", own->ending.text);
+        cairn_notify(CAIRN_ERROR, "%s", own->ending.text);
         ending_abort(c);
     }
     const cairn_status status = cairn_barrier(c->process); /* until that rank ends the launch */

@@ -22,6 +22,7 @@
 #ifndef CAIRN_COMPANION_COMPANION_H
 #define CAIRN_COMPANION_COMPANION_H
 
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
@@ -73,6 +74,11 @@ typedef struct saved_program {
 
 #define WARNING_BYTES 700
 #define WARNINGS_KEPT 8
+
+typedef struct companion_warning {
+    cairn_notify_level level;
+    char text[WARNING_BYTES];
+} companion_warning;
 
 /* What rank 0 knows of all ranks' obstacles. It is used under the runtime's gate. */
 typedef struct obstacle_log {
@@ -136,7 +142,7 @@ typedef struct companion {
     cairn_error obstacle; /* why that has failed; CAIRN_OK: that is not worth a report */
     obstacle_log obstacles;
     pthread_mutex_t warning_mutex;
-    char warnings[WARNINGS_KEPT][WARNING_BYTES]; /* for rank 0 to print, the oldest first */
+    companion_warning warnings[WARNINGS_KEPT]; /* for rank 0 to print, the oldest first */
     size_t warning_count;
     pthread_mutex_t files_mutex; /* the writer's thread takes `files` */
     cairn_tree_files *files;     /* mapped by the newest image, and not yet copied */
@@ -179,12 +185,12 @@ cairn_status program_end(companion *c, cairn_error *error);
 
 /* --- obstacles.c --- */
 /* In any thread: keeps a warning that all ranks may have, for obstacles_take_warning. */
-void obstacles_warn(companion *c, const char *text);
-bool obstacles_take_warning(companion *c, char text[WARNING_BYTES]);
+void obstacles_warn(companion *c, cairn_notify_level level, const char *text);
+bool obstacles_take_warning(companion *c, companion_warning *oldest);
 /* Prints the kept warnings here, since they may not reach rank 0 any more. */
 void obstacles_flush_warning(companion *c);
 /* The rest is for rank 0. */
-void obstacles_add_warning(companion *c, const char *text);
+void obstacles_add_warning(companion *c, const companion_warning *warning);
 /* For cairn_capturer.refused. */
 void obstacles_add(void *context, const cairn_refusal *found);
 /* Reports that snapshots are taken again, if so. */

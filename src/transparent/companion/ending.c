@@ -3,6 +3,7 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/task.h"
@@ -42,7 +43,7 @@ void ending_write(const companion *c)
     /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is
      * done. */
     if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
-        fprintf(stderr, "cairn: %s\n", c->ending.text);
+        cairn_notify(CAIRN_ERROR, "%s", c->ending.text);
     }
 }
 
@@ -84,7 +85,7 @@ cairn_status ending_confirm(companion *c)
     cairn_error error;
 
     if (cairn_streams_sync(c->streams, &error) != CAIRN_OK && c->exit_status != cairn_exit_code(error.status)) {
-        fprintf(stderr, "cairn: the last output of rank %u may be lost: %s\n", c->rank, error.text);
+        cairn_notify(CAIRN_WARNING, "the last output of rank %u may be lost: %s", c->rank, error.text);
     }
     /* With status 0, and in a step, all must have synced. */
     const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all;
@@ -162,10 +163,10 @@ void ending_die(companion *c)
     }
     /* Beside spares, `cairn run` does not learn the cause. */
     if (signal == SIGSTOP) {
-        fprintf(stderr, "cairn: rank %u: the program is frozen, and counts as lost\n", c->rank);
+        cairn_notify(CAIRN_NOTE, "rank %u: the program is frozen, and counts as lost", c->rank);
     } else if (c->process->recover) {
-        fprintf(stderr, "cairn: rank %u: the program %s (signal %d, %s)\n", c->rank,
-                crash_is_signal(signal) ? "crashed" : "was killed", signal, strsignal(signal));
+        cairn_notify(CAIRN_NOTE, "rank %u: the program %s (signal %d, %s)", c->rank,
+                     crash_is_signal(signal) ? "crashed" : "was killed", signal, strsignal(signal));
     }
     die_of(signal);
 }

@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -63,14 +64,9 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
     return c->collective == CAIRN_OK ? CAIRN_OK : cairn_fail(error, c->collective, "%s", cairn_error_text(c->process));
 }
 
-/* Of Cairn's lines about a script and its steps, the user sees only those that are marked so. */
 static void warn(void *context, const char *text)
 {
-    companion *const c = context;
-    char marked[WARNING_BYTES];
-
-    (void)snprintf(marked, sizeof marked, "warning: %s", text);
-    obstacles_warn(c, (c->is_script || c->is_step) && strstr(text, "warning: ") == NULL ? marked : text);
+    obstacles_warn(context, CAIRN_WARNING, text);
 }
 
 /* A program may have any environment, so its ancestors are examined too. A process that has ended
@@ -117,7 +113,7 @@ static bool is_log(void *context, const char *path)
 static void before_open(void *context, const char *path)
 {
     if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
-        obstacles_warn(context, "warning: the script has opened its own log, which may still lack the last lines");
+        warn(context, "the script has opened its own log, which may still lack the last lines");
     }
 }
 
@@ -184,7 +180,7 @@ __attribute__((noreturn)) static void fail(companion *c, const cairn_error *caus
 
     (void)snprintf(ending.text, sizeof ending.text, "rank %u: %s", c->rank, cause->text);
     if (ending.status == CAIRN_EXIT_AGAIN || c->is_replacement || (c->has_run && c->process->recover)) {
-        fprintf(stderr, "cairn: %s\n", ending.text);
+        cairn_notify(CAIRN_ERROR, "%s", ending.text);
     } else {
         ending_declare(c, &ending);
         ending_write(c);
@@ -319,13 +315,13 @@ int main(int argc, char **argv)
     cairn_error error;
 
     if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {
-        fprintf(stderr, "cairn: cairn-companion is started by `cairn run --transparent -- PROGRAM ARGS...`\n");
+        cairn_notify(CAIRN_ERROR, "cairn-companion is started by `cairn run --transparent -- PROGRAM ARGS...`");
         return CAIRN_EXIT_JOB_USAGE;
     }
     argc--; /* snapshots and traces name the program */
     argv++;
     if ((c = new_companion(argv)) == NULL) {
-        fprintf(stderr, "cairn: out of memory\n");
+        cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
     cairn_stacks_delegate();

@@ -6,6 +6,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/os/notify.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -39,7 +40,7 @@ static void note_commit(companion *c, uint64_t newest)
     }
     publish(c, 0, NULL);
     if (log->is_reported) {
-        fprintf(stderr, "cairn: snapshots are taken again: snapshot %" PRIu64 " is committed\n", newest);
+        cairn_notify(CAIRN_NOTE, "snapshots are taken again: snapshot %" PRIu64 " is committed", newest);
     }
     log->attempt = 0;
     log->since = 0;
@@ -63,10 +64,10 @@ static void report(const cairn_refusal *found)
     if (found->newest > 0) {
         (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, found->newest);
     }
-    fprintf(stderr,
-            "cairn: rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
-            "failure it %s\n",
-            found->rank, found->cause.text, then);
+    cairn_notify(CAIRN_WARNING,
+                 "rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
+                 "failure it %s",
+                 found->rank, found->cause.text, then);
 }
 
 void obstacles_add(void *context, const cairn_refusal *found)
@@ -124,37 +125,40 @@ void obstacles_withdraw(companion *c)
 /* ---------------------------------------------------------------- warnings */
 
 /* Call it under the mutex, if there is a warning. */
-static void remove_oldest(companion *c, char text[WARNING_BYTES])
+static companion_warning remove_oldest(companion *c)
 {
-    memcpy(text, c->warnings[0], WARNING_BYTES);
-    memmove(c->warnings[0], c->warnings[1], --c->warning_count * WARNING_BYTES);
+    const companion_warning oldest = c->warnings[0];
+
+    memmove(c->warnings, c->warnings + 1, --c->warning_count * sizeof oldest);
+    return oldest;
 }
 
-void obstacles_warn(companion *c, const char *text)
+void obstacles_warn(companion *c, cairn_notify_level level, const char *text)
 {
-    char oldest[WARNING_BYTES];
     bool is_kept = false;
 
     (void)pthread_mutex_lock(&c->warning_mutex);
     for (size_t i = 0; i < c->warning_count; i++) {
-        is_kept = is_kept || strncmp(c->warnings[i], text, WARNING_BYTES - 1) == 0;
+        is_kept = is_kept || strncmp(c->warnings[i].text, text, WARNING_BYTES - 1) == 0;
     }
     if (!is_kept && c->warning_count == WARNINGS_KEPT) {
-        remove_oldest(c, oldest);
-        fprintf(stderr, "cairn: %s\n", oldest);
+        const companion_warning oldest = remove_oldest(c);
+
+        cairn_notify(oldest.level, "%s", oldest.text);
     }
     if (!is_kept) {
-        (void)snprintf(c->warnings[c->warning_count++], WARNING_BYTES, "%s", text);
+        c->warnings[c->warning_count].level = level;
+        (void)snprintf(c->warnings[c->warning_count++].text, WARNING_BYTES, "%s", text);
     }
     (void)pthread_mutex_unlock(&c->warning_mutex);
 }
 
-bool obstacles_take_warning(companion *c, char text[WARNING_BYTES])
+bool obstacles_take_warning(companion *c, companion_warning *oldest)
 {
     (void)pthread_mutex_lock(&c->warning_mutex);
     const bool exists = c->warning_count > 0;
     if (exists) {
-        remove_oldest(c, text);
+        *oldest = remove_oldest(c);
     }
     (void)pthread_mutex_unlock(&c->warning_mutex);
     return exists;
@@ -162,18 +166,18 @@ bool obstacles_take_warning(companion *c, char text[WARNING_BYTES])
 
 void obstacles_flush_warning(companion *c)
 {
-    char text[WARNING_BYTES];
+    companion_warning warning;
 
-    while (obstacles_take_warning(c, text)) {
-        fprintf(stderr, "cairn: %s\n", text);
+    while (obstacles_take_warning(c, &warning)) {
+        cairn_notify(warning.level, "%s", warning.text);
     }
 }
 
-void obstacles_add_warning(companion *c, const char *text)
+void obstacles_add_warning(companion *c, const companion_warning *warning)
 {
     obstacle_log *const log = &c->obstacles;
     const uint64_t newest = newest_snapshot(c);
-    const uint64_t digest = cairn_digest_of(text, strlen(text)).low;
+    const uint64_t digest = cairn_digest_of(warning->text, strlen(warning->text)).low;
 
     log->printed_count = newest == log->warned_at ? log->printed_count : 0;
     log->warned_at = newest;
@@ -183,5 +187,5 @@ void obstacles_add_warning(companion *c, const char *text)
         }
     }
     log->printed[log->printed_count++ % CAIRN_COUNT_OF(log->printed)] = digest;
-    fprintf(stderr, "cairn: %s\n", text);
+    cairn_notify(warning->level, "%s", warning->text);
 }

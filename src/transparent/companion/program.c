@@ -63,7 +63,7 @@ static int before_exec(void *context)
 
 static void warn(void *context, const char *text)
 {
-    obstacles_warn(context, text);
+    obstacles_warn(context, CAIRN_WARNING, text);
 }
 
 /* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a

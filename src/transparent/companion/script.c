@@ -129,10 +129,10 @@ static void warn_of_filter(companion *c, const char *name)
     char text[WARNING_BYTES];
 
     (void)snprintf(text, sizeof text,
-                   "warning: %s, which reads from a pipe, was killed %.0f s after the script had ended, so its output "
+                   "%s, which reads from a pipe, was killed %.0f s after the script had ended, so its output "
                    "may be incomplete. To let it finish, wait for it in the script",
                    name, FILTER_SECONDS);
-    obstacles_warn(c, text);
+    obstacles_warn(c, CAIRN_WARNING, text);
 }
 
 bool script_end_leftovers(companion *c)

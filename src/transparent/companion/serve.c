@@ -7,6 +7,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
@@ -43,7 +44,7 @@ _Static_assert(NOTE_SIGNAL < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 typedef struct note {
     uint32_t launch, incarnation;
     uint64_t number;
-    char warning[WARNING_BYTES]; /* only in NOTE_WARNING and NOTE_OBSTACLE */
+    companion_warning warning; /* only in NOTE_WARNING and NOTE_OBSTACLE */
 } note;
 
 enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_REQUESTS, POLL_COUNT };
@@ -84,7 +85,7 @@ static cairn_status tell_warning(companion *c)
     note n = new_note(c, 0);
     cairn_status status = CAIRN_OK;
 
-    while (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && obstacles_take_warning(c, n.warning)) {
+    while (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && obstacles_take_warning(c, &n.warning)) {
         status = cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n);
     }
     return status;
@@ -94,7 +95,7 @@ static cairn_status tell_obstacle(const loop *l)
 {
     note n = new_note(l->c, l->look.obstacle.status != CAIRN_OK);
 
-    (void)snprintf(n.warning, sizeof n.warning, "%s", l->look.obstacle.text);
+    (void)snprintf(n.warning.text, sizeof n.warning.text, "%s", l->look.obstacle.text);
     return cairn_send(l->c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
 }
 
@@ -141,7 +142,7 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
     }
     switch ((enum note_tag)message->tag) {
     case NOTE_WARNING:
-        obstacles_add_warning(c, n.warning);
+        obstacles_add_warning(c, &n.warning);
         break;
     case NOTE_USES_MPI:
         l->with_mpi = message->from;
@@ -154,7 +155,7 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         break;
     case NOTE_OBSTACLE:
         if (n.number != 0 && l->obstructed++ == 0) { /* the first rank speaks for all */
-            obstacles_add_found(c, message->from, n.warning);
+            obstacles_add_found(c, message->from, n.warning.text);
         } else if (n.number == 0 && --l->obstructed == 0) {
             obstacles_withdraw(c);
         }
@@ -221,7 +222,7 @@ static void end_on_failure(companion *c)
 
     if (cairn_windows_are_misplaced(c->windows, &cause)) {
         if (c->incarnation != c->process->launch) { /* a relaunch brings the replaced rank back */
-            fprintf(stderr, "cairn: cannot continue after the recovery in place: %s\n", cause.text);
+            cairn_notify(CAIRN_ERROR, "cannot continue after the recovery in place: %s", cause.text);
             ending_abort(c);
         }
         c->program.failure = ending_of_refusal(c, &cause);
@@ -325,7 +326,7 @@ static cairn_status wait_for_events(loop *l)
         return status;
     }
     if (cairn_relay_take_notice(c->relay, notice)) {
-        obstacles_warn(c, notice);
+        obstacles_warn(c, CAIRN_NOTE, notice);
     }
     if (fds[POLL_REQUESTS].revents != 0) {
         part_read_requests(c, l->requests);

@@ -1,6 +1,7 @@
 #include "transparent/remote/attach.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "mpi/back.h"
 #include "rank/channel/bell.h"
 #include "transparent/image/agent/agent.h"
@@ -65,9 +66,9 @@ void back_abort(int exit_status, const char *format, ...)
         (void)vsnprintf(why, sizeof why, format, arguments);
         va_end(arguments);
         if (size > 0) {
-            (void)fprintf(stderr, "cairn: rank %u: %s\n", rank, why);
+            cairn_notify(CAIRN_ERROR, "rank %u: %s", rank, why);
         } else {
-            (void)fprintf(stderr, "cairn: %s\n", why);
+            cairn_notify(CAIRN_ERROR, "%s", why);
         }
     }
     (void)fflush(NULL);

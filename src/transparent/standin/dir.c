@@ -2,6 +2,7 @@
 
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/steps/floor.h"
@@ -159,10 +160,10 @@ bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
     const bool warns = s.error.status == CAIRN_OK && note_saved(&s, reply.result == CAIRN_REPLY_COMMITTED);
     section_end(&s);
     if (warns) {
-        (void)fprintf(stderr,
-                      "cairn: warning: the job script cannot be saved, but its %s runs. Until the script is saved "
-                      "again, the run cannot be resumed\n",
-                      program_invocation_short_name);
+        cairn_notify(CAIRN_WARNING,
+                     "the job script cannot be saved, but its %s runs. Until the script is saved "
+                     "again, the run cannot be resumed",
+                     program_invocation_short_name);
     }
     return reply.result == CAIRN_REPLY_COMMITTED;
 }

@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/standin.h"
@@ -255,7 +256,7 @@ int main(int argc, char **argv)
     self.outputs[1].entry = RUNDIR_STEP_ERRORS;
     if (request_describe(&request, argv, &error) != CAIRN_OK ||
         broadcast_begin(&self.broadcast, &request, argc, argv, &error) != CAIRN_OK) {
-        (void)fprintf(stderr, "cairn: %s: %s\n", program_invocation_short_name, error.text);
+        cairn_notify(CAIRN_ERROR, "%s: %s", program_invocation_short_name, error.text);
         cairn_step_request_free(&request);
         return CAIRN_EXIT_FAILURE;
     }

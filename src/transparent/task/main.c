@@ -12,6 +12,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/task.h"
 
@@ -32,7 +33,7 @@ static int fail(const char *name, const char *what)
 {
     const int cause = errno;
 
-    fprintf(stderr, "cairn: %s: %s: %s\n", name, what, strerror(cause));
+    cairn_notify(CAIRN_ERROR, "%s: %s: %s", name, what, strerror(cause));
     return cause > 0 ? cause : 1;
 }
 
@@ -135,8 +136,8 @@ static int report(char *const *words)
 
     if (!cairn_parse_u32(getenv(words[WORD_RANK]), 0, UINT32_MAX, &rank) ||
         !cairn_parse_u32(getenv(words[WORD_SIZE]), 1, UINT32_MAX, &size)) {
-        fprintf(stderr, "cairn: the launcher has not set %s: a job script needs Open MPI's mpirun, Hydra or srun\n",
-                words[WORD_RANK]);
+        cairn_notify(CAIRN_ERROR, "the launcher has not set %s: a job script needs Open MPI's mpirun, Hydra or srun",
+                     words[WORD_RANK]);
         return CAIRN_EXIT_USAGE;
     }
     (void)signal(SIGUSR1, SIG_IGN); /* sbatch --signal reaches all steps */
@@ -224,6 +225,6 @@ int main(int argc, char **argv)
     if (argc > 2 && strcmp(argv[1], "run") == 0) {
         return run(&(cairn_step_task){.items = argv + 2, .count = (size_t)argc - 2});
     }
-    fprintf(stderr, "cairn: " CAIRN_TASK_TOOL " is started for the steps of a job script\n");
+    cairn_notify(CAIRN_ERROR, CAIRN_TASK_TOOL " is started for the steps of a job script");
     return CAIRN_EXIT_USAGE;
 }

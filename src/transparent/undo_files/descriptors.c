@@ -8,6 +8,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/buffered.h"
@@ -156,11 +157,11 @@ static void warn_if_opened_late(const cairn_process *p, const open_file *file)
     if (watches_openings && file->buffered.position > 0 && (fcntl(file->fd, F_GETFL) & O_APPEND) == 0 &&
         !has_path(&of_setup, file->path) && implicit_unit_of(file->path) < 0) {
         watches_openings = false;
-        fprintf(stderr,
-                "cairn: warning: rank %u has opened %s after its first safe point, and keeps it open. If it overwrites "
-                "the file when it opens it again after a restart, the run cannot be resumed. Open it before "
-                "cairn_restore, or for appending\n",
-                p->self, file->path);
+        cairn_notify(CAIRN_WARNING,
+                     "rank %u has opened %s after its first safe point, and keeps it open. If it overwrites "
+                     "the file when it opens it again after a restart, the run cannot be resumed. Open it before "
+                     "cairn_restore, or for appending",
+                     p->self, file->path);
     }
 }
 
@@ -272,10 +273,10 @@ static void restore(const cairn_process *p, const open_file *file, bool warns)
         files_fail(p, &error);
     }
     if (saved == NULL && warns) {
-        fprintf(stderr,
-                "cairn: warning: rank %u has %s open, and did not in the snapshot: what the repeated setup wrote to it "
-                "is undone, and writing continues at its end\n",
-                p->self, file->path);
+        cairn_notify(CAIRN_WARNING,
+                     "rank %u has %s open, and did not in the snapshot: what the repeated setup wrote to it "
+                     "is undone, and writing continues at its end",
+                     p->self, file->path);
     }
 }
 

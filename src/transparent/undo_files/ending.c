@@ -1,6 +1,7 @@
 /* Ends the run. Nothing is flushed, because the journal may no longer answer. */
 #include "transparent/undo_files/parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/ending.h"
 
 #include <stdarg.h>
@@ -12,7 +13,7 @@ void files_declare_end(const cairn_process *p, int exit_status, const char *text
 
     (void)snprintf(ending.text, sizeof ending.text, "--undo-files: %.680s", text);
     if (exit_status == CAIRN_EXIT_AGAIN || cairn_ending_write(p->dir, p->launch, &ending, NULL) != CAIRN_OK) {
-        (void)dprintf(STDERR_FILENO, "cairn: %s\n", ending.text);
+        cairn_notify(CAIRN_ERROR, "%s", ending.text);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "protocols/snapshot/store/files.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/buffered.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/modules.h"
@@ -77,8 +78,8 @@ static bool record(cairn_process *p, const cairn_part_head *head, cairn_state *s
     const bool is_made = make_state(p, head->number * CAIRN_FILE_STATE_STRIDE, state, &error);
 
     if (!is_made) {
-        fprintf(stderr, "cairn: rank %u: snapshot %" PRIu64 " not taken: --undo-files: %s\n", p->self, head->number,
-                error.text);
+        cairn_notify(CAIRN_WARNING, "rank %u: snapshot %" PRIu64 " not taken: --undo-files: %s", p->self, head->number,
+                     error.text);
     }
     return is_made;
 }

@@ -2,6 +2,7 @@
 #include "transparent/undo_files/parts.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/notify.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -104,8 +105,8 @@ _Noreturn static void relaunch_from_start(cairn_process *p)
 {
     worker_undo((cairn_journal_position){0}, 0);
     if (p->self == COORDINATOR) {
-        fprintf(stderr, "cairn: --undo-files: the files are back at the start of the run; relaunching to repeat the "
-                        "setup on them\n");
+        cairn_notify(CAIRN_NOTE, "--undo-files: the files are back at the start of the run; relaunching to repeat the "
+                                 "setup on them");
     }
     worker_agree(&(uint64_t){0}, 1);
     cairn_end_all(p, CAIRN_EXIT_AGAIN);
@@ -122,10 +123,10 @@ static void begin_with_other_files(cairn_process *p)
     worker_agree(&first, 1);
     if (first == 0) {
         if (p->self == COORDINATOR) {
-            fprintf(stderr,
-                    "cairn: --undo-files: snapshot %" PRIu64 " has no record of this run's files, so they begin as "
-                    "the program's setup leaves them\n",
-                    launch.snapshot);
+            cairn_notify(CAIRN_NOTE,
+                         "--undo-files: snapshot %" PRIu64 " has no record of this run's files, so they begin as "
+                         "the program's setup leaves them",
+                         launch.snapshot);
         }
         return;
     }
@@ -167,10 +168,10 @@ void rollback_restored(cairn_process *p, const cairn_restored *restored)
 /* Whether the output since cairn_restore was a setup or new work cannot be told. */
 static void warn_of_output(const cairn_process *p)
 {
-    fprintf(stderr,
-            "cairn: warning: rank %u wrote output between cairn_restore and its first safe point, and that stays. "
-            "This is right for a step, but a header or banner belongs before cairn_restore\n",
-            p->self);
+    cairn_notify(CAIRN_WARNING,
+                 "rank %u wrote output between cairn_restore and its first safe point, and that stays. "
+                 "This is right for a step, but a header or banner belongs before cairn_restore",
+                 p->self);
 }
 
 void rollback_arrive(cairn_process *p, uint64_t step)

@@ -10,6 +10,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/thread.h"
 #include "foundation/rundir/config.h"
@@ -147,7 +148,7 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
 static void warn(void *context, const char *text)
 {
     (void)context;
-    (void)dprintf(STDERR_FILENO, "cairn: warning: rank %u: %s\n", worker.process->self, text);
+    cairn_notify(CAIRN_WARNING, "rank %u: %s", worker.process->self, text);
 }
 
 /* The job's thread runs Cairn and MPI too. DIR may also hold files of the program. */

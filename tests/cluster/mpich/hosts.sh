@@ -102,7 +102,7 @@ in_slurm() {
         on head scancel "$id"
         await_job has_ended
         expect_text "$err" 'stopped at snapshot' "$what"
-        expect_no_text "$err" 'WARNING' "$what"
+        expect_no_text "$err" 'warning: .*last snapshot (was|may)' "$what"
         submit "$cairn" resume "$dir"
         expect_heat_of_job
         expect_text "$dir/log/mpirun.log" "^== launch 2.*(srun --mpi=pmi2|mpiexec.hydra -f) " "$what"

@@ -67,7 +67,7 @@ expect_code 85 "$what"
 loss='no last snapshot was taken: .*the disk is full.*; '
 loss+='the work since snapshot [0-9]+ is lost: .*s, steps [0-9]+ to [0-9]+'
 show=$room/stop expect_text "$room/stop" "WARNING: $loss" "$what"
-expect_text "$err" "WARNING: $loss" "$what"
+expect_text "$err" "warning: $loss" "$what"
 expect_report "$dir" "WARNING +$loss"
 
 what="a strict stop without one"

@@ -31,7 +31,7 @@ until_true 30 grep -q 'the allocation ends in .*, and a snapshot has taken 10 mi
 kill -TERM "$pid" # Slurm's --signal is no second signal
 finish
 expect_code 85 "the time limit"
-expect_no_text "$err" 'WARNING|killed' "the time limit"
+expect_no_text "$err" 'warning: .*last snapshot (was|may)|killed' "the time limit"
 [[ $(committed "$dir") > $before ]] || fail "no last snapshot"
 run "$cairn" status "$dir"
 expect_text "$out" 'the time limit was near' "status"

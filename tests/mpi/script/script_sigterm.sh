@@ -38,7 +38,7 @@ cancel_while_held() {
     rm "$room/hold"
     finish
     expect_code 85 "$what"
-    expect_no_text "$err" 'WARNING|killed' "$what"
+    expect_no_text "$err" 'warning|killed' "$what"
 }
 
 what="a program that has no agent yet"

@@ -65,7 +65,7 @@ stops=$(step_events 0 stop)
 stopper=$!
 await "the stop" has_step_events 0 stop $((stops + 1)) && must_kill "$step" && finish
 expect_code 85 "$what"
-expect_text "$err" 'WARNING: step 2' "$what"
+expect_text "$err" 'warning: step 2' "$what"
 wait $stopper
 code=$?
 expect_code 73 "$what: cairn stop --strict"

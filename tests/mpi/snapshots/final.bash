@@ -16,7 +16,7 @@ extends() {
     run "$cairn" run -n 3 --dir "$dir" --final-snapshot "${options[@]}" -- "$program" "$short" "$@"
     expect_code 0 "$what"
     expect_text "$err" "^cairn: final snapshot [0-9]+$step; to extend" "$what"
-    expect_no_text "$err" WARNING "$what"
+    expect_no_text "$err" 'warning: .*(final|FINAL)' "$what"
     cp "$err" finished
     saves=$(sed -n 's/^saves //p' "$err")
     run "$cairn" run -n 3 --dir "$dir-more" --from "$dir" -- "$program" "$long" "$@"
@@ -30,7 +30,7 @@ is_not_taken() {
     run "$cairn" run -n 2 --dir "${1// /-}" --quiet --final-snapshot "${@:3}"
     expect_code 0 "$1"
     expect_text "$out" '^result ' "$1"
-    expect_text "$err" "WARNING: the final snapshot was NOT taken: .*$2" "$1"
+    expect_text "$err" "warning: the final snapshot was NOT taken: .*$2" "$1"
     expect_text "$err" 'NO FINAL SNAPSHOT' "$1"
     ! has_committed "${1// /-}" || fail "$1: a snapshot is committed"
 }

@@ -53,7 +53,7 @@ absent_rank() {
     for case in absent-1:1 absent-0:0 absent-alone:1 absent-later:1; do
         rm -rf "$dir"
         CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 begin mpirun --oversubscribe -n 2 "$program" "${case%:*}"
-        await "$case" grep -q "^cairn: rank ${case#*:}: .*safe point.*not protected" "$err"
+        await "$case" grep -q "^cairn: warning: rank ${case#*:}: .*safe point.*not protected" "$err"
         kill -TERM "$pid"
         finish
     done

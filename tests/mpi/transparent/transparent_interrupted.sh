@@ -87,7 +87,7 @@ expect_count "$out" '^phase' "$phases"
 afresh "a temporary obstacle that lasts: a child outlives its script"
 # shellcheck disable=SC2016 # for the inner shell
 begin_transparent -n 2 --interval 0.5 -- sh -c '(until [ -e "$1" ]; do sleep 0.2; done) &' sh "$gates/1"
-await_text "$err" '^cairn: rank [01] cannot be saved: the program has ended, but a process'
+await_text "$err" '^cairn: warning: rank [01] cannot be saved: the program has ended, but a process'
 open_gates && finish
 expect_code 0 "$what"
 expect_count "$err" 'cannot be saved' 1

@@ -172,8 +172,8 @@ cairn_status cairn_job_input_capture(cairn_job_input *input, const cairn_program
         return consume_stream(input, error);
     }
     if (unusable != NULL) {
-        cairn_console_print(console, "rank 0 gets no standard input, because it is %s: use < FILE or < /dev/null",
-                            unusable);
+        cairn_console_print(console, CAIRN_NOTE,
+                            "rank 0 gets no standard input, because it is %s: use < FILE or < /dev/null", unusable);
     }
     return CAIRN_OK;
 }
@@ -266,7 +266,8 @@ void cairn_job_input_share(cairn_job_input *input, const cairn_program *program,
         path = input->copy;
         if (cairn_rundir_path(input->copy, dir, RUNDIR_INPUT, NULL) != CAIRN_OK ||
             !write_copy(input, path, false, &file)) {
-            cairn_console_print(console, "%s: %s: a failure of rank 0 will cause a relaunch", path, strerror(errno));
+            cairn_console_print(console, CAIRN_NOTE, "%s: %s: a failure of rank 0 will cause a relaunch", path,
+                                strerror(errno));
             (void)unlink(path);
             path = "";
         }

@@ -94,12 +94,12 @@ static cairn_status check_fit(const cairn_inspection *found, const cairn_run_opt
                           name);
     }
     if (fits == FIT_INCOMPLETE && is_forced) {
-        cairn_console_print(console, "%s; %s", gap,
+        cairn_console_print(console, CAIRN_NOTE, "%s; %s", gap,
                             found->missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
     } else if (fits == FIT_INCOMPLETE && is_wanted(options)) {
-        cairn_console_print(console, "%s runs without libcairnmpi: %s", name, gap);
+        cairn_console_print(console, CAIRN_NOTE, "%s runs without libcairnmpi: %s", name, gap);
     } else if ((fits == FIT_UNKNOWN || fits == FIT_STATIC) && options->preload == CAIRN_PRELOAD_AUTO) {
-        cairn_console_print(console,
+        cairn_console_print(console, CAIRN_NOTE,
                             "%s runs without libcairnmpi: nothing shows that it uses MPI; if it does, add "
                             "--mpi=yes",
                             name);
@@ -113,7 +113,8 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
                                  : options->resume_arguments != NULL ? "restarts it with the arguments of --resume-with"
                                                                      : "restarts it from the beginning";
 
-    cairn_console_print(console, "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure%s",
+    cairn_console_print(console, CAIRN_NOTE,
+                        "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure%s",
                         cairn_path_base(name), recovery, cairn_companion_hint());
 }
 
@@ -226,9 +227,9 @@ bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options
     }
     (void)cairn_rundir_path(path, options->dir, RUNDIR_LACKS, NULL);
     if (load_error != NULL && options->preload != CAIRN_PRELOAD_YES && !is_required(options)) {
-        cairn_console_print(console, "%s; restarting without libcairnmpi", load_error);
+        cairn_console_print(console, CAIRN_NOTE, "%s; restarting without libcairnmpi", load_error);
     } else if (program->may_drop_preload && cairn_file_read_line(path, function, sizeof function)) {
-        cairn_console_print(console,
+        cairn_console_print(console, CAIRN_NOTE,
                             "%s has called %s, which libcairnmpi does not have; restarting without libcairnmpi",
                             program->name, function);
     } else {

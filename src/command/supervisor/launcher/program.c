@@ -175,7 +175,7 @@ static void print_not_found(const char *name, cairn_console *console)
             suggest_job(directory, name, hint, sizeof hint);
         }
     }
-    cairn_console_print(console, "%s: not found in PATH%s%s", name, searched, hint);
+    cairn_console_print(console, CAIRN_ERROR, "%s: not found in PATH%s%s", name, searched, hint);
 }
 
 static bool is_text(const char *data, size_t bytes)
@@ -264,7 +264,7 @@ static bool find(cairn_program *program, const cairn_run_options *options, cairn
     }
     const char *const fault = diagnose(name);
     if (fault != NULL) {
-        cairn_console_print(console, "%s: %s", name[0] == '\0' ? "''" : name, fault);
+        cairn_console_print(console, CAIRN_ERROR, "%s: %s", name[0] == '\0' ? "''" : name, fault);
     }
     return fault == NULL;
 }

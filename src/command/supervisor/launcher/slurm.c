@@ -222,7 +222,7 @@ static bool find_removed(const cairn_nodelist *nodes, cairn_hosts *hosts, cairn_
     }
     for (uint32_t i = 0; has_responded && i < nodes->count; i++) {
         if (!is_listed[i] && !cairn_hosts_is_lost(hosts, nodes->names[i])) {
-            cairn_console_print(console, "host %s is not in the allocation any more", nodes->names[i]);
+            cairn_console_print(console, CAIRN_NOTE, "host %s is not in the allocation any more", nodes->names[i]);
             cairn_hosts_mark_lost(hosts, nodes->names[i]);
         }
     }
@@ -241,7 +241,7 @@ static void find_unresponsive(cairn_hosts *hosts, cairn_console *console)
 
     for (char *rest = output, *line; (line = strsep(&rest, "\n")) != NULL;) {
         if (cairn_slurm_parse_failed_node(line, name, state) && !cairn_hosts_is_lost(hosts, name)) {
-            cairn_console_print(console, "Slurm reports host %s as %s", name, state);
+            cairn_console_print(console, CAIRN_NOTE, "Slurm reports host %s as %s", name, state);
             cairn_hosts_mark_lost(hosts, name);
         }
     }

@@ -45,15 +45,17 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
         return false;
     }
     if (kind == CAIRN_STOP_FOR_GOOD && (options->obey_stop || cairn_slurm_was_requeued())) {
-        cairn_console_print(console, "%s has a stop request from `cairn stop` (%s): not started", options->dir, by);
+        cairn_console_print(console, CAIRN_ERROR, "%s has a stop request from `cairn stop` (%s): not started",
+                            options->dir, by);
         return true;
     }
     if (!cairn_stop_clear(options->dir)) {
-        cairn_console_print(console, "the stop request in %s cannot be removed: not started", options->dir);
+        cairn_console_print(console, CAIRN_ERROR, "the stop request in %s cannot be removed: not started",
+                            options->dir);
         return true;
     }
     if (kind == CAIRN_STOP_FOR_GOOD) {
-        cairn_console_print(console, "cleared an earlier stop request from `cairn stop` (%s)", by);
+        cairn_console_print(console, CAIRN_NOTE, "cleared an earlier stop request from `cairn stop` (%s)", by);
     }
     return false;
 }
@@ -205,8 +207,8 @@ static void warn_of_grace(const cairn_monitor_control *control, double snapshot_
 {
     char took[CAIRN_DURATION_BYTES];
 
-    cairn_console_print(control->console,
-                        "warning: a snapshot has taken %s, so the last one may not fit into the grace period of %g s; "
+    cairn_console_print(control->console, CAIRN_WARNING,
+                        "a snapshot has taken %s, so the last one may not fit into the grace period of %g s; "
                         "give --grace %.0f%s",
                         cairn_format_duration(took, snapshot_seconds), control->options->grace,
                         cairn_time_limit_advice(snapshot_seconds),
@@ -228,8 +230,9 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_pe
         warn_of_grace(control, facts.snapshot_seconds);
         break;
     case CAIRN_TIME_LIMIT_MEASURE:
-        cairn_console_print(control->console, "half of the allocation is over: taking a first snapshot, to measure "
-                                              "how early the last one must begin");
+        cairn_console_print(control->console, CAIRN_NOTE,
+                            "half of the allocation is over: taking a first snapshot, to measure "
+                            "how early the last one must begin");
         control->snapshot_requested = true;
         break;
     case CAIRN_TIME_LIMIT_STOP:

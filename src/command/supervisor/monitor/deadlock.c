@@ -144,7 +144,7 @@ static void search(cairn_deadlock_watch *watch, double now)
     } else if (has_clients && !watch->has_warned && detect(watch, false)) {
         watch->has_warned = true;
         cairn_deadlock_describe(&watch->found, text, sizeof text);
-        cairn_console_print(watch->requests->console,
+        cairn_console_print(watch->requests->console, CAIRN_NOTE,
                             "%s. Only an outside client such as `cairn kv` can resolve this; if there is none, "
                             "--watch deadlock,keys ends such a job",
                             text);

@@ -89,13 +89,13 @@ void cairn_deadlock_report_states(const cairn_deadlock *deadlock, const char *di
         (void)cairn_text_append(names, sizeof names, " and %u more", missing - NAMED_MAX);
     }
     if (any_written && cairn_rundir_path(directory, dir, RUNDIR_DEADLOCK, NULL) == CAIRN_OK) {
-        cairn_console_print(console,
+        cairn_console_print(console, CAIRN_NOTE,
                             "the ranks have saved their state in the middle of a step. To inspect it: cairn "
                             "show %s",
                             directory);
     }
     if (missing > 0) {
-        cairn_console_print(console, "no state was saved for rank%s %s", cairn_plural(missing), names);
+        cairn_console_print(console, CAIRN_NOTE, "no state was saved for rank%s %s", cairn_plural(missing), names);
     }
 }
 
@@ -159,16 +159,17 @@ static void report_page(const cairn_deadlock *deadlock, const json_t *details, c
 
     if (cairn_rundir_path(path, plan->options->dir, RUNDIR_DEADLOCK_PAGE, &error) == CAIRN_OK &&
         write_diagram(plan, data, path, &error) == CAIRN_OK) {
-        cairn_console_print(console, "%s shows the cycle and the events that led to it, in a browser", path);
+        cairn_console_print(console, CAIRN_NOTE, "%s shows the cycle and the events that led to it, in a browser",
+                            path);
     } else {
-        cairn_console_print(console, "cannot draw the deadlock: %s", error.text);
+        cairn_console_print(console, CAIRN_NOTE, "cannot draw the deadlock: %s", error.text);
     }
     free(data);
 }
 
 static void print_line(void *console, const char *line)
 {
-    cairn_console_print(console, "  %s", line);
+    cairn_console_print(console, CAIRN_NOTE, "  %s", line);
 }
 
 void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_plan *plan, uint64_t snapshot,
@@ -182,19 +183,21 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
 
     cairn_diagnosis_print(details, DIAGNOSIS_LINES_MAX, print_line, console);
     cairn_diagnosis_advice(&diagnosis, advice, sizeof advice);
-    cairn_console_print(console, "%s", advice);
+    cairn_console_print(console, CAIRN_NOTE, "%s", advice);
     if (deadlock->states == NULL) {
-        cairn_console_print(console, "snapshot %llu has the deadlocked state. To inspect it: cairn show %s",
+        cairn_console_print(console, CAIRN_NOTE, "snapshot %llu has the deadlocked state. To inspect it: cairn show %s",
                             (unsigned long long)snapshot, dir);
     } else {
         if (snapshot > 0) {
-            cairn_console_print(console, "snapshot %llu predates the deadlock, since not all ranks wait at safe points",
+            cairn_console_print(console, CAIRN_NOTE,
+                                "snapshot %llu predates the deadlock, since not all ranks wait at safe points",
                                 (unsigned long long)snapshot);
         }
         cairn_deadlock_report_states(deadlock, dir, console);
     }
     if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK && write_json(details, snapshot, path)) {
-        cairn_console_print(console, "%s has the wait of each rank and the message counts of all channels", path);
+        cairn_console_print(console, CAIRN_NOTE, "%s has the wait of each rank and the message counts of all channels",
+                            path);
     }
     if (plan->options->trace) {
         report_page(deadlock, details, plan, console);

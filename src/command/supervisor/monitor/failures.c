@@ -112,8 +112,9 @@ static cairn_verdict check_tolerant(cairn_failure_watch *watch, const cairn_evid
     }
     if (!is_over && !watch->is_announced && now - watch->since > ANNOUNCE_SECONDS) {
         watch->is_announced = true;
-        cairn_console_print(console, "rank %d died; the job is relaunched unless the others recover within %.0f s",
-                            wait.rank, wait.timeout);
+        cairn_console_print(console, CAIRN_NOTE,
+                            "rank %d died; the job is relaunched unless the others recover within %.0f s", wait.rank,
+                            wait.timeout);
     }
     return CAIRN_VERDICT(NONE);
 }

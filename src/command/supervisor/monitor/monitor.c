@@ -168,7 +168,7 @@ static void forward_sigusr1(const cairn_monitor *m)
     if (cairn_processes_ranks_catch(cairn_run_key_of(plan), SIGUSR1)) {
         (void)kill(m->launch->pid, SIGUSR1);
     } else {
-        cairn_console_print(m->console,
+        cairn_console_print(m->console, CAIRN_NOTE,
                             "SIGUSR1: %s has no snapshots; to signal its ranks, send the signal to %s (pid %d)",
                             plan->program->name, plan->options->launcher->name, (int)m->launch->pid);
     }
@@ -343,8 +343,8 @@ static void warn_if_unwatched(cairn_monitor *m, bool is_due)
     if (is_due && !m->has_warned_of_watch && m->deadlock != NULL && plan->program->kind == CAIRN_PROGRAM_UNKNOWN &&
         m->evidence.ranks.joined == 0) {
         m->has_warned_of_watch = true;
-        cairn_console_print(m->console,
-                            "warning: --watch has seen no rank: if %s starts an MPI program that does not link Cairn, "
+        cairn_console_print(m->console, CAIRN_WARNING,
+                            "--watch has seen no rank: if %s starts an MPI program that does not link Cairn, "
                             "add --mpi=yes",
                             plan->program->name);
     }
@@ -436,8 +436,9 @@ static void pass_output(cairn_monitor *m, double now)
     /* The filter hides UCX's own message. */
     if (m->evidence.report.lock_failures > 0 && !m->has_warned_of_locking) {
         m->has_warned_of_locking = true;
-        cairn_console_print(m->console, "warning: UCX cannot register memory for RDMA, so the job may fail or use a "
-                                        "slower network: `ulimit -l` should be unlimited on all hosts");
+        cairn_console_print(m->console, CAIRN_WARNING,
+                            "UCX cannot register memory for RDMA, so the job may fail or use a "
+                            "slower network: `ulimit -l` should be unlimited on all hosts");
     }
     while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
         bytes = cairn_filter_output(&m->filter, data, bytes);
@@ -556,7 +557,7 @@ static void report_memory_kill(cairn_monitor *monitor, cairn_verdict *verdict)
         cairn_memory_kill_adopt(dir, run, text);
     }
     if (text[0] != '\0') {
-        cairn_console_print(monitor->console, "%s", text);
+        cairn_console_print(monitor->console, CAIRN_NOTE, "%s", text);
     }
     if (verdict->outcome == CAIRN_OUTCOME_RESTART &&
         (text[0] != '\0' || cairn_memory_kills_read("").count > monitor->memory_kills)) {

@@ -248,6 +248,6 @@ void cairn_progress_display_update(cairn_progress_display *display, const cairn_
     } else if (strcmp(text, display->last_line) != 0 &&
                is_due(&display->printed, display->started, now, PRINT_SECONDS_MAX)) {
         (void)snprintf(display->last_line, sizeof display->last_line, "%s", text);
-        cairn_console_print_unlogged(display->console, text);
+        cairn_console_print_unlogged(display->console, "%s", text);
     }
 }

@@ -31,7 +31,7 @@ bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind)
     sent->states = sent->states || kind == CAIRN_REQUEST_STATES;
     if (cairn_run_request_write(requests->dir, sent, &error) != CAIRN_OK ||
         (kind == CAIRN_REQUEST_NOTHING && clear_reply(requests, &error) != CAIRN_OK)) {
-        cairn_console_print(requests->console, "cannot send requests to the ranks: %s", error.text);
+        cairn_console_print(requests->console, CAIRN_WARNING, "cannot send requests to the ranks: %s", error.text);
         return false;
     }
     return true;
@@ -48,7 +48,7 @@ static void pass_reply(cairn_requests *requests, const cairn_snapshot_reply *rep
         (void)cairn_rundir_numbered(path, requests->dir, RUNDIR_SNAPSHOT_REPLY, requests->waiting[i], NULL);
         const cairn_status status = cairn_snapshot_reply_write(path, reply, false, &error);
         if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) { /* the requester need not wait */
-            cairn_console_print(requests->console, "cannot reply to `cairn snapshot`: %s", error.text);
+            cairn_console_print(requests->console, CAIRN_NOTE, "cannot reply to `cairn snapshot`: %s", error.text);
         }
     }
     if (reply->result != CAIRN_REPLY_PENDING) {

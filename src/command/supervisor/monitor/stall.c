@@ -74,8 +74,9 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
     if (!survey.any || survey.any_with_cairn) { /* nothing is known about ranks on other hosts */
         return false;
     }
-    cairn_console_print(console, "%s does not use Cairn: it has no snapshots, and a hang will not be detected%s",
-                        program->name, cairn_companion_hint());
+    cairn_console_print(console, CAIRN_NOTE,
+                        "%s does not use Cairn: it has no snapshots, and a hang will not be detected%s", program->name,
+                        cairn_companion_hint());
     return true;
 }
 
@@ -104,7 +105,7 @@ void cairn_stall_check_livelock(cairn_stall_watch *watch, const cairn_ranks *ran
     } else if (!watch->suspects_livelock && done > 0 && activity > watch->activity + LIVELOCK_EVENTS &&
                gap > fmax(LIVELOCK_SECONDS, LIVELOCK_FACTOR * watch->longest_gap)) {
         watch->suspects_livelock = true;
-        cairn_console_print(console, "a livelock is suspected: the ranks have been busy for %.0f s without progress",
-                            gap);
+        cairn_console_print(console, CAIRN_NOTE,
+                            "a livelock is suspected: the ranks have been busy for %.0f s without progress", gap);
     }
 }

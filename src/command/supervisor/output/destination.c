@@ -90,7 +90,7 @@ static void warn_of_record(cairn_destination *d)
 {
     if (d->record_failure.status != CAIRN_OK && !d->has_warned_of_record) {
         d->has_warned_of_record = true;
-        cairn_console_print(d->console, "warning: %s; a resumed run may repeat output", d->record_failure.text);
+        cairn_console_print(d->console, CAIRN_WARNING, "%s; a resumed run may repeat output", d->record_failure.text);
     }
 }
 

@@ -157,7 +157,8 @@ static void warn_of_difference(cairn_stream *s, uint32_t rank, const char *how)
     if (is_data) {
         spoil(s, path);
     }
-    cairn_console_print(s->setup.console, "warning: after a rollback %s printed %s; its exact output is in %s", printer,
+    cairn_console_print(s->setup.console, CAIRN_WARNING, "after a rollback %s printed %s; its exact output is in %s",
+                        printer,
                         is_data ? "other binary data than before, so what came out is a WRONG mix of both" : how, path);
 }
 
@@ -199,8 +200,8 @@ static size_t skip_repeated(cairn_stream *s, uint32_t rank, size_t *bytes)
     r->skipped_binary += cairn_output_count_binary(s->chunk, skipped);
     if (skipped > 0 && has_caught_up && r->recent != NULL && !is_binary(r) && cairn_recent_is_in_step(r->recent)) {
         if (reader->read.letters != reader->shown.letters) { /* a part's console only logs this */
-            cairn_console_print(s->setup.console, "rank %u has repeated its lines with other words or in another order",
-                                rank);
+            cairn_console_print(s->setup.console, CAIRN_NOTE,
+                                "rank %u has repeated its lines with other words or in another order", rank);
         }
         cairn_recent_begin(r->recent);
         reader->shown = reader->read;
@@ -225,7 +226,8 @@ static void end_pool(cairn_stream *s)
     if (s->setup.may_be_data) {
         warn_of_difference(s, 0, "other words than before, so both versions are shown");
     } else { /* a part's console only logs this */
-        cairn_console_print(s->setup.console, "some lines of the script have not come again after a rollback");
+        cairn_console_print(s->setup.console, CAIRN_NOTE,
+                            "some lines of the script have not come again after a rollback");
     }
     s->destination.readers[0].shown = s->destination.readers[0].read;
     s->pool = (cairn_pool){0};
@@ -261,7 +263,8 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
     }
     if (got < 0 && !s->has_warned_of_removal) {
         s->has_warned_of_removal = true;
-        cairn_console_print(s->setup.console, "warning: %s was removed, so that rank's output cannot be shown", path);
+        cairn_console_print(s->setup.console, CAIRN_WARNING, "%s was removed, so that rank's output cannot be shown",
+                            path);
     }
     /* The reader's epoch was read earlier, and no epoch returns. */
     const cairn_status status = cairn_output_read_rollback(s->directory, rank, &rollback, error);

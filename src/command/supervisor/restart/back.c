@@ -106,12 +106,12 @@ static void announce(const cairn_run *run)
         (void)snprintf(which, sizeof which, "snapshots %" PRIu64 " to %" PRIu64 " are", oldest, newest);
     }
     if (cairn_files_have_journal(dir, run->record)) {
-        cairn_console_print(run->console,
+        cairn_console_print(run->console, CAIRN_NOTE,
                             "%s set aside, and cannot be resumed once the program's files have gone back; `cairn "
                             "prune --aside` frees the space",
                             which);
     } else {
-        cairn_console_print(run->console,
+        cairn_console_print(run->console, CAIRN_NOTE,
                             "%s set aside; --from %" PRIu64 " returns there, and `cairn prune --aside` frees the space",
                             which, newest);
     }
@@ -126,7 +126,7 @@ static void discard_local(const cairn_run *run)
         (void)cairn_store_prune_local(run->record->local, run->record->run, UINT64_MAX, &freed, NULL);
     }
     if (freed.files > 0) {
-        cairn_console_print(run->console, "local snapshots cannot be set aside, and are discarded");
+        cairn_console_print(run->console, CAIRN_NOTE, "local snapshots cannot be set aside, and are discarded");
     }
 }
 
@@ -175,7 +175,7 @@ void cairn_back_revoke(cairn_run *run)
     run->record->finished = before->finished;
     status = status == CAIRN_OK ? cairn_run_record_write(dir, run->record, &error) : status;
     if (status != CAIRN_OK) {
-        cairn_console_print(run->console, "%s", error.text);
+        cairn_console_print(run->console, CAIRN_NOTE, "%s", error.text);
         return;
     }
     run->newest_snapshot = before->snapshots[newest];

@@ -77,11 +77,11 @@ cairn_status cairn_branch_begin(cairn_run *run, cairn_error *error)
         return status;
     }
     if (fetched.damaged != 0) {
-        cairn_console_print(run->console, "warning: snapshot %" PRIu64 " of %s is damaged, and was passed over",
+        cairn_console_print(run->console, CAIRN_WARNING, "snapshot %" PRIu64 " of %s is damaged, and was passed over",
                             fetched.damaged, from.dir);
     }
     if (record->previous > fetched.number && cairn_store_home(home, dir, record->previous)) {
-        cairn_console_print(run->console,
+        cairn_console_print(run->console, CAIRN_NOTE,
                             "the newer snapshots of the earlier run are set aside; `cairn list` shows them");
     }
     run->newest_snapshot = fetched.number;

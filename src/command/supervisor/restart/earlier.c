@@ -138,6 +138,6 @@ void cairn_earlier_put_back(const cairn_run *run)
     }
     status = status == CAIRN_OK ? cairn_store_settle(dir, &earlier->back, &error) : status;
     status = status == CAIRN_OK ? cairn_sync_directory(dir, &error) : status;
-    cairn_console_print(run->console, "%s",
+    cairn_console_print(run->console, CAIRN_NOTE, "%s",
                         status == CAIRN_OK ? "no new run has begun: the earlier one is in place again" : error.text);
 }

@@ -238,8 +238,8 @@ cairn_status cairn_origin_check(const cairn_run *run, uint64_t *own, cairn_error
                           "--from-finished -- PROGRAM ARGS",
                           source, source);
     }
-    cairn_console_print(run->console,
-                        "warning: this is the working directory of the run in %s, so the program may overwrite that "
+    cairn_console_print(run->console, CAIRN_WARNING,
+                        "this is the working directory of the run in %s, so the program may overwrite that "
                         "run's output; a branch is safer in another directory",
                         source);
     return CAIRN_OK;

@@ -113,7 +113,7 @@ static uint64_t snapshot_before(const cairn_run *run, const cairn_reach *now)
 
 static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)
 {
-    cairn_console_print(run->console,
+    cairn_console_print(run->console, CAIRN_NOTE,
                         "to give up snapshot %" PRIu64 ", and try the one before: cairn resume %s --from %" PRIu64,
                         newest, run->options->dir, before);
 }
@@ -145,12 +145,12 @@ static void begin_trial(cairn_restarts *restarts, cairn_run *run, const cairn_re
                    restarts->crash, strsignal(restarts->crash), now->snapshot);
     /* In these cases the run could not return, so the user decides. */
     if (cairn_files_have_journal(run->options->dir, run->record) || (now->is_local && run->options->in_place)) {
-        cairn_console_print(run->console, "%s", what);
+        cairn_console_print(run->console, CAIRN_NOTE, "%s", what);
         suggest(run, now->snapshot, before);
         return;
     }
     if (cairn_back_move(run, before, &error) != CAIRN_OK) {
-        cairn_console_print(run->console, "warning: %s", error.text);
+        cairn_console_print(run->console, CAIRN_WARNING, "%s", error.text);
     }
     if (run->newest_snapshot == before) { /* the ranks complete moves that have failed */
         restarts->trial.phase = CAIRN_TRIAL_RUNNING;
@@ -196,7 +196,8 @@ static void end_trial(cairn_restarts *restarts, cairn_run *run, const cairn_reac
         cairn_console_event(run->console, &(cairn_run_event){.kind = RUN_EVENT_FELL_BACK, .snapshot = left->snapshot},
                             "the older snapshot has not helped: returning to snapshot %" PRIu64, left->snapshot);
     } else {
-        cairn_console_print(run->console, "cannot return to snapshot %" PRIu64 ": %s", left->snapshot, error.text);
+        cairn_console_print(run->console, CAIRN_NOTE, "cannot return to snapshot %" PRIu64 ": %s", left->snapshot,
+                            error.text);
     }
 }
 

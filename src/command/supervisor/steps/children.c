@@ -34,7 +34,7 @@ static void start(cairn_steps *steps, step *s, const char *path)
         CAIRN_OK) {
         s->state = STEP_RUNNING;
     } else {
-        cairn_console_print(steps->console, "step %" PRIu64 ": %s", s->number, error.text);
+        cairn_console_print(steps->console, CAIRN_NOTE, "step %" PRIu64 ": %s", s->number, error.text);
         fail(steps, s->number, CAIRN_EXIT_GAVE_UP);
     }
 }
@@ -117,10 +117,11 @@ static void note_death(cairn_steps *steps, step *s, int signal)
         (void)snprintf(loss, sizeof steps->outcome.loss,
                        "step %" PRIu64 ": its supervisor was killed (signal %d), so the last snapshot may be missing",
                        s->number, signal);
-        cairn_console_print(steps->console, "WARNING: %s", loss);
+        cairn_console_print(steps->console, CAIRN_WARNING, "%s", loss);
         return;
     }
-    cairn_console_print(steps->console, "the supervisor of step %" PRIu64 " was killed (signal %d)", s->number, signal);
+    cairn_console_print(steps->console, CAIRN_NOTE, "the supervisor of step %" PRIu64 " was killed (signal %d)",
+                        s->number, signal);
     if (s->deaths > steps->options->restarts) {
         fail(steps, s->number, CAIRN_EXIT_GAVE_UP);
     }
@@ -194,7 +195,7 @@ void cairn_steps_signal(const cairn_steps *steps, int signal)
         if (steps->of[i].state == STEP_RUNNING &&
             cairn_part_signals_append(cairn_steps_path(path, steps, steps->of[i].number),
                                       (cairn_part_signal){CAIRN_SIGNAL_FROM_OUTSIDE, signal}, &error) != CAIRN_OK) {
-            cairn_console_print(steps->console, "warning: signal %d is lost: %s", signal, error.text);
+            cairn_console_print(steps->console, CAIRN_WARNING, "signal %d is lost: %s", signal, error.text);
         }
     }
 }

@@ -6,6 +6,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
@@ -133,10 +134,10 @@ static void warn_of_doubt(const char *step, const cairn_step_request *request)
 {
     const char *const name = cairn_path_base(request->launcher);
 
-    (void)dprintf(CAIRN_STEP_NOTICES,
-                  "cairn: warning: %s was interrupted, and may or may not have taken effect. It is not repeated, and "
-                  "fails in the script: check with squeue. Its arguments are in %s\n",
-                  name, step);
+    cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
+                    "%s was interrupted, and may or may not have taken effect. It is not repeated, and "
+                    "fails in the script: check with squeue. Its arguments are in %s",
+                    name, step);
     (void)dprintf(STDERR_FILENO, "%s: error: interrupted\n", name);
 }
 

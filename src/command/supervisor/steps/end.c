@@ -131,7 +131,7 @@ int cairn_step_end(cairn_run *run, int result)
 
     result = add_failed_tasks(run, result);
     if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
-        cairn_console_print(run->console, "its end cannot be recorded: %s", error.text);
+        cairn_console_print(run->console, CAIRN_ERROR, "its end cannot be recorded: %s", error.text);
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     if (run->record != NULL && run->record->launches > 0) {

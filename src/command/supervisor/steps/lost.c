@@ -5,6 +5,7 @@
 #include "command/supervisor/steps/child.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -68,16 +69,15 @@ bool cairn_step_continues_without(const char *step, cairn_job_kind job, const ca
 
     for (size_t i = 0; i < lost->count; i++) {
         if (note(dir, lost->items[i]) && continues) {
-            (void)dprintf(CAIRN_STEP_NOTICES,
-                          "cairn: warning: host %s was lost, so its ranks share the other hosts and their disks\n",
-                          lost->items[i]);
+            cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
+                            "host %s was lost, so its ranks share the other hosts and their disks", lost->items[i]);
         }
     }
     if (!continues && job == CAIRN_JOB_OTHER) { /* `cairn sbatch` needs nothing of the user */
-        (void)dprintf(CAIRN_STEP_NOTICES,
-                      "cairn: host %s was lost, and steps have temporary files on their hosts, so the run stops. "
-                      "Resume it on as many hosts as before: cairn resume %s\n",
-                      lost->items[0], dir);
+        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR,
+                        "host %s was lost, and steps have temporary files on their hosts, so the run stops. "
+                        "Resume it on as many hosts as before: cairn resume %s",
+                        lost->items[0], dir);
     }
     return continues;
 }

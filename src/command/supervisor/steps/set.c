@@ -91,8 +91,8 @@ static void take_reply(cairn_steps *steps)
 
         if (reply.result == CAIRN_REPLY_COMMITTED && s->is_abandoned && is_abandoned(steps, s) &&
             cairn_floor_raise(steps->options->dir, reply.snapshot, NULL) == CAIRN_OK) {
-            cairn_console_print(steps->console, "the launcher of step %" PRIu64 " was killed, which ends it",
-                                s->number);
+            cairn_console_print(steps->console, CAIRN_NOTE,
+                                "the launcher of step %" PRIu64 " was killed, which ends it", s->number);
             tell_to_end(steps, s);
         }
     }
@@ -190,8 +190,8 @@ void cairn_steps_end(cairn_steps *steps)
             continue;
         }
         if (is_unfinished(s)) {
-            cairn_console_print(steps->console,
-                                "warning: the script has ended without waiting for step %" PRIu64 ", which is killed",
+            cairn_console_print(steps->console, CAIRN_WARNING,
+                                "the script has ended without waiting for step %" PRIu64 ", which is killed",
                                 s->number);
             tell_to_end(steps, s);
         }

@@ -5,6 +5,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
@@ -69,12 +70,12 @@ int translation_supply(cairn_translation *t, uint32_t step)
     }
     cairn_fs_refresh(AT_FDCWD, t->step);
     if (cairn_file_read_start(path, text, sizeof text) >= 0) {
-        (void)dprintf(CAIRN_STEP_NOTICES, "cairn: step %u: %s\n", step, text);
+        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR, "step %u: %s", step, text);
         return CAIRN_EXIT_NO_SNAPSHOT;
     }
     if (unlink(cairn_path_join(path, t->step, "force")) == 0) {
-        (void)dprintf(CAIRN_STEP_NOTICES,
-                      "cairn: step %u: warning: as `force` demands, temporary files may be missing or wrong\n", step);
+        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
+                        "step %u: as `force` demands, temporary files may be missing or wrong", step);
     }
     return CAIRN_TRANSLATED;
 }

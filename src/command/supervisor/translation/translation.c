@@ -8,6 +8,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -27,10 +28,10 @@
 static int fail(const cairn_translation *t, const cairn_run_options *options, const cairn_error *error)
 {
     if (error->status == CAIRN_E_INVALID) {
-        (void)dprintf(STDERR_FILENO, "cairn: %s: %s\n", cairn_path_base(t->request->arguments.items[0]), error->text);
+        cairn_notify(CAIRN_ERROR, "%s: %s", cairn_path_base(t->request->arguments.items[0]), error->text);
         return CAIRN_EXIT_USAGE;
     }
-    (void)dprintf(CAIRN_STEP_NOTICES, "cairn: step %u: %s\n", options->step, error->text);
+    cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR, "step %u: %s", options->step, error->text);
     return error->status == CAIRN_E_STATE ? CAIRN_EXIT_GAVE_UP : CAIRN_EXIT_CANNOT_WRITE;
 }
 

@@ -4,6 +4,7 @@
  *  - one that a nonblocking receive has got, while the program has not heard of it from MPI_Wait or
  *    the like. The program makes that receive again when it starts again.
  * Before them stands the number that the next synchronous send gets. */
+#include "foundation/os/notify.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
@@ -71,10 +72,10 @@ cairn_status message_save(back_sink *sink)
     cairn_status status;
 
     if (schedule_under_way() || message_claims() > 0 || windows_under_way()) {
-        fprintf(stderr, "cairn: rank %u: no snapshot: %s is open at a safe point\n", back_rank(),
-                schedule_under_way()   ? "a nonblocking collective call"
-                : message_claims() > 0 ? "a message of MPI_Mprobe"
-                                       : "a one-sided call, or a lock for it,");
+        cairn_notify(CAIRN_NOTE, "rank %u: no snapshot: %s is open at a safe point", back_rank(),
+                     schedule_under_way()   ? "a nonblocking collective call"
+                     : message_claims() > 0 ? "a message of MPI_Mprobe"
+                                            : "a one-sided call, or a lock for it,");
         return CAIRN_E_STATE;
     }
     status = back_write(sink, &next_answer, sizeof next_answer);

@@ -1,4 +1,5 @@
 /* Error handlers. */
+#include "foundation/os/notify.h"
 #include "mpi/local/object/object.h"
 
 #include <cairn/status.h>
@@ -88,7 +89,7 @@ _Noreturn static void end_fatally(int code, const char *call)
         end_run(code, call);
     }
     codes_describe(code, why);
-    (void)fprintf(stderr, "cairn: %s: %s\n", call, why);
+    cairn_notify(CAIRN_ERROR, "%s: %s", call, why);
     exit(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE);
 }
 

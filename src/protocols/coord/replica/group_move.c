@@ -1,5 +1,6 @@
 /* Moving a group's state: the old acceptors run once more, all in this process and with nobody else, until what they had
  * promised each other is finished. The same core, log and state machine as ever; only time and network are made up. */
+#include "foundation/os/notify.h"
 #include "protocols/coord/replica/group.h"
 #include "protocols/coord/replica/replica.h"
 
@@ -83,7 +84,7 @@ static cairn_status read_image(void *context, cairn_image *image, char passed_ov
 
 static void say(void *context, const char *line)
 {
-    fprintf(stderr, "cairn: moving the consensus group: acceptor %u: %s\n", ((member *)context)->process, line);
+    cairn_notify(CAIRN_NOTE, "moving the consensus group: acceptor %u: %s", ((member *)context)->process, line);
 }
 
 static cairn_status open_member(member *m, const char *dir, const cairn_group *old, const mp_options *options,

@@ -3,6 +3,7 @@
 #include "rank/recovery/partner/parts.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,18 +82,18 @@ static cut *open_part(cairn_process *p, uint64_t number, cairn_status *status)
 
     *status = CAIRN_E_NOT_FOUND;
     if (!rebuild_is_whole(c, total)) {
-        fprintf(stderr, "cairn: rank %u: the XOR parity of its part of snapshot %llu in memory is damaged\n", p->self,
-                (unsigned long long)number);
+        cairn_notify(CAIRN_NOTE, "rank %u: the XOR parity of its part of snapshot %llu in memory is damaged", p->self,
+                     (unsigned long long)number);
         (void)copies_step(p, &gone);
         return NULL;
     }
     if (cairn_parcel_open(&o, c->rebuilt.data, total, &p->error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: %s\n", p->self, p->error.text);
+        cairn_notify(CAIRN_NOTE, "rank %u: %s", p->self, p->error.text);
         return NULL;
     }
     if (o.head.number != number || o.head.process != p->self || o.head.count != p->count) {
-        fprintf(stderr, "cairn: rank %u: the copy at rank %u is the part of rank %u in snapshot %llu\n", p->self,
-                c->fetched_from, o.head.process, (unsigned long long)o.head.number);
+        cairn_notify(CAIRN_NOTE, "rank %u: the copy at rank %u is the part of rank %u in snapshot %llu", p->self,
+                     c->fetched_from, o.head.process, (unsigned long long)o.head.number);
     } else {
         k = cut_of(p, &o);
         *status = k != NULL ? CAIRN_OK : cairn_fail(&p->error, CAIRN_E_NOMEM, "a part from memory");
@@ -124,8 +125,8 @@ static void report_unfitted(const cairn_process *p, uint64_t number)
     char size[CAIRN_SIZE_TEXT_BYTES];
 
     if (p->copies->unfitted != 0) {
-        fprintf(stderr, "cairn: rank %u: not enough memory to fetch the copy of its part of snapshot %llu (%s)\n",
-                p->self, (unsigned long long)number, cairn_format_bytes(size, p->copies->unfitted));
+        cairn_notify(CAIRN_NOTE, "rank %u: not enough memory to fetch the copy of its part of snapshot %llu (%s)",
+                     p->self, (unsigned long long)number, cairn_format_bytes(size, p->copies->unfitted));
     }
 }
 

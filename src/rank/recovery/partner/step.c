@@ -1,6 +1,7 @@
 /* Steps the core of copies in memory, and carries out what it says. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
+#include "foundation/os/notify.h"
 #include "rank/recovery/partner/parts.h"
 
 #include <stdio.h>
@@ -21,10 +22,10 @@ void copies_report_short(cairn_process *p)
 {
     if (!p->copies->has_said_short) {
         p->copies->has_said_short = true;
-        fprintf(stderr,
-                "cairn: rank %u: not enough memory for --copies: while that lasts, a recovery reads the newest "
-                "snapshot on disk\n",
-                p->self);
+        cairn_notify(CAIRN_NOTE,
+                     "rank %u: not enough memory for --copies: while that lasts, a recovery reads the newest "
+                     "snapshot on disk",
+                     p->self);
     }
 }
 
@@ -48,15 +49,15 @@ bool copies_step(cairn_process *p, const pc_event *event)
     }
     if (out.refused && !c->has_said_refused) {
         c->has_said_refused = true;
-        fprintf(stderr, "cairn: rank %u: rank %u cannot keep the copy of its part of snapshot %llu in memory\n",
-                p->self, out.peer, (unsigned long long)out.number);
+        cairn_notify(CAIRN_NOTE, "rank %u: rank %u cannot keep the copy of its part of snapshot %llu in memory",
+                     p->self, out.peer, (unsigned long long)out.number);
     }
     if (out.refused) {
         cairn_levels_held(p, out.number, false);
     }
     if (out.damaged) {
-        fprintf(stderr, "cairn: rank %u: the copy of its part of snapshot %llu in the memory of rank %u is damaged\n",
-                p->self, (unsigned long long)out.number, out.peer);
+        cairn_notify(CAIRN_NOTE, "rank %u: the copy of its part of snapshot %llu in the memory of rank %u is damaged",
+                     p->self, (unsigned long long)out.number, out.peer);
     }
     if (out.fetched) {
         c->has_fetched = true;

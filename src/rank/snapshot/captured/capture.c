@@ -1,6 +1,7 @@
 /* Captured state on its way into a cut, where it follows all other states. */
 #include "rank/snapshot/captured/parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
@@ -76,8 +77,8 @@ static void copy_late_bytes(const cairn_process *p, cut *c)
     cairn_error error;
 
     if (c != NULL && c->copy != NULL && cairn_copy_finish(c->copy, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not recorded: %s\n", p->self, c->head.number,
-                error.text);
+        cairn_notify(cairn_cut_failure_level(error.status), "rank %" PRIu32 ": snapshot %" PRIu64 " not recorded: %s",
+                     p->self, c->head.number, error.text);
         c->dead = true;
         c->refused = true;
     }

@@ -2,6 +2,7 @@
  * part's file, or in the cut that this rank has kept. */
 #include "rank/snapshot/captured/parts.h"
 
+#include "foundation/os/notify.h"
 #include "protocols/snapshot/part/read/captured_source.h"
 
 static const void *view_memory(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
@@ -33,7 +34,9 @@ void cairn_captured_unload(cairn_process *process)
     struct captured *own = process->checkpoint->captured;
 
     if (own != NULL) {
-        (void)fputs(own->restarted, stderr);
+        if (own->restarted[0] != '\0') {
+            cairn_notify(CAIRN_NOTE, "%s", own->restarted);
+        }
         own->restarted[0] = '\0';
         cairn_captured_release(process);
     }

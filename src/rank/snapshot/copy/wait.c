@@ -2,6 +2,7 @@
  * is that wait, and what it means for the waits of the other ranks. */
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
@@ -30,10 +31,10 @@ static void check_others(cairn_process *p)
     const double limit = p->deadline / 2;
 
     if (cl_get_standing(own->core) == CL_RECORDED && cairn_monotonic() - own->recorded_at > limit) {
-        fprintf(stderr,
-                "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " abandoned: without a whole copy, every rank must reach "
-                "its safe point while this one waits at its own, and one has not within %.3g s\n",
-                p->self, cl_attempt(own->core), limit);
+        cairn_notify(CAIRN_WARNING,
+                     "rank %" PRIu32 ": snapshot %" PRIu64 " abandoned: without a whole copy, every rank must reach "
+                     "its safe point while this one waits at its own, and one has not within %.3g s",
+                     p->self, cl_attempt(own->core), limit);
         cairn_core_event(p, CL_FAILED, cl_attempt(own->core));
     }
 }

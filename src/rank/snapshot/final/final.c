@@ -2,6 +2,7 @@
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/os/durable.h"
+#include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
@@ -101,9 +102,9 @@ static void report_success(const cairn_process *p)
         (void)snprintf(step, sizeof step, " (step %" PRIu64 ")", own->tentative->id - 1);
     }
     if (!cairn_config_is_set(CONFIG_QUIET)) {
-        fprintf(stderr,
-                "cairn: final snapshot %" PRIu64 "%s; to extend the run: cairn resume %s --from-finished -- ...\n",
-                own->stats.last, step, p->dir);
+        cairn_notify(CAIRN_NOTE,
+                     "final snapshot %" PRIu64 "%s; to extend the run: cairn resume %s --from-finished -- ...",
+                     own->stats.last, step, p->dir);
     }
 }
 
@@ -135,7 +136,7 @@ cairn_status cairn_final_snapshot(cairn_process *p)
     if (p->self == cairn_coordinator(p) && obstacle == NULL) {
         report_success(p);
     } else if (p->self == cairn_coordinator(p) && status != CAIRN_E_STOPPED) {
-        fprintf(stderr, "cairn: WARNING: the final snapshot was NOT taken: %s\n", obstacle);
+        cairn_notify(CAIRN_WARNING, "the final snapshot was NOT taken: %s", obstacle);
     }
     return status == CAIRN_E_TIMEOUT ? status : p->fatal;
 }

@@ -2,6 +2,7 @@
  * (tentative.h). */
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -266,10 +267,10 @@ static void warn_of_cost(const cairn_process *p, tentative *own, double now)
     if (p->self == COORDINATOR && !own->has_warned && !own->estimate.has_report && own->from == CAIRN_NO_STEP &&
         elapsed > COSTLY_AFTER && own->copying > COSTLY_SHARE * elapsed) {
         own->has_warned = true;
-        fprintf(stderr,
-                "cairn: --final-snapshot copies the state at every safe point, which takes %.0f %% of the time; call "
-                "cairn_progress, or give the last step as --final-from\n",
-                100 * own->copying / elapsed);
+        cairn_notify(CAIRN_NOTE,
+                     "--final-snapshot copies the state at every safe point, which takes %.0f %% of the time; call "
+                     "cairn_progress, or give the last step as --final-from",
+                     100 * own->copying / elapsed);
     }
 }
 

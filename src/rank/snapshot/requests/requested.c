@@ -1,5 +1,6 @@
 #include "rank/snapshot/requests/requested.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "rank/membership/launch_history.h"
@@ -31,7 +32,7 @@ static CAIRN_PRINTF(5, 6) void reply(const cairn_process *p, uint32_t requests, 
     (void)cairn_rundir_path(path, p->dir, RUNDIR_REPLY, NULL);
     const cairn_status status = cairn_snapshot_reply_write(path, &line, false, &error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) { /* an earlier `cairn run` has no such file */
-        (void)fprintf(stderr, "cairn: cannot reply to the request for a snapshot: %s\n", error.text);
+        cairn_notify(CAIRN_NOTE, "cannot reply to the request for a snapshot: %s", error.text);
     }
 }
 

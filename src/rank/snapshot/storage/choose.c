@@ -1,4 +1,5 @@
 /* Coming back in a new launch: which snapshot, and is all of it whole? */
+#include "foundation/os/notify.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -40,7 +41,7 @@ static void refuse(candidates *c, uint64_t number, const char *what, const char 
 {
     c->refused++;
     if (c->count == 0) {
-        fprintf(stderr, "cairn: snapshot %llu not used: %s%s\n", (unsigned long long)number, what, why);
+        cairn_notify(CAIRN_WARNING, "snapshot %llu not used: %s%s", (unsigned long long)number, what, why);
     }
 }
 
@@ -53,8 +54,8 @@ static void consider(cairn_process *p, const cairn_entry *e, candidates *c)
     }
     if (e->use == CAIRN_USE_YES && p->consensus != NULL && (chosen == NULL || chosen->replaced)) {
         c->refused++;
-        fprintf(stderr, "cairn: snapshot %llu not used: the consensus log has no commit of it\n",
-                (unsigned long long)e->number);
+        cairn_notify(CAIRN_WARNING, "snapshot %llu not used: the consensus log has no commit of it",
+                     (unsigned long long)e->number);
     } else if (e->use == CAIRN_USE_YES) {
         if (c->count < sizeof c->numbers / sizeof c->numbers[0]) {
             c->numbers[c->count++] = e->number;
@@ -121,8 +122,8 @@ static void list_candidates(cairn_process *p, candidates *c)
     cairn_store_list_free(entries, count);
     compare_with_log(p, newest, c);
     if (c->status == (uint64_t)CAIRN_OK && c->missing != 0) {
-        fprintf(stderr, "cairn: snapshot %llu was committed, but is no longer in %s/snapshots\n",
-                (unsigned long long)c->missing, p->dir);
+        cairn_notify(CAIRN_WARNING, "snapshot %llu was committed, but is no longer in %s/snapshots",
+                     (unsigned long long)c->missing, p->dir);
     }
 }
 
@@ -152,13 +153,13 @@ static void say_restarted(const cairn_process *p, const opened *o)
         (void)snprintf(counts, sizeof counts, " of %u %s on %u", o->summary.count,
                        cairn_plural_of(o->summary.count, "rank", "ranks"), p->count);
     }
-    (void)snprintf(line, sizeof line, "cairn: restarted from snapshot %llu (%staken %s)%s%s\n",
+    (void)snprintf(line, sizeof line, "restarted from snapshot %llu (%staken %s)%s%s",
                    (unsigned long long)o->summary.number, step, o->summary.committed, counts,
                    o->is_local ? " from node-local storage" : "");
     if (p->checkpoint->captured != NULL) { /* its owner may yet refuse it */
         memcpy(p->checkpoint->captured->restarted, line, sizeof line);
     } else {
-        (void)fputs(line, stderr);
+        cairn_notify(CAIRN_NOTE, "%s", line);
     }
 }
 
@@ -173,7 +174,7 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
 
     /* Once the ranks have agreed, another one may end the job before this one names the cause. */
     if (status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %llu not used: %s\n", (unsigned long long)number, p->error.text);
+        cairn_notify(CAIRN_WARNING, "snapshot %llu not used: %s", (unsigned long long)number, p->error.text);
     }
     if (agreed == CAIRN_OK) {
         agreed = cairn_link_max(p->link, &worst, p->deadline, "opening a snapshot", &p->error);
@@ -380,8 +381,8 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
     } else if (p->incarnation > 0 && p->self == COORDINATOR && own->regions != NULL &&
                (any_committed || c.undecided || !cairn_config_is_set(CONFIG_RUN))) {
         /* If DIR has no snapshot at all, `cairn run` has reported that. */
-        fprintf(stderr, "cairn: no snapshot %s: starting from the beginning\n",
-                any_committed ? "is left" : "was committed yet");
+        cairn_notify(CAIRN_NOTE, "no snapshot %s: starting from the beginning",
+                     any_committed ? "is left" : "was committed yet");
     }
     cairn_schedule_begin(p);
     if (p->recover && own->interval >= 0.0 && !(out->restored && out->old_count == p->count)) {

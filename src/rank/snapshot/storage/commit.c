@@ -11,6 +11,7 @@
  *
  * With recovery in place each commit also changes the key "cairn/shared/RUN/LAUNCH". A view
  * compares it, so none is chosen that misses a snapshot (recover/view.c). */
+#include "foundation/os/notify.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -137,9 +138,9 @@ static void confirm(cairn_process *p, const choice *c)
     commit_task *t = calloc(1, sizeof *t);
 
     if (t == NULL) {
-        fprintf(stderr,
-                "cairn: snapshot %" PRIu64 " is committed, but its commit record was not renamed: out of memory\n",
-                c->number);
+        cairn_notify(CAIRN_NOTE,
+                     "snapshot %" PRIu64 " is committed, but its commit record was not renamed: out of memory",
+                     c->number);
         ended(p, c->number, c->flush, true);
         return;
     }
@@ -154,11 +155,11 @@ static void confirm(cairn_process *p, const choice *c)
  * launch. */
 static void undecided(cairn_process *p, uint64_t number, const char *why)
 {
-    fprintf(stderr,
-            "cairn: whether snapshot %" PRIu64
-            " is committed will be known after a restart (%s); no more snapshots in this "
-            "launch\n",
-            number, why);
+    cairn_notify(CAIRN_WARNING,
+                 "whether snapshot %" PRIu64
+                 " is committed will be known after a restart (%s); no more snapshots in this "
+                 "launch",
+                 number, why);
     p->checkpoint->undecided = true;
     cairn_result_put(p, RESULT_UNDECIDED, number, false);
     /* Directly: most acceptors have failed, and with them perhaps inner nodes of the tree. */
@@ -184,9 +185,9 @@ static void chosen(void *context, const cairn_response *response)
                 cairn_digest_equal(other.seal.digest, c->seal.digest))) {
         confirm(p, c); /* chosen now, or by the same proposal that was sent twice */
     } else if (is_taken && c->incarnation == p->incarnation) {
-        fprintf(stderr,
-                "cairn: snapshot %" PRIu64 " not committed: another snapshot with this number was chosen before\n",
-                c->number);
+        cairn_notify(CAIRN_NOTE,
+                     "snapshot %" PRIu64 " not committed: another snapshot with this number was chosen before",
+                     c->number);
         ended(p, c->number, c->flush, false);
     }
     free(c);
@@ -248,8 +249,8 @@ static void record_written(cairn_process *p, cairn_task *base)
         status = cairn_commit_propose(p, t->commit.number, &value, false, chosen, c);
     }
     if (status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", t->commit.number,
-                base->error.text[0] != '\0' ? base->error.text : cairn_status_text(status));
+        cairn_notify(CAIRN_WARNING, "snapshot %" PRIu64 " not committed: %s", t->commit.number,
+                     base->error.text[0] != '\0' ? base->error.text : cairn_status_text(status));
         free(c);
         if (status == CAIRN_E_FULL && !t->flush) {
             cairn_result_put(p, RESULT_NO_SPACE, t->commit.number, false);
@@ -264,8 +265,8 @@ static void record_named(cairn_process *p, cairn_task *base)
     const commit_task *t = (const commit_task *)base;
 
     if (base->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " is committed, but its commit record was not renamed: %s\n",
-                t->commit.number, base->error.text);
+        cairn_notify(CAIRN_NOTE, "snapshot %" PRIu64 " is committed, but its commit record was not renamed: %s",
+                     t->commit.number, base->error.text);
     }
     if (base->status == CAIRN_OK && t->commit.number > p->checkpoint->newest_shared) {
         p->checkpoint->newest_shared = t->commit.number;
@@ -329,7 +330,7 @@ static void pruned(cairn_process *p, cairn_task *base)
 
     p->checkpoint->prunes--;
     if (base->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
+        cairn_notify(CAIRN_NOTE, "old snapshots not removed: %s", base->error.text);
     }
     for (size_t i = 0; i < t->removed_count; i++) {
         forget_key(p, t->removed[i]);
@@ -379,24 +380,24 @@ static void space_freed(cairn_process *p, cairn_task *base)
 
     own->disk_was_full = true;
     if (base->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
+        cairn_notify(CAIRN_NOTE, "old snapshots not removed: %s", base->error.text);
     } else if (space->removed != 0) {
         own->keep = space->left >= own->keep ? own->keep : space->left > 0 ? space->left : 1;
-        fprintf(stderr,
-                "cairn: %s is full: removed snapshot %" PRIu64 " and continuing with --keep %" PRIu32
-                " (--keep K needs space for K + 1 snapshots)\n",
-                p->dir, space->removed, own->keep);
+        cairn_notify(CAIRN_WARNING,
+                     "%s is full: removed snapshot %" PRIu64 " and continuing with --keep %" PRIu32
+                     " (--keep K needs space for K + 1 snapshots)",
+                     p->dir, space->removed, own->keep);
         forget_key(p, space->removed);
     } else if (!space->freed && space->pinned > 0 && own->failures <= 1) {
-        fprintf(stderr,
-                "cairn: %s is full, and snapshots that are kept or set aside are never removed for space: see `cairn "
-                "list`\n",
-                p->dir);
+        cairn_notify(CAIRN_WARNING,
+                     "%s is full, and snapshots that are kept or set aside are never removed for space: see `cairn "
+                     "list`",
+                     p->dir);
     } else if (!space->freed && space->kept != 0 && own->failures <= 1) {
-        fprintf(stderr,
-                "cairn: %s is full, and snapshot %" PRIu64 " is the only one, so it stays: even --keep 1 needs space "
-                "for two snapshots\n",
-                p->dir, space->kept);
+        cairn_notify(CAIRN_WARNING,
+                     "%s is full, and snapshot %" PRIu64 " is the only one, so it stays: even --keep 1 needs space "
+                     "for two snapshots",
+                     p->dir, space->kept);
     }
     if (!space->freed) {
         cairn_space_not_freed(p, space->failed);

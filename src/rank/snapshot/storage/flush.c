@@ -12,6 +12,7 @@
  * restored from DIR. */
 #include "rank/snapshot/storage/storage.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
@@ -20,8 +21,8 @@
 
 static void say(const cairn_process *p, uint64_t number, const char *why)
 {
-    fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not copied to %s: %s\n", p->self, number, p->dir,
-            why);
+    cairn_notify(CAIRN_WARNING, "rank %" PRIu32 ": snapshot %" PRIu64 " not copied to %s: %s", p->self, number, p->dir,
+                 why);
 }
 
 /* Nothing is under way here any more. A copy that is still being made ends by itself and leaves

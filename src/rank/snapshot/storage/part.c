@@ -1,6 +1,7 @@
 /* Sends this process's part of a snapshot to where it belongs, and removes it if the attempt fails. */
 #include "rank/snapshot/storage/storage.h"
 
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 
 #include <inttypes.h>
@@ -101,8 +102,8 @@ static void begin_writing(cairn_process *p, cut *c)
     }
     if (c->dead || !(own->storage->has_host_files && !in_memory ? cairn_host_file_begin(p, c) : begin_alone(p, c))) {
         if (!c->refused) {
-            fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": out of memory while recording\n", p->self,
-                    c->head.number);
+            cairn_notify(CAIRN_WARNING, "rank %" PRIu32 ": snapshot %" PRIu64 ": out of memory while recording",
+                         p->self, c->head.number);
         }
         cairn_result_put(p, RESULT_PART, c->head.number, false);
     } else if (!in_memory) {

@@ -9,6 +9,7 @@
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/notify.h"
 #include "rank/coord/keys.h"
 
 #include <inttypes.h>
@@ -80,8 +81,8 @@ static void on_memory(void *context, const cairn_response *response)
         newest = p->checkpoint->chosen[i].number >= newest ? 0 : newest;
     }
     if (newest > cairn_levels_newest(p)) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " was in memory only, and was lost when the previous launch ended\n",
-                newest);
+        cairn_notify(CAIRN_NOTE, "snapshot %" PRIu64 " was in memory only, and was lost when the previous launch ended",
+                     newest);
     }
     answered(w, response);
 }
@@ -151,8 +152,8 @@ static cairn_status rebuild_record(cairn_process *p, uint64_t number, commit_val
         status = cairn_store_confirm(p->dir, number, &value->seal, error);
     }
     if (status == CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 ": its commit record was missing, and is rebuilt from its parts\n",
-                number);
+        cairn_notify(CAIRN_NOTE, "snapshot %" PRIu64 ": its commit record was missing, and is rebuilt from its parts",
+                     number);
     }
     return status;
 }
@@ -212,7 +213,7 @@ static cairn_status settle_record(cairn_process *p, chosen_snapshot *one, waited
         return CAIRN_OK;
     }
     if (cairn_store_stands(p->dir, one->number)) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 ": %s\n", one->number, why.text);
+        cairn_notify(CAIRN_NOTE, "snapshot %" PRIu64 ": %s", one->number, why.text);
         one->replaced = true;
         return CAIRN_OK;
     }

@@ -1,4 +1,5 @@
 /* Putting the state of a snapshot back into protected memory and channels. */
+#include "foundation/os/notify.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -308,8 +309,8 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
         status = restore_opened(p, &o, out);
     }
     if (status != CAIRN_OK && value != NULL && p->fatal == CAIRN_OK) {
-        fprintf(stderr, "cairn: rank %u: its local part of snapshot %llu: %s\n", p->self, (unsigned long long)number,
-                p->error.text);
+        cairn_notify(CAIRN_NOTE, "rank %u: its local part of snapshot %llu: %s", p->self, (unsigned long long)number,
+                     p->error.text);
     }
     cairn_snapshot_close(&o);
     free(value);

@@ -1,6 +1,8 @@
 /* All ranks of a new launch load the snapshot that they have chosen. */
 #include "rank/snapshot/storage/storage.h"
 
+#include "foundation/os/notify.h"
+
 #include <inttypes.h>
 
 /* What the job has sent before cairn_restore it has sent in the first launch, too. The snapshot has
@@ -44,16 +46,29 @@ static cairn_status choose_collectives(cairn_process *p, cairn_part *part)
     return status;
 }
 
-/* Collective. Returns this rank's error, or else the worst of the others. */
-static cairn_status agree(cairn_process *p, uint64_t number, cairn_status status)
+/* Collective. Returns this rank's error, or else that of the lowest rank that has one. That rank
+ * reports its cause before any rank returns, since whichever returns first may end the job. */
+static cairn_status agree(cairn_process *p, uint64_t number, cairn_status own)
 {
-    uint64_t worst = (uint64_t)status;
-    const cairn_status agreed = cairn_link_max(p->link, &worst, p->deadline, "loading a snapshot", &p->error);
+    static const char what[] = "loading a snapshot";
+    uint64_t lowest = own != CAIRN_OK ? UINT32_MAX - p->self : 0; /* inverted, for the maximum */
+    cairn_status status = cairn_link_max(p->link, &lowest, p->deadline, what, &p->error);
 
-    if (agreed != CAIRN_OK || status != CAIRN_OK || worst == (uint64_t)CAIRN_OK) {
-        return agreed != CAIRN_OK ? agreed : status;
+    if (status != CAIRN_OK || lowest == 0) {
+        return status;
     }
-    return cairn_fail(&p->error, (cairn_status)worst,
+    const uint32_t failed = UINT32_MAX - (uint32_t)lowest;
+    uint64_t cause = p->self == failed ? (uint64_t)own : 0;
+
+    if (p->self == failed && p->count > 1) {
+        cairn_notify(CAIRN_ERROR, "rank %" PRIu32 " cannot load snapshot %" PRIu64 ": %s", failed, number,
+                     p->error.status == own ? p->error.text : cairn_status_text(own));
+    }
+    status = cairn_link_max(p->link, &cause, p->deadline, what, &p->error);
+    if (status != CAIRN_OK || own != CAIRN_OK) {
+        return status != CAIRN_OK ? status : own;
+    }
+    return cairn_fail(&p->error, (cairn_status)cause,
                       "snapshot %" PRIu64 " cannot be loaded: another rank has reported why", number);
 }
 

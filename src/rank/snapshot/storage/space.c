@@ -14,6 +14,7 @@
 
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "rank/membership/launch_history.h"
@@ -283,9 +284,9 @@ static void report_shortage(cairn_process *p, uint64_t attempt, const char *what
 
     check_of(p)->refused = attempt;
     cairn_launch_history_short(attempt, why);
-    fprintf(stderr, "cairn: snapshot %" PRIu64 " not %s: No space left in %s: it %s; free some space%s%s\n", attempt,
-            what, place, why, has_reserve ? ", or lower " : "",
-            has_reserve ? cairn_config_name(CONFIG_DISK_RESERVE) : "");
+    cairn_notify(CAIRN_WARNING, "snapshot %" PRIu64 " not %s: No space left in %s: it %s; free some space%s%s", attempt,
+                 what, place, why, has_reserve ? ", or lower " : "",
+                 has_reserve ? cairn_config_name(CONFIG_DISK_RESERVE) : "");
 }
 
 static void refuse(cairn_process *p, const judge_task *t, uint32_t host, const char *why)
@@ -451,8 +452,8 @@ void cairn_space_not_freed(cairn_process *p, uint64_t failed)
     own->paused_until = cairn_monotonic() + own->pause;
     all->next_snapshot = fmax(all->next_snapshot, own->paused_until);
     all->flush.next = fmax(all->flush.next, own->paused_until);
-    fprintf(stderr,
-            "cairn: %s has a limit that cannot be read, such as a quota: the next try is in %s; free some space, and "
-            "`cairn snapshot` tries at once\n",
-            p->dir, cairn_format_duration(text, own->pause));
+    cairn_notify(CAIRN_WARNING,
+                 "%s has a limit that cannot be read, such as a quota: the next try is in %s; free some space, and "
+                 "`cairn snapshot` tries at once",
+                 p->dir, cairn_format_duration(text, own->pause));
 }

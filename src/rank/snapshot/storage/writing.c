@@ -1,4 +1,5 @@
 /* What each way of writing this rank's part begins and ends with. */
+#include "foundation/os/notify.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -152,8 +153,8 @@ static void warn_of_rewrite(cairn_process *p, const part_writing *w)
     if (warning->status != CAIRN_OK && (!own->has_warned || warning == &w->damage) &&
         (warning->status != CAIRN_E_NOT_FOUND || p->checkpoint->flush.interval < 0.0)) {
         own->has_warned = true;
-        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s\n",
-                p->self, w->part.number, warning->text);
+        cairn_notify(CAIRN_NOTE, "rank %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s",
+                     p->self, w->part.number, warning->text);
     }
 }
 
@@ -188,8 +189,8 @@ void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, c
     if (!cairn_writing_is_wanted(p, w)) {
         cairn_cut_recycle(p, w->cut);
     } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
-        fprintf(stderr, "cairn: rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s\n", p->self, w->part.number,
-                status != CAIRN_OK ? error->text : "out of memory");
+        cairn_notify(cairn_cut_failure_level(status), "rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s", p->self,
+                     w->part.number, status != CAIRN_OK ? error->text : "out of memory");
         p->checkpoint->storage->space.was_full |= status == CAIRN_E_FULL;
         cairn_result_put(p, status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, w->part.number, false);
     }

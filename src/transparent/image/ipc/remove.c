@@ -5,6 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/ipc/parts.h"
 
@@ -32,10 +33,10 @@ static void warn_of_foreign(cairn_ipc_kind kind, int id)
     cairn_ipc_status status;
 
     if (cairn_ipc_control(kind, id, IPC_STAT, &status) == 0 || errno == EACCES) {
-        (void)fprintf(stderr,
-                      "cairn: warning: the program has used %s (id %d) that its rank has not created, and that is not "
-                      "rolled back; its results may be wrong\n",
-                      cairn_ipc_name(kind), id);
+        cairn_notify(CAIRN_WARNING,
+                     "the program has used %s (id %d) that its rank has not created, and that is not "
+                     "rolled back; its results may be wrong",
+                     cairn_ipc_name(kind), id);
     }
 }
 

@@ -50,19 +50,19 @@ static void warn_of_note(const jn_sharing *sharing, jn_note note, const char *pa
     if (note == JN_NOTE_SEEN) {
         (void)snprintf(
             text, sizeof text,
-            "warning: %s repeats its last changes of %.250s, which another part of the job may have read already; that "
+            "%s repeats its last changes of %.250s, which another part of the job may have read already; that "
             "is harmless if it only watches the file, and otherwise its results may be wrong",
             own, path);
     } else if (note == JN_NOTE_GROWN) {
         (void)snprintf(
             text, sizeof text,
-            "warning: %s may read %.250s again, which another part of the job has appended to since; if the step needs "
+            "%s may read %.250s again, which another part of the job has appended to since; if the step needs "
             "the shorter file, its results may be wrong",
             own, path);
     } else {
         (void)snprintf(
             text, sizeof text,
-            "warning: %s rolls back %.250s, as `force` demands; another part of the job has changed it too, and those "
+            "%s rolls back %.250s, as `force` demands; another part of the job has changed it too, and those "
             "changes are lost",
             own, path);
     }

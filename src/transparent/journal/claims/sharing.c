@@ -35,17 +35,15 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
     char text[600];
 
     if (why == JN_BREACH_UNSAVABLE) {
-        (void)snprintf(
-            text, sizeof text,
-            "warning: %s uses %.250s after %s, which cannot be saved; if that fails or is stopped before its next "
-            "snapshot, the run cannot be resumed",
-            own, path, other);
+        (void)snprintf(text, sizeof text,
+                       "%s uses %.250s after %s, which cannot be saved; if that fails or is stopped before its next "
+                       "snapshot, the run cannot be resumed",
+                       own, path, other);
     } else {
-        (void)snprintf(
-            text, sizeof text,
-            "warning: %s changes %.250s, which %s had read before its rollback and has not read again; if it still "
-            "does, its results may be wrong. Give each step a file of its own",
-            own, path, other);
+        (void)snprintf(text, sizeof text,
+                       "%s changes %.250s, which %s had read before its rollback and has not read again; if it still "
+                       "does, its results may be wrong. Give each step a file of its own",
+                       own, path, other);
     }
     sharing->options->warn(sharing->options->context, text);
 }
@@ -200,11 +198,10 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
     }
     if (result->must_wait && waited > LONG_WAIT_SECONDS && !sharing->has_warned_of_wait) {
         sharing->has_warned_of_wait = true;
-        (void)snprintf(
-            text, sizeof text,
-            "warning: %s has waited %.0f s for a snapshot of %s, since both use %.250s; `cairn status` shows "
-            "whether that runs",
-            own, waited, jn_part_name(names[1], result->holder), path);
+        (void)snprintf(text, sizeof text,
+                       "%s has waited %.0f s for a snapshot of %s, since both use %.250s; `cairn status` shows "
+                       "whether that runs",
+                       own, waited, jn_part_name(names[1], result->holder), path);
     } else if (sharing->handovers >= COSTLY_HANDOVERS && !sharing->has_warned_of_cost &&
                sharing->waited > fmax(COSTLY_SECONDS, COSTLY_SHARE * (now - sharing->began))) {
         /* The first rank to find that speaks for all parts. */
@@ -212,12 +209,11 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
 
         sharing->has_warned_of_cost = true;
         if (symlink(".", cairn_path_join(mark, sharing->claims, "warned")) == 0) {
-            (void)snprintf(
-                text, sizeof text,
-                "warning: %s has waited %.0f of %.0f s for %.250s, since parts of the job that run at once take "
-                "turns at it, with a snapshot in between. Give each a file of its own, and join them "
-                "afterwards",
-                own, sharing->waited, now - sharing->began, path);
+            (void)snprintf(text, sizeof text,
+                           "%s has waited %.0f of %.0f s for %.250s, since parts of the job that run at once take "
+                           "turns at it, with a snapshot in between. Give each a file of its own, and join them "
+                           "afterwards",
+                           own, sharing->waited, now - sharing->began, path);
         }
     }
     if (text[0] != '\0') {

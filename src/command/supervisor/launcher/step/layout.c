@@ -95,14 +95,15 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
     char path[CAIRN_PATH_BYTES];
 
     for (size_t i = 0; i < layout->notes.count; i++) {
-        cairn_console_print(console, "%s", layout->notes.items[i]);
+        cairn_console_print(console, CAIRN_NOTE, "%s", layout->notes.items[i]);
     }
     if (is_left != NULL && host_of != NULL) {
         find_left(plan, is_left);
         const uint32_t moved = cairn_layout_assign(layout, is_left, plan->options->ranks, count, host_of);
 
         if (moved > 0) {
-            cairn_console_print(console, "placement relaxed: %u rank%s of lost hosts %s unbound on the others", moved,
+            cairn_console_print(console, CAIRN_NOTE,
+                                "placement relaxed: %u rank%s of lost hosts %s unbound on the others", moved,
                                 cairn_plural(moved), cairn_plural_of(moved, "runs", "run"));
         }
         for (uint32_t i = 0; i < count; i++) {

@@ -66,11 +66,10 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
     status = status == CAIRN_OK ? jn_scratch_supply(&log, &chosen, force, error) : status;
     jn_log_close(&log);
     if (status == CAIRN_OK && chosen.count > 0) {
-        (void)snprintf(
-            text, sizeof text,
-            "warning: ranks of this step have moved to %s, with temporary files such as %.300s; the script and "
-            "later steps find what these ranks write only on that host",
-            cairn_host_name(host), chosen.items[chosen.count - 1].path);
+        (void)snprintf(text, sizeof text,
+                       "ranks of this step have moved to %s, with temporary files such as %.300s; the script and "
+                       "later steps find what these ranks write only on that host",
+                       cairn_host_name(host), chosen.items[chosen.count - 1].path);
         journal->options.warn(journal->options.context, text);
         status = jn_log_open(&log, journal, scratch->place, error);
         status = status == CAIRN_OK ? jn_scratch_record(&log, &chosen, error) : status;

@@ -110,7 +110,7 @@ static void warn_of_names(const cairn_journal *journal)
     if (shifted != NULL && cairn_step_request_read(cairn_config_text(CONFIG_DIR), &request, NULL) == CAIRN_OK &&
         names_hosts(&request)) {
         (void)snprintf(text, sizeof text,
-                       "warning: step %" PRIu64 " selects hosts by name, and %s had another position in an earlier "
+                       "step %" PRIu64 " selects hosts by name, and %s had another position in an earlier "
                        "allocation. Temporary files follow the position, so the step may find those of another host",
                        scratch->part, shifted);
         journal->options.warn(journal->options.context, text);

@@ -46,8 +46,7 @@ cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_e
         return cairn_fail(error, CAIRN_E_BUSY, "%s, or create %s/force to resume all the same", what,
                           journal->directory);
     }
-    (void)snprintf(text, sizeof text,
-                   "warning: %s; as `force` demands, the run continues, but its results may be wrong", what);
+    (void)snprintf(text, sizeof text, "%s; as `force` demands, the run continues, but its results may be wrong", what);
     journal->options.warn(journal->options.context, text);
     return CAIRN_OK;
 }

@@ -217,12 +217,11 @@ static void omit_largest(recording *r)
         (void)cairn_text_append(names, sizeof names, " and %zu more", omitted - NAMED_FILES);
     }
     if (omitted > 0) {
-        (void)snprintf(
-            text, sizeof text,
-            "warning: snapshots lack %s: the run has %.1f MiB of temporary files on %s, and up to %g MiB of readable "
-            "ones are saved. Until they are removed, the run can resume only where they are. Keep them on "
-            "DIR's file system outside a directory `tmp`, or raise CAIRN_TEMPORARY_SIZE",
-            names, (double)total / MIB, cairn_host_name(host), (double)budget / MIB);
+        (void)snprintf(text, sizeof text,
+                       "snapshots lack %s: the run has %.1f MiB of temporary files on %s, and up to %g MiB of readable "
+                       "ones are saved. Until they are removed, the run can resume only where they are. Keep them on "
+                       "DIR's file system outside a directory `tmp`, or raise CAIRN_TEMPORARY_SIZE",
+                       names, (double)total / MIB, cairn_host_name(host), (double)budget / MIB);
         r->journal->options.warn(r->journal->options.context, text);
     }
 }
