@@ -10,6 +10,7 @@
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
+#include "command/supervisor/restart/force.h"
 #include "command/supervisor/restart/policy.h"
 #include "command/supervisor/site.h"
 #include "command/supervisor/steps/child.h"
@@ -59,6 +60,7 @@ typedef struct supervisor {
     bool is_refused; /* the ranks cannot use the snapshot, and have rolled no file back */
     bool has_result; /* the exit status is the job's own, and that of a step is final */
     bool has_launched;
+    bool is_forced; /* DIR may have files of --force */
     unsigned spurious_crashes;
     double backoff; /* seconds waited before the current launch */
 } supervisor;
@@ -232,6 +234,8 @@ static int set_up(supervisor *s)
         return CAIRN_EXIT_STOPPED;
     }
     cairn_summary_start(&s->console);
+    s->is_forced = status == CAIRN_OK && options->force && options->step == 0;
+    status = s->is_forced ? cairn_force_begin(options->dir, &error) : status;
     status = status == CAIRN_OK ? list_hosts(s, &error) : status;
     status =
         status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
@@ -722,6 +726,9 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_output_copy_end(&s.console.copy);
     if (s.is_refused) {
         cairn_earlier_put_back(&s.run);
+    }
+    if (s.is_forced) {
+        cairn_force_end(options->dir);
     }
     cairn_job_input_release(&s.input);
     cairn_monitor_control_close(options->dir, s.lock.lease);

@@ -207,10 +207,7 @@ void cairn_transparent_remove_earlier(const cairn_run *run)
     (void)cairn_rundir_path(all, run->options->dir, RUNDIR_TRANSPARENT, NULL);
     CAIRN_DIR_EACH(entry, all) {
         /* DIR may be a directory in which the user has other files. */
-        const bool is_run_id =
-            strlen(entry.name) == CAIRN_RUN_BYTES - 1 && strspn(entry.name, "0123456789abcdef") == CAIRN_RUN_BYTES - 1;
-
-        if (is_run_id && strcmp(entry.name, run->record->run) != 0) {
+        if (cairn_run_is_id(entry.name) && strcmp(entry.name, run->record->run) != 0) {
             remove_tree(run, cairn_path_join(path, all, entry.name));
         }
     }

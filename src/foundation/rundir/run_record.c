@@ -115,8 +115,7 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     }
     record->transparent = (uint32_t)json_integer_value(transparent);
     record->script = json_is_true(json_object_get(root, "script"));
-    if (!json_is_string(run) || json_string_length(run) != CAIRN_RUN_BYTES - 1 ||
-        strspn(json_string_value(run), "0123456789abcdef") != CAIRN_RUN_BYTES - 1) {
+    if (!json_is_string(run) || !cairn_run_is_id(json_string_value(run))) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: run is not 16 hex digits", path);
     }
     if (!json_is_boolean(finished) || !json_is_integer(launches) || json_integer_value(launches) < 0 ||
@@ -281,4 +280,9 @@ void cairn_run_record_free(cairn_run_record *record)
     free(record->local);
     free(record->from);
     free(record);
+}
+
+bool cairn_run_is_id(const char *text)
+{
+    return strlen(text) == CAIRN_RUN_BYTES - 1 && strspn(text, "0123456789abcdef") == CAIRN_RUN_BYTES - 1;
 }

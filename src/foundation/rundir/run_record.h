@@ -56,4 +56,7 @@ cairn_status cairn_run_record_finish(const char *dir, cairn_run_record *record, 
 void cairn_run_record_fence(cairn_lock *lock);
 void cairn_run_record_free(cairn_run_record *record);
 
+/* Whether `text` has the form of a run's id. */
+bool cairn_run_is_id(const char *text);
+
 #endif

@@ -10,7 +10,7 @@ relaunch() {
     fresh 85 'ask tracked resized list blocks stop' 2
     never_says 'cannot be loaded'
     again 1 'ask tracked resized list blocks overrun' 2
-    says 'state list: the job cannot load'
+    says 'rank . cannot load snapshot [0-9]+: .*state list: the job cannot load'
 
     newest=$(committed "$dir")
     printf damage | dd of="$dir/snapshots/$newest/process-000001.h5" bs=1 seek=3000 conv=notrunc status=none

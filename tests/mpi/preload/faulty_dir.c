@@ -3,6 +3,7 @@
  *   rename   a file that another has renamed can be renamed again, as where a rename is a copy
  *   stale    unlink has no visible effect
  *   write    a write that is synced fails, as beyond a quota that cannot be read
+ *   quota    the same for fsync of a regular file
  *   mkdir    that call hangs while the file $FAULT_GATE exists, and creates $FAULT_GATE.reached
  *   sync     the same for fsync */
 #include <errno.h>
@@ -70,6 +71,12 @@ int mkdir(const char *path, mode_t mode)
 
 int fsync(int fd)
 {
+    struct stat file;
+
+    if (descriptor_has_fault("quota", fd) && fstat(fd, &file) == 0 && S_ISREG(file.st_mode)) {
+        errno = EDQUOT;
+        return -1;
+    }
     if (descriptor_has_fault("sync", fd)) {
         hang();
     }

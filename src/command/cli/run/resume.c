@@ -146,8 +146,8 @@ static int skip_repeated_options(resumption *r)
 
     if (cairn_slurm_was_requeued() && job != NULL && r->stored.slurm_job != NULL &&
         strcmp(job, r->stored.slurm_job) == 0) {
-        for (const char *const *name = CAIRN_ARGV("start-over", "from", "from-finished", "kill"); *name != NULL;
-             name++) {
+        for (const char *const *name = CAIRN_ARGV("start-over", "force", "from", "from-finished", "kill");
+             *name != NULL; name++) {
             cairn_strings_remove(&r->settings.given, *name);
         }
     }

@@ -45,6 +45,9 @@ static const cairn_usage_row rows[] = {
          "of its own. --transparent chooses this if the job's text calls a launcher or has #SBATCH lines"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
+    FLAG("force", force,
+         "resume although something else has changed or removed files of the job. Each such file gets a warning, and "
+         "the results may be wrong"),
     FLAG("ignore-cpu-features", ignore_cpu_features,
          "with --transparent: resume although this processor lacks a feature that the program started with, such as "
          "TSX after a microcode update. The program crashes if it uses that feature"),

@@ -99,7 +99,7 @@ static size_t read_long(batch_request *request, const char *const *words)
     const char *name = words[0] + 2;
     const char *const equals = strchr(name, '=');
 
-    if (cairn_take_text(&name, "cairn-")) {
+    if (cairn_take_text(&name, "cairn-") || strcmp(name, "force") == 0) { /* sbatch has no --force */
         const cairn_usage_row *const row = run_find_option(name);
         const bool has_next = equals == NULL && row != NULL && row->value != NULL && words[1] != NULL;
 

@@ -34,7 +34,7 @@ static void start(cairn_steps *steps, step *s, const char *path)
         CAIRN_OK) {
         s->state = STEP_RUNNING;
     } else {
-        cairn_console_print(steps->console, CAIRN_NOTE, "step %" PRIu64 ": %s", s->number, error.text);
+        cairn_console_print(steps->console, CAIRN_ERROR, "step %" PRIu64 ": %s", s->number, error.text);
         fail(steps, s->number, CAIRN_EXIT_GAVE_UP);
     }
 }
