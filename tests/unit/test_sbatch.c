@@ -37,6 +37,7 @@ static void options_end_at_the_script(void)
 {
     expect_words(CAIRN_ARGV("-N2", "-J", "job.sh", "job.sh", "--wait"), 3, "-N2|-J|job.sh|",
                  "nodes=2|job-name=job.sh|");
+    expect_words(CAIRN_ARGV("--resume", "7", "--force", "--start-over", "-N2"), 5, "-N2|", "resume=7|nodes=2|");
     expect_words(CAIRN_ARGV("--exclusive", "job.sh"), 1, "--exclusive|", "exclusive=|");
     expect_words(CAIRN_ARGV("--time", "5", "--part=a", "job.sh"), 3, "--time|5|--part=a|", "time=5|partition=a|");
     expect_words(CAIRN_ARGV("-koff", "-k", "job.sh"), 2, "-koff|-k|", "no-kill=|");

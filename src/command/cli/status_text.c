@@ -289,7 +289,7 @@ static void print_steps(const cairn_run_steps *steps, bool is_full, cairn_pack *
 
 void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn_pack *out)
 {
-    char resume[CAIRN_RUN_COMMAND_BYTES];
+    char resume[CAIRN_SHELL_COMMAND_BYTES];
 
     print_headline(status, out);
     if (status->warning[0] != '\0') {
@@ -309,7 +309,7 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
         cairn_pack_printf(out, LABEL "%s\n", "note", status->note);
     }
     if (status->is_resumable) {
-        cairn_pack_printf(out, LABEL "%s\n", "to resume", cairn_run_status_resume_command(resume, status));
+        cairn_pack_printf(out, LABEL "%s\n", "to resume", cairn_shell_command(resume, "resume", status->dir));
     }
 }
 
@@ -338,7 +338,7 @@ static void print_row(const cairn_run_status *s, int width, cairn_pack *out)
 
 void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out)
 {
-    char resume[CAIRN_RUN_COMMAND_BYTES];
+    char resume[CAIRN_SHELL_COMMAND_BYTES];
     const char *gap = "\n";
     int width = (int)strlen("DIR");
 
@@ -364,7 +364,7 @@ void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out)
         if (runs[i].error.status == CAIRN_OK && s->is_resumable) {
             cairn_pack_printf(out, "%s%s: %s. To resume: %s\n", gap, s->dir,
                               s->state == RUN_FAILED && s->reason != NULL ? s->reason : cairn_run_state_names[s->state],
-                              cairn_run_status_resume_command(resume, s));
+                              cairn_shell_command(resume, "resume", s->dir));
             gap = "";
         } else if (runs[i].error.status == CAIRN_OK && s->phase == RUN_PHASE_SILENT) {
             cairn_pack_printf(out, "%s%s: no heartbeat for %s\n", gap, s->dir, duration(TEXT, s->now - s->seen));

@@ -3,7 +3,6 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
-#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -395,13 +394,4 @@ void cairn_run_status_free(cairn_run_status *status)
     free(status->script.of);
     status->script = (cairn_run_steps){0};
     free_records(status);
-}
-
-const char *cairn_run_status_resume_command(char text[CAIRN_RUN_COMMAND_BYTES], const cairn_run_status *status)
-{
-    text[0] = '\0';
-    (void)cairn_text_append(text, CAIRN_PATH_BYTES, "%s resume %s", cairn_program_name(),
-                            status->dir[0] == '-' ? "./" : "");
-    (void)cairn_shell_quote(text + strlen(text), CAIRN_PATH_BYTES, status->dir);
-    return text;
 }

@@ -106,10 +106,6 @@ enum {
 cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_status *status, cairn_error *error);
 void cairn_run_status_free(cairn_run_status *status);
 
-/* Writes "cairn resume DIR", quoted for a shell, and returns `text`. */
-#define CAIRN_RUN_COMMAND_BYTES (2 * CAIRN_PATH_BYTES)
-const char *cairn_run_status_resume_command(char text[CAIRN_RUN_COMMAND_BYTES], const cairn_run_status *status);
-
 /* These return NULL if there is no memory. */
 json_t *cairn_run_status_json(const cairn_run_status *status);
 json_t *cairn_run_time_json(double time); /* "2026-11-22T14:03:05.250Z", or null for 0 */

@@ -2,6 +2,7 @@
 #include "command/client/run_status.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 
 #include <math.h>
@@ -150,7 +151,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
 {
     const cairn_run_record *const record = status->record;
     const cairn_run_account *const account = &status->account;
-    char resume[CAIRN_RUN_COMMAND_BYTES];
+    char resume[CAIRN_SHELL_COMMAND_BYTES];
     const struct {
         const char *name;
         json_t *value;
@@ -183,7 +184,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"seconds", seconds_json(status)},
         {"availability", real_if(true, account->availability)},
         {"steps", steps_json(&status->script)},
-        {"resume", optional_text(status->is_resumable ? cairn_run_status_resume_command(resume, status) : NULL)},
+        {"resume", optional_text(status->is_resumable ? cairn_shell_command(resume, "resume", status->dir) : NULL)},
     };
     json_t *const object = json_object();
     bool is_complete = true;

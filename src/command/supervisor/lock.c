@@ -4,6 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
@@ -103,10 +104,12 @@ static cairn_status refuse(const holder *other, const cairn_run_options *options
 {
     const cairn_error why = *error;
     const char *const cure = strrchr(why.text, ';');
+    char command[CAIRN_SHELL_COMMAND_BYTES];
 
-    return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another `cairn run` (%s): use another --dir, or%s",
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "%s is in use by another `cairn run` (%s): stop that with `%.200s`, use another --dir, or%s",
                       options->dir, other->text[0] != '\0' ? other->text : "unknown process",
-                      cure != NULL ? cure + 1 : " end that");
+                      cairn_shell_command(command, "stop", options->dir), cure != NULL ? cure + 1 : " end that");
 }
 
 static bool has_recorded_end(const char *dir)

@@ -110,3 +110,10 @@ const char *cairn_program_name(void)
     }
     return self;
 }
+
+const char *cairn_shell_command(char text[CAIRN_SHELL_COMMAND_BYTES], const char *words, const char *path)
+{
+    (void)snprintf(text, CAIRN_PATH_BYTES, "%.2000s %s %s", cairn_program_name(), words, path[0] == '-' ? "./" : "");
+    (void)cairn_shell_quote(text + strlen(text), CAIRN_PATH_BYTES, path);
+    return text;
+}

@@ -3,9 +3,14 @@
 #define CAIRN_OS_SHELL_H
 
 #include "foundation/base/pack.h"
+#include "foundation/os/path.h"
+
+#define CAIRN_SHELL_COMMAND_BYTES (2 * CAIRN_PATH_BYTES)
 
 /* The name by which this program was started, quoted: "cairn", or "build/bin/cairn". */
 const char *cairn_program_name(void);
+/* Writes and returns a command of this program for the user to paste: "cairn resume 'my run'". */
+const char *cairn_shell_command(char text[CAIRN_SHELL_COMMAND_BYTES], const char *words, const char *path);
 /* Quotes a word if a shell needs that, and returns the length. A word that does not fit is cut. */
 size_t cairn_shell_quote(char *text, size_t capacity, const char *word);
 /* Appends a NULL-terminated list of words, quoted and separated by spaces. */

@@ -132,8 +132,16 @@ static int load(resumption *r)
     if (status == CAIRN_OK) {
         return RUN_CONTINUE;
     }
+    if (r->record->script) {
+        cairn_pack_printf(&job, "--script ");
+    } else if (r->record->transparent > 0) {
+        cairn_pack_printf(&job, "--transparent -n %u ", r->record->transparent);
+    }
+    cairn_pack_printf(&job, "-- ");
     cairn_shell_join(&job, (const char *const *)r->record->arguments);
-    (void)report(0, "%s, so its command is not executed. To resume the run yourself: %s run --dir %s [OPTIONS] -- %s",
+    (void)report(0,
+                 "%s, so its command is not executed. To resume the run yourself, with any other options that it "
+                 "had: %s run --dir %s %s",
                  error.text, cairn_program_name(), r->quoted_dir, cairn_shell_text(&job));
     free(job.data);
     return status == CAIRN_E_ACCESS ? CAIRN_EXIT_USAGE : cairn_exit_code(status);
@@ -174,10 +182,13 @@ static int check_state(resumption *r)
         return RUN_CONTINUE;
     }
     if (r->job != NULL && !is_recorded_job(r, r->job)) {
-        return report(CAIRN_EXIT_USAGE,
-                      "other arguments make a new run: add --from-finished or --start-over, or use "
-                      "`%s run --dir NEW --from %s`",
-                      cairn, r->quoted_dir);
+        if (r->record->transparent > 0) {
+            return report(CAIRN_EXIT_USAGE, "other arguments make a new run: add --start-over");
+        }
+        return report(
+            CAIRN_EXIT_USAGE,
+            "other arguments make a new run: add %s--start-over, or use `%s run --dir NEW --from %s -- PROGRAM ARGS`",
+            r->record->finished ? "--from-finished or " : "", cairn, r->quoted_dir);
     }
     if (r->record->finished) {
         return report(CAIRN_EXIT_OK,

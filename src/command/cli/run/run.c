@@ -28,7 +28,7 @@
 typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
-    char resume_command[3 * CAIRN_PATH_BYTES];
+    char resume_command[CAIRN_SHELL_COMMAND_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_origin origin;
@@ -364,12 +364,9 @@ static int check_others(command_line *line)
 static int describe(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
-    char dir[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    (void)cairn_shell_quote(dir, sizeof dir, options->dir);
-    (void)snprintf(line->resume_command, sizeof line->resume_command, "%s resume %s", cairn_program_name(), dir);
-    options->resume_command = line->resume_command;
+    options->resume_command = cairn_shell_command(line->resume_command, "resume", options->dir);
     options->invocation = &line->invocation;
     if (!run_describe(&line->settings, &line->invocation)) {
         (void)cairn_fail_errno(&error, errno, "the working directory", "get its path");

@@ -163,8 +163,7 @@ int cairn_cli_run_step(int argc, char **argv)
     cairn_run_options *const options = &settings.run;
     cairn_step_request request = {0};
     char dir[CAIRN_PATH_BYTES];
-    char quoted[CAIRN_PATH_BYTES];
-    char resume_command[2 * CAIRN_PATH_BYTES];
+    char resume_command[CAIRN_SHELL_COMMAND_BYTES];
     const char *step = NULL;
     uint64_t number = 0;
     cairn_error error;
@@ -176,9 +175,7 @@ int cairn_cli_run_step(int argc, char **argv)
         status = CAIRN_EXIT_USAGE;
     }
     if (status == RUN_CONTINUE) {
-        (void)cairn_shell_quote(quoted, sizeof quoted, dir);
-        (void)snprintf(resume_command, sizeof resume_command, "%s resume %s", cairn_program_name(), quoted);
-        options->resume_command = resume_command;
+        options->resume_command = cairn_shell_command(resume_command, "resume", dir);
         options->dir = step;
         options->step = (uint32_t)number;
         inherit(&settings);

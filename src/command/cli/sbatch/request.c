@@ -33,6 +33,8 @@ static const char with_value[] =
     "thread-spec threads-per-core time/t time-min tmp tres-bind tres-per-task uid wait-all-nodes wckey wrap";
 static const char withheld[] =
     " array begin dependency hold open-mode parsable quiet resume signal test-only wait wrap ";
+/* Options that the messages of `cairn run` advise, and that therefore need no prefix. */
+static const char cures[] = " force ignore-cpu-features other-input start-over ";
 
 typedef struct known_option {
     char name[NAME_BYTES]; /* "": unknown */
@@ -63,12 +65,12 @@ static known_option find_option(char letter, const char *name, size_t length)
     return matches == 1 ? found : (known_option){0};
 }
 
-static bool is_withheld(const char *name)
+static bool is_listed(const char *list, const char *name)
 {
     char word[NAME_BYTES + 2];
 
     (void)snprintf(word, sizeof word, " %s ", name);
-    return strstr(withheld, word) != NULL;
+    return strstr(list, word) != NULL;
 }
 
 /* Returns whether sbatch is to get the option. It reports a missing value itself. */
@@ -81,7 +83,7 @@ static bool note(batch_request *request, const known_option *known, const char *
         cairn_strings_remove(&request->seen, "no-requeue");
     }
     fields_set(&request->seen, known->name, "%s", value != NULL ? value : "");
-    return !is_withheld(known->name);
+    return !is_listed(withheld, known->name);
 }
 
 /* A site's plugins add options. The word after such a one is its value, unless it cannot be. */
@@ -99,7 +101,7 @@ static size_t read_long(batch_request *request, const char *const *words)
     const char *name = words[0] + 2;
     const char *const equals = strchr(name, '=');
 
-    if (cairn_take_text(&name, "cairn-") || strcmp(name, "force") == 0) { /* sbatch has no --force */
+    if (cairn_take_text(&name, "cairn-") || is_listed(cures, name)) {
         const cairn_usage_row *const row = run_find_option(name);
         const bool has_next = equals == NULL && row != NULL && row->value != NULL && words[1] != NULL;
 
@@ -263,9 +265,9 @@ void request_read_environment(batch_request *request, char *const *variables)
                 option_name[i] = (char)(name[i] == '_' ? '-' : tolower((unsigned char)name[i]));
             }
             const char *const known = strcmp(option_name, "array-inx") == 0 ? "array" : option_name;
-            const bool is_read = strstr(" array open-mode signal wait ", known) != NULL && is_withheld(known);
+            const bool is_read = strstr(" array open-mode signal wait ", known) != NULL && is_listed(withheld, known);
 
-            if (is_read || !is_withheld(known)) {
+            if (is_read || !is_listed(withheld, known)) {
                 fields_set(&request->seen, known, "%s", equals + 1);
             }
             if (is_read) {

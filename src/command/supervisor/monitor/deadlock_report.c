@@ -6,6 +6,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 
 #include <jansson.h>
@@ -89,10 +90,11 @@ void cairn_deadlock_report_states(const cairn_deadlock *deadlock, const char *di
         (void)cairn_text_append(names, sizeof names, " and %u more", missing - NAMED_MAX);
     }
     if (any_written && cairn_rundir_path(directory, dir, RUNDIR_DEADLOCK, NULL) == CAIRN_OK) {
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
         cairn_console_print(console, CAIRN_NOTE,
-                            "the ranks have saved their state in the middle of a step. To inspect it: cairn "
-                            "show %s",
-                            directory);
+                            "the ranks have saved their state in the middle of a step. To inspect it: %s",
+                            cairn_shell_command(command, "show", directory));
     }
     if (missing > 0) {
         cairn_console_print(console, CAIRN_NOTE, "no state was saved for rank%s %s", cairn_plural(missing), names);
@@ -185,8 +187,10 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
     cairn_diagnosis_advice(&diagnosis, advice, sizeof advice);
     cairn_console_print(console, CAIRN_NOTE, "%s", advice);
     if (deadlock->states == NULL) {
-        cairn_console_print(console, CAIRN_NOTE, "snapshot %llu has the deadlocked state. To inspect it: cairn show %s",
-                            (unsigned long long)snapshot, dir);
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
+        cairn_console_print(console, CAIRN_NOTE, "snapshot %llu has the deadlocked state. To inspect it: %s",
+                            (unsigned long long)snapshot, cairn_shell_command(command, "show", dir));
     } else {
         if (snapshot > 0) {
             cairn_console_print(console, CAIRN_NOTE,

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"
@@ -56,10 +57,14 @@ static cairn_status check(const cairn_run *run, uint64_t snapshot, cairn_error *
     (void)cairn_store_home(home, dir, snapshot);
     const cairn_status status = cairn_store_check(home, snapshot, run->record->run, CAIRN_DEPTH_SEALS, &cause);
     if (status == CAIRN_E_MISMATCH) {
-        return cairn_fail(error, CAIRN_E_STATE,
-                          "--from %" PRIu64 ": that snapshot is of an earlier run; to begin a new run from it: cairn "
-                          "run --from %.300s",
-                          snapshot, cairn_store_snapshot_path(path, home, snapshot));
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
+        return cairn_fail(
+            error, CAIRN_E_STATE,
+            "--from %" PRIu64 ": that snapshot is of an earlier run; to begin a new run from it: "
+            "%.300s -- PROGRAM ARGS",
+            snapshot,
+            cairn_shell_command(command, "run --dir NEW --from", cairn_store_snapshot_path(path, home, snapshot)));
     }
     if (status != CAIRN_OK) {
         return cairn_fail(error, status == CAIRN_E_NOT_FOUND ? CAIRN_E_CORRUPT : status,

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/file_state.h"
 #include "protocols/snapshot/store/aside.h"
@@ -232,11 +233,13 @@ cairn_status cairn_origin_check(const cairn_run *run, uint64_t *own, cairn_error
         return CAIRN_OK;
     }
     if (found.origin.undo_files) {
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
         return cairn_fail(error, CAIRN_E_STATE,
                           "--from: this is the working directory of the run in %.200s, whose output a branch would "
-                          "overwrite. Branch in another directory, or extend that run: cairn resume %.200s "
+                          "overwrite. Branch in another directory, or extend that run: %.200s "
                           "--from-finished -- PROGRAM ARGS",
-                          source, source);
+                          source, cairn_shell_command(command, "resume", source));
     }
     cairn_console_print(run->console, CAIRN_WARNING,
                         "this is the working directory of the run in %s, so the program may overwrite that "

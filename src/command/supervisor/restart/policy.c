@@ -114,8 +114,8 @@ static uint64_t snapshot_before(const cairn_run *run, const cairn_reach *now)
 static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)
 {
     cairn_console_print(run->console, CAIRN_NOTE,
-                        "to give up snapshot %" PRIu64 ", and try the one before: cairn resume %s --from %" PRIu64,
-                        newest, run->options->dir, before);
+                        "to give up snapshot %" PRIu64 ", and try the one before: %s --from %" PRIu64, newest,
+                        run->options->resume_command, before);
 }
 
 void cairn_restarts_suggest(const cairn_run *run, int exit_status)

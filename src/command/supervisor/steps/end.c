@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/files.h"
@@ -39,13 +40,14 @@ static cairn_launcher_family family_of(const char *step)
 
 cairn_status cairn_step_refuse_alone(const cairn_run_options *options, cairn_error *error)
 {
+    char command[CAIRN_SHELL_COMMAND_BYTES];
     char dir[CAIRN_PATH_BYTES];
     uint64_t number = 0;
 
     return options->step == 0 && cairn_step_locate(options->dir, dir, &number) && cairn_rundir_has(dir, RUNDIR_FLOOR)
                ? cairn_fail(error, CAIRN_E_STATE,
-                            "this DIR is step %llu of a job script, and runs only with it: cairn resume %.400s",
-                            (unsigned long long)number, dir)
+                            "this DIR is step %llu of a job script, and runs only with it: %.400s",
+                            (unsigned long long)number, cairn_shell_command(command, "resume", dir))
                : CAIRN_OK;
 }
 

@@ -6,6 +6,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -74,10 +75,12 @@ bool cairn_step_continues_without(const char *step, cairn_job_kind job, const ca
         }
     }
     if (!continues && job == CAIRN_JOB_OTHER) { /* `cairn sbatch` needs nothing of the user */
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
         cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR,
                         "host %s was lost, and steps have temporary files on their hosts, so the run stops. "
-                        "Resume it on as many hosts as before: cairn resume %s",
-                        lost->items[0], dir);
+                        "Resume it on as many hosts as before: %s",
+                        lost->items[0], cairn_shell_command(command, "resume", dir));
     }
     return continues;
 }

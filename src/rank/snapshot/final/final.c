@@ -3,6 +3,7 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/notify.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
@@ -102,9 +103,12 @@ static void report_success(const cairn_process *p)
         (void)snprintf(step, sizeof step, " (step %" PRIu64 ")", own->tentative->id - 1);
     }
     if (!cairn_config_is_set(CONFIG_QUIET)) {
+        char dir[CAIRN_PATH_BYTES];
+
+        (void)cairn_shell_quote(dir, sizeof dir, p->dir);
         cairn_notify(CAIRN_NOTE,
                      "final snapshot %" PRIu64 "%s; to extend the run: cairn resume %s --from-finished -- ...",
-                     own->stats.last, step, p->dir);
+                     own->stats.last, step, dir);
     }
 }
 
