@@ -1,15 +1,8 @@
 #!/bin/bash
-# A job script with several steps, under kills of each kind of process. SEED repeats the choices.
-# timeout: 300
+# A kill rolls back only its own part of a job script. script_random.sh has kills at other moments.
 # wide
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
-
-# The step that runs in this directory.
-number_of() {
-    local request
-    request=$(grep -l "$gates/$1" "$dir"/steps/*/request.json) && request=${request%/*} && echo $((10#${request##*/}))
-}
 
 afresh "a failure disturbs only its own part"
 start --interval off
@@ -38,39 +31,4 @@ open_gates a 1 && reach a 2 && in_step 1 await_snapshot
 in_step 1 kill_program 1 && await_text "$(step_dir 1)/log/mpirun.log" 'recovered in place'
 expect_result
 [ "$(step_events 1 launch)" = 1 ] || fail "$what: the step was relaunched"
-
-# The victim may be gone by then, or not there yet. That is one of the moments to be met.
-kill_some() {
-    local step=$((RANDOM % 4)) victim
-    while [ $step -gt 0 ] && ! supervisor_of "$(number_of "${letters[step]}")" >/dev/null; do
-        step=$((step - 1))
-    done
-    step=$(number_of "${letters[step]}") || step=1
-    case $1 in
-    0) victim=$(in_step "$step" program_of $((RANDOM % 2))) ;;
-    1) victim=$(program_of 0) ;;
-    2) victim=$(supervisor_of "$step") ;;
-    3) victim=$pid ;;
-    esac
-    [ -n "$victim" ] && kill -KILL "$victim"
-} 2>/dev/null
-
-RANDOM=${SEED:=$$}
-letters=(a b c d)
-afresh "random kills (SEED=$SEED)"
-options=(--interval 0.2 --restarts 100 --unless-done 0)
-start "${options[@]}"
-turn=$RANDOM
-for letter in "${letters[@]}"; do
-    for phase in 1 2 3; do
-        reach "$letter" "$phase" && open_gates "$letter" "$phase"
-        nap "0.$(printf %03d $((RANDOM % 2 ? RANDOM % 50 : RANDOM % 500)))"
-        if kill_some $((++turn % 4)) && [ $((turn % 4)) = 3 ]; then
-            wait "$pid" 2>/dev/null
-            expect_none_left "$what: the steps die with the supervisor"
-            start "${options[@]}"
-        fi
-    done
-done
-expect_result
 report
