@@ -27,6 +27,23 @@ prefix=$room/on-mpich
 open_mpi_cairn=$cairn
 plate=(--size 60 --steps 400) # of heat
 
+# compile_commands BUILD: without the directories of MPI's headers.
+compile_commands() {
+    grep -s '^ *"command":' "$1/compile_commands.json" | sed -E 's/ -isystem [^ ]*(openmpi|mpich)[^ ]*//g'
+}
+
+objects_with_mpi() {
+    ninja -C "$build" -t deps | awk -F : '/^[^ ]/ { object = $1 } /^ .*(openmpi|mpich|\/mpi[.]h)/ { print object }'
+}
+
+# Most sources include no header of MPI, and have the same command in the main build. mpich/reuse
+# copies their objects from there.
+list_reusable_objects() {
+    [ -e "$build/.ninja_deps" ] || return
+    grep -xFf <(compile_commands "$build") <(compile_commands "$1") | sed 's/.* -o \([^ ]*\) .*/\1/' |
+        grep -vxFf <(objects_with_mpi) >"$1/reusable"
+}
+
 install_on_mpich() {
     local folder=$build/carrier-$carrier options=()
     command -v mpicc.mpich >/dev/null || skip "Debian's MPICH is not installed"
@@ -36,8 +53,9 @@ install_on_mpich() {
         export MPICH_CC=gcc MPICH_CXX=g++ MPICH_FC=gfortran
     fi
     run cmake -S "$top" --preset mpich -B "$folder" -DBUILD_TESTING=OFF -DCAIRN_{SCAN,TABLES,VIEWERS,SERVE}=OFF \
-        "${options[@]}"
-    [ "$code" -ne 0 ] || limit=300 run cmake --build "$folder" --parallel "$(nproc)"
+        -DCMAKE_EXPORT_COMPILE_COMMANDS=ON "-DCMAKE_C_COMPILER_LAUNCHER=$top/tests/cluster/mpich/reuse" "${options[@]}"
+    list_reusable_objects "$folder"
+    [ "$code" -ne 0 ] || CAIRN_BUILD=$build limit=300 run cmake --build "$folder" --parallel "$(nproc)"
     [ "$code" -ne 0 ] || run cmake --install "$folder" --prefix "$prefix"
     [ "$code" -eq 0 ] || show=$out give_up "Cairn cannot be built on $carrier"
     cairn=$prefix/bin/cairn
