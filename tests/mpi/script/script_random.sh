@@ -7,6 +7,7 @@
 #   WITHOUT=WORDS     leave out the disturbances that have one of these words, such as "move shell"
 #   KEEP=DIRECTORY    copy the files of each seed that fails there
 # timeout: 200
+# wide
 set -u
 first=${FIRST:-1} count=${COUNT:-4}
 
