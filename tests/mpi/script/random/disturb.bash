@@ -111,23 +111,23 @@ list_roles() {
     done
 } 2>/dev/null
 
-# kill_one ROLE NUMBER: one of the processes that have this role, or of all if none has. A process
-# may end by itself before the signal arrives, so the next ones are tried too.
-kill_one() {
-    local processes=() candidates=() process role id name tries
+# try_kill ROLE NUMBER: one of the processes that have this role, or of all if none has.
+try_kill() {
+    local processes=() candidates=() process role id name
     program_role=shell list_roles "$pid" supervisor
     for process in "${processes[@]}"; do
         [[ $process != "$1 "* ]] || candidates+=("$process")
     done
     [ ${#candidates[@]} -gt 0 ] || candidates=("${processes[@]}")
-    for ((tries = 0; tries < ${#candidates[@]}; tries++)); do
-        read -r role id name <<<"${candidates[($2 + tries) % ${#candidates[@]}]}"
-        if still_lives "$id" && kill -KILL "$id" 2>/dev/null; then
-            outcome="$role $name"
-            return
-        fi
-    done
-    outcome="nobody"
+    [ ${#candidates[@]} -gt 0 ] || return
+    read -r role id name <<<"${candidates[$2 % ${#candidates[@]}]}"
+    still_lives "$id" && kill -KILL "$id" && outcome="$role $name"
+}
+
+# The victim may have ended by itself, and between two launches there is none.
+kill_one() {
+    until_true "$limit" holds_or_ended try_kill "$@"
+    [ -n "$outcome" ] || give_up "seed $seed: there is no process to kill"
 }
 
 # kill_run supervisor|everything

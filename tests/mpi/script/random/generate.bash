@@ -6,19 +6,18 @@
 # shellcheck source=tests/mpi/script/random/model.bash
 . "$(dirname "${BASH_SOURCE[0]}")/model.bash"
 
-script=()         # its lines
-gate_order=()     # the order in which the gates can be opened
-gate_has_step=()  # for each gate: a step may be running while the script waits there
+script=()     # its lines
+gate_order=() # the order in which the gates can be opened
+gate_runs=()  # for each gate, what runs while the script waits there: `pipeline`, `step` or both
 gate_count=0
-gate=             # the gate that the current operation has yet to place, if any
-has_step=         # the current operation has a step
-background=       # the number of the background job that is running, if any
-background_gate=
-background_has_step=
-held=             # the identity of the file that descriptor 3 appends to
 has_hard_links=
-has_input=        # the script's standard input is a file
-number=0          # of the current operation
+has_input= # the script's standard input is a file
+held=      # the identity of the file that descriptor 3 appends to
+
+# The current operation: its number, the gate that it has yet to place, and what it runs.
+number=0 gate='' runs=''
+# The same for the background job, if one is running.
+background='' background_gate='' background_runs=''
 
 emit() {
     script+=("$@")
@@ -41,6 +40,7 @@ make_pause() {
 
 make_hold() {
     draw 40
+    runs+=' pipeline'
     place_gate hold ' | hold ' " $drawn"
 }
 
@@ -243,7 +243,7 @@ make_launch() {
     [ "$3" = 0 ] || ranks=1 # mpirun would kill the other rank at some moment
     place_gate at '"$gates/' '"' -
     launch="mpirun -n $ranks \"\$digest\" $1 $2 $at $3"
-    has_step=yes
+    runs+=' step'
 }
 
 # mpirun does not keep the order between the two streams, so a step prints to only one of them.
@@ -283,7 +283,7 @@ op_failing_step() {
 op_serial_step() {
     pick_source && make_hold && make_sink
     emit "mpirun -n 1 sort -r <$source$hold$sink"
-    has_step=yes
+    runs+=' step'
 }
 
 # --- background jobs: each has files of its own, and its gate stays shut until the script waits ---
@@ -292,7 +292,7 @@ op_serial_step() {
 start_background() {
     pick_source
     emit "cp $source \"\$top/job$number.in\"" "(cd \"\$top\" && $1 <job$number.in >job$number.out) &" 'job=$!'
-    background=$number background_has_step=$has_step
+    background=$number background_runs=$runs
 }
 
 op_background() {
@@ -314,7 +314,7 @@ op_wait() {
     emit 'wait $job' "cksum <\"\$top/job$background.out\""
     add_file "./job$background.in" && add_file "./job$background.out"
     [ -z "$background_gate" ] || gate_order+=("$background_gate")
-    background='' background_gate='' background_has_step=''
+    background='' background_gate='' background_runs=''
 }
 
 # --- the whole script ---
@@ -329,10 +329,10 @@ step_operations=(step step step step step background_step background_step serial
 # add_operation GATED NAME...: one of those that are possible now.
 add_operation() {
     local name own_gate=${1:+$((++gate_count))}
-    number=$((number + 1)) has_step=
-    until gate=$own_gate && choose name "${@:2}" && "op_$name"; do :; done
+    number=$((number + 1))
+    until gate=$own_gate runs='' && choose name "${@:2}" && "op_$name"; do :; done
     [ -n "$own_gate" ] || return 0
-    gate_has_step[own_gate]=$has_step$background_has_step
+    gate_runs[own_gate]=$runs$background_runs
     [ "$own_gate" = "$background_gate" ] || gate_order+=("$own_gate")
 }
 

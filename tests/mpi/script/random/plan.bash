@@ -27,8 +27,9 @@ plan_resume() {
 
 # plan_disturbance GATE
 plan_disturbance() {
-    local kind role roles=(command command command shell companion mpirun keeper any)
-    [ -z "${gate_has_step[$1]}" ] || roles=(rank rank rank rank step step "${roles[@]:2}")
+    local kind role roles=(shell companion mpirun keeper any)
+    [[ ${gate_runs[$1]} != *pipeline* ]] || roles+=(command command command command command command)
+    [[ ${gate_runs[$1]} != *step* ]] || roles+=(rank rank rank rank rank step step command)
     choose kind kill kill kill kill kill snapshot stop interrupt supervisor everything
     choose role "${roles[@]}"
     draw 1000

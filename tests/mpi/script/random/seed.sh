@@ -66,6 +66,10 @@ describe_output() {
     fi
 }
 
+describe_errors() {
+    grep -av '^cairn: ' "$err"
+}
+
 # expect_same WHAT EXPECTED ACTUAL
 expect_same() {
     diff -a "$2" "$3" >"$room/differences" || show=$room/differences fail "seed $seed: $1: there are differences"
@@ -84,6 +88,7 @@ run_plainly() {
     fi
     describe_files >"$room/plain.files"
     describe_output >"$room/plain.output"
+    describe_errors >"$room/plain.errors"
 }
 
 run_disturbed() {
@@ -108,7 +113,8 @@ run_disturbed
 expect_code "$script_status" "seed $seed"
 expect_same "the files" "$room/plain.files" <(describe_files)
 expect_same "the output" "$room/plain.output" <(describe_output)
+expect_same "standard error" "$room/plain.errors" <(describe_errors)
 expect_old_places_untouched
 expect_none_left "seed $seed"
-echo "seed $seed: $(printf '%s\n' "${history[@]}" | grep -Ev '^(reach|release|linger) ' | paste -sd,)"
+echo "seed $seed: $(printf '%s\n' "${history[@]}" | grep -Ev '^(reach|release|linger) ' | paste -sd, | sed 's/,/, /g')"
 report
