@@ -2,8 +2,6 @@
 # The actions of a plan. Each does to a run what a user or a machine might.
 
 old_places=()
-# The standard output of a command without a redirection, which is no regular file.
-exec {terminal}> >(exec cat >"$room/terminal")
 
 # enter DIRECTORY: it is the working directory from now on.
 enter() {
@@ -30,13 +28,27 @@ linger() {
 
 # --- starting ---
 
+# Each of these two opens descriptor 8, the standard output of a command without a redirection.
+open_terminal() {
+    if [ ! -s "$room/tty" ]; then
+        script -qc "tty >'$room/tty'; exec sleep infinity" /dev/null </dev/null >"$room/terminal" &
+        started+=($!)
+        until_true 10 test -s "$room/tty" || give_up "there is no terminal"
+    fi
+    exec 8>"$(<"$room/tty")"
+}
+
+open_pipe() {
+    exec 8> >(exec cat >>"$room/pipe")
+}
+
 # launch REDIRECTION ARGUMENT...: cairn in a process group of its own, as from an interactive shell.
 # A request to stop would be lost before it has launched the script.
 launch() {
     local launches
     launches=$(step_events 0 launch)
     "${as_user[@]}" setsid env --default-signal=INT bash -c "exec \"\$@\" $1" - "$cairn" "${@:2}" \
-        </dev/null 1>&"$terminal" 2>>"$err" &
+        </dev/null >/dev/null 2>>"$err" &
     pid=$!
     started+=("$pid")
     await "the launch" has_step_events 0 launch $((launches + 1))
@@ -47,11 +59,16 @@ start() {
     launch "$(redirections "$1")" run "${options[@]}" --grace "$patience" -- ./job.sh
 }
 
+# resume WAY: by the repeated command with `>` or `>>`, or by `cairn resume` without a redirection.
 resume() {
     case $1 in
     overwriting) start '>' ;;
     appending) start '>>' ;;
-    bare) launch '' resume ;;
+    terminal | pipe)
+        "open_$1"
+        launch '>&8 8>&-' resume
+        exec 8>&-
+        ;;
     esac
 }
 

@@ -20,8 +20,12 @@ plan_resume() {
     choose tool mv mv cp tar rsync
     choose old_place kept removed reused
     [ "$tool $old_place" != 'mv kept' ] || old_place=reused
-    ! one_in 2 || add_action move "$tool" "$old_place"
-    choose way overwriting appending bare
+    choose way overwriting overwriting appending appending terminal pipe
+    if one_in 2; then
+        add_action move "$tool" "$old_place"
+        # A file outside of the directory belongs to the old place, unless the command names it again.
+        [[ $output_name != ../* || $way == overwriting ]] || way=appending
+    fi
     add_action resume "$way" || plan+=('resume appending')
 }
 
