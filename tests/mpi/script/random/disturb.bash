@@ -172,7 +172,10 @@ move() {
     case $tool in
     mv) "${ordinary[@]}" mv "$old" "$new" ;;
     cp) "${ordinary[@]}" cp -a "$old" "$new" ;;
-    tar) "${ordinary[@]}" mkdir "$new" && "${ordinary[@]}" tar -cC "$old" . | "${ordinary[@]}" tar -xpC "$new" ;;
+    tar)
+        "${ordinary[@]}" mkdir "$new" &&
+            "${ordinary[@]}" tar --warning=no-file-ignored -cC "$old" . | "${ordinary[@]}" tar -xpC "$new"
+        ;;
     rsync) "${ordinary[@]}" rsync -a ${has_hard_links:+-H} "$old/" "$new" ;;
     esac || give_up "$tool has failed"
     [ "$2" = kept ] || rm -rf "$old"
