@@ -156,6 +156,9 @@ typedef struct cairn_tree_death {
  * tree has neither sent nor asked for. It is known here before its parent can act on it. No stop
  * succeeds until it is taken. */
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
+/* Whether a process has been killed from outside. That is known here before any other process of
+ * the tree can notice it. A crash does not count. Thread-safe. */
+bool cairn_tree_is_broken(const cairn_tree *tree);
 
 /* Kills all processes of the tree, and returns when they are gone. Accepts NULL. */
 void cairn_tree_free(cairn_tree *tree);

@@ -168,6 +168,27 @@ static wait_result exchange(const wait_result *next)
     return old;
 }
 
+/* Waits for a child without reaping it, and records if it was killed. So the owner always finds
+ * such a death, in /proc or in the record (tree_deaths.c). Returns the result of waitid. */
+static long await_child(idtype_t type, pid_t real, int options, bool *has_child)
+{
+    const uint32_t restores = cairn_self.restores;
+    siginfo_t info = {0};
+    const long result = CAIRN_SYSTEM_CALL(SYS_waitid, type, real, &info, options | WNOWAIT, NULL);
+
+    *has_child = info.si_pid != 0;
+    if (*has_child && info.si_code == CLD_KILLED) {
+        cairn_agent_defer();
+        cairn_tree_control *const control = restores == cairn_self.restores ? cairn_agent_attach() : NULL;
+
+        if (control != NULL && cairn_tree_control_note_death(control, info.si_pid, info.si_status)) {
+            (void)CAIRN_SYSTEM_CALL(SYS_kill, control->keeper, SIGCHLD);
+        }
+        cairn_agent_allow();
+    }
+    return result;
+}
+
 /* A call that a restore has restarted has an old id, which no new child has. */
 static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struct rusage *usage)
 {
@@ -180,7 +201,12 @@ static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struc
     do {
         restores = cairn_self.restores;
         const pid_t real = type == P_PID || type == P_PGID ? cairn_ids_real(id) : id;
-        result = CAIRN_SYSTEM_CALL(SYS_waitid, type, real, &newest.info, options, usage);
+        bool has_child = false;
+
+        result = await_child(type, real, options, &has_child);
+        if (has_child) {
+            result = CAIRN_SYSTEM_CALL(SYS_waitid, type, real, &newest.info, options, usage);
+        }
     } while (result == -ECHILD && restores != cairn_self.restores);
     (void)pthread_setcanceltype(cancel_type, NULL);
     const wait_result own = exchange(&outer);
