@@ -153,6 +153,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
                               : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
     free_externals(options.externals);
     if (status == CAIRN_OK) {
+        cairn_streams_watch(c->streams, own->tree);
         cairn_relay_watch(c->relay, own->tree);
         fence_publish(c);
     }
@@ -171,18 +172,26 @@ cairn_status program_capture(companion *c, cairn_tree_image **image, cairn_error
     return status;
 }
 
+/* The output ends before the tree is killed, whose processes do not all die at once. If the program
+ * has failed by itself no rollback follows, so even what it printed after a death is its last. */
 cairn_status program_end(companion *c, cairn_error *error)
 {
-    const bool had_tree = c->program.tree != NULL;
+    cairn_status status = CAIRN_OK;
 
-    if (had_tree) {
+    if (c->program.tree != NULL) {
+        if (c->program.state != PROGRAM_RUNS && c->program.state != PROGRAM_LINGERS &&
+            c->program.state != PROGRAM_KILLED) {
+            cairn_streams_watch(c->streams, NULL);
+        }
+        status = cairn_streams_drain(c->streams, error);
+        cairn_streams_end_output(c->streams);
         cairn_relay_watch(c->relay, NULL);
     }
     cairn_tree_free(c->program.tree);
     c->program.tree = NULL;
     c->program.memory = 0;
     c->is_stopped_for_it = false;
-    return had_tree ? cairn_streams_drain(c->streams, error) : CAIRN_OK;
+    return status;
 }
 
 /* ---------------------------------------------------------------- its processes */
@@ -393,6 +402,7 @@ static program_state judge_script(companion *c)
     if (signal != 0 && !cairn_tree_has_sent(own->tree, signal)) {
         return killed(own, signal);
     }
+    cairn_streams_watch(c->streams, NULL); /* no death counts from here on */
     if (script_end_leftovers(c)) {
         return PROGRAM_LINGERS;
     }

@@ -25,6 +25,10 @@
 /* After so little output the thread pauses, or it would take the program's core for every line. */
 #define GATHER_BYTES   1024
 #define GATHER_SECONDS 0.001
+/* Between two looks for a death in the tree: at least that time, and that multiple of the last
+ * one's duration. */
+#define LOOK_GAP_SECONDS 0.005
+#define LOOK_GAP_FACTOR  20
 
 /* Each outlet has a state in snapshots, and the first also has the position of the input. */
 typedef struct saved_state {
@@ -51,6 +55,9 @@ struct cairn_streams {
     bool is_closing;
     cairn_error error;                  /* the first one */
     stream_outlet outlets[OUTLETS_MAX]; /* standard output, and standard error if it is apart */
+    const cairn_tree *tree;             /* whose deaths end the output; or NULL */
+    bool is_broken;                     /* it has had one, so the outlets keep what they hold */
+    double next_look;
     stream_inlet inlet;
     char chunk[STREAM_CHUNK_BYTES];
 };
@@ -72,7 +79,61 @@ static cairn_status unlock(cairn_streams *s, cairn_error *error)
     return status;
 }
 
+/* ---------------------------------------------------------------- storing output */
+
+static bool holds_output(const cairn_streams *s, size_t bytes)
+{
+    return s->outlets[0].held.bytes >= bytes || s->outlets[1].held.bytes >= bytes;
+}
+
+/* The tree is examined after the output has been read. If it is whole then, all of that output was
+ * written before any death. */
+static void store(cairn_streams *s)
+{
+    if (s->tree != NULL && !s->is_broken && holds_output(s, 1)) {
+        const double began = cairn_monotonic();
+
+        s->is_broken = cairn_tree_is_broken(s->tree);
+        s->next_look = began + fmax(LOOK_GAP_SECONDS, LOOK_GAP_FACTOR * (cairn_monotonic() - began));
+    }
+    for (unsigned i = 0; i < s->outlet_count && !s->is_broken; i++) {
+        outlet_store(&s->outlets[i], &s->error);
+    }
+}
+
+static size_t read_outlets(cairn_streams *s)
+{
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < s->outlet_count; i++) {
+        bytes += outlet_read(&s->outlets[i], s->chunk, &s->error);
+    }
+    return bytes;
+}
+
+static void drain(cairn_streams *s)
+{
+    bool has_more = true;
+
+    for (uint64_t moved = 0; has_more && !s->is_broken && moved < DRAIN_BYTES; moved += STREAM_HELD_BYTES) {
+        (void)read_outlets(s);
+        has_more = holds_output(s, STREAM_HELD_BYTES);
+        store(s);
+    }
+    ring(s->wake);
+}
+
 /* ---------------------------------------------------------------- the thread */
+
+static double store_due(const cairn_streams *s)
+{
+    return !s->is_broken && holds_output(s, 1) ? s->next_look : (double)INFINITY;
+}
+
+static int readable_end(const cairn_streams *s, const stream_outlet *o)
+{
+    return s->is_broken || o->has_ended ? -1 : o->connection.ours;
+}
 
 static double notice_due(const cairn_streams *s, const stream_outlet *o)
 {
@@ -88,11 +149,12 @@ static void *serve(void *context)
     (void)pthread_mutex_lock(&s->mutex);
     while (!s->is_closing && s->error.status == CAIRN_OK) {
         const double input_due = inlet_due(&s->inlet);
-        const double due = fmin(input_due, fmin(notice_due(s, &s->outlets[0]), notice_due(s, &s->outlets[1])));
+        const double due =
+            fmin(fmin(input_due, store_due(s)), fmin(notice_due(s, &s->outlets[0]), notice_due(s, &s->outlets[1])));
         struct pollfd fds[] = {{.fd = s->wake, .events = POLLIN},
                                {.fd = isinf(input_due) ? s->inlet.connection.ours : -1, .events = POLLOUT},
-                               {.fd = s->outlets[0].connection.ours, .events = POLLIN},
-                               {.fd = s->outlets[1].connection.ours, .events = POLLIN}};
+                               {.fd = readable_end(s, &s->outlets[0]), .events = POLLIN},
+                               {.fd = readable_end(s, &s->outlets[1]), .events = POLLIN}};
 
         (void)pthread_mutex_unlock(&s->mutex);
         if (moved > 0 && moved < GATHER_BYTES) {
@@ -102,9 +164,11 @@ static void *serve(void *context)
             (void)eventfd_read(s->wake, &count);
         }
         (void)pthread_mutex_lock(&s->mutex);
-        moved = 0;
+        moved = read_outlets(s);
+        if (cairn_monotonic() >= store_due(s) || holds_output(s, STREAM_HELD_BYTES)) {
+            store(s);
+        }
         for (stream_outlet *o = s->outlets; o < s->outlets + s->outlet_count; o++) {
-            moved += outlet_move(o, STREAM_CHUNK_BYTES, s->chunk, &s->error);
             if (cairn_monotonic() >= notice_due(s, o)) {
                 outlet_notify(o, &s->error);
             }
@@ -127,16 +191,19 @@ static cairn_status save(void *context, cairn_sink *sink)
     cairn_pack pack = {0};
 
     (void)pthread_mutex_lock(&s->mutex);
-    (void)outlet_move(o, DRAIN_BYTES, s->chunk, &s->error);
+    /* The program was whole when it stopped, and has printed nothing since. */
+    const cairn_tree *const tree = s->tree;
+
+    s->tree = NULL;
+    s->is_broken = false;
+    drain(s);
+    s->tree = tree;
     cairn_pack_u32(&pack, STATE_FORMAT);
     cairn_pack_u64(&pack, o->written.bytes);
     cairn_pack_u64(&pack, o->written.lines);
     cairn_pack_u64(&pack, o->written.column);
     cairn_pack_u64(&pack, o->written.letters);
     cairn_pack_u64(&pack, state->outlet == 0 ? inlet_position(&s->inlet, &s->error) : 0);
-    if (o->owes_notice) {
-        ring(s->wake);
-    }
     cairn_status status = unlock(s, NULL);
     if (status == CAIRN_OK) {
         status = cairn_pack_ok(&pack) ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
@@ -312,14 +379,35 @@ int cairn_streams_descriptor(const cairn_streams *streams)
 cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
 {
     (void)pthread_mutex_lock(&streams->mutex);
+    drain(streams);
     for (stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
-        (void)outlet_move(o, DRAIN_BYTES, streams->chunk, &streams->error);
         if (o->owes_notice) {
             outlet_flush(o, &streams->error);
-            ring(streams->wake);
         }
     }
     return unlock(streams, error);
+}
+
+void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
+{
+    (void)pthread_mutex_lock(&streams->mutex);
+    streams->tree = tree;
+    streams->is_broken = false;
+    ring(streams->wake);
+    (void)unlock(streams, NULL);
+}
+
+void cairn_streams_end_output(cairn_streams *streams)
+{
+    (void)pthread_mutex_lock(&streams->mutex);
+    streams->tree = NULL;
+    streams->is_broken = false;
+    for (unsigned i = 0; i < streams->outlet_count; i++) {
+        streams->outlets[i].held.bytes = 0;
+        streams->outlets[i].has_ended = true;
+    }
+    ring(streams->wake);
+    (void)unlock(streams, NULL);
 }
 
 bool cairn_streams_show_bypass(const cairn_streams *streams)
@@ -345,10 +433,9 @@ bool cairn_streams_before_open(cairn_streams *streams, const char *path)
             continue;
         }
         (void)pthread_mutex_lock(&s->mutex);
-        (void)outlet_move(o, DRAIN_BYTES, s->chunk, &s->error);
+        drain(s);
         const uint64_t lines = cairn_output_lines(&o->written);
 
-        ring(s->wake);
         is_complete = unlock(s, NULL) == CAIRN_OK && log_await(&o->file, lines) && is_complete;
     }
     return is_complete;

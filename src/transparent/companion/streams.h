@@ -31,6 +31,12 @@ int cairn_streams_descriptor(const cairn_streams *streams);
 /* Writes out all that the program has printed. Call it when the program has ended, and before the
  * companion exits for any reason. It needs no tree. Thread-safe. */
 cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
+/* Output is held back once a process of this tree has been killed, since the others may then print
+ * what no undisturbed run would. NULL lets all output pass, also what was held. */
+void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree);
+/* Drops what is held, and all that follows until cairn_streams_begin. Call it before the watched
+ * tree is freed. */
+void cairn_streams_end_output(cairn_streams *streams);
 
 /* Whether the output so far shows that the program has started its own MPI (mpi_family.h). The
  * supervisor looks for that in a standard error that is passed on. Thread-safe. */

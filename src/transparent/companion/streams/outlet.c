@@ -40,6 +40,7 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
                   cairn_error *error)
 {
     stream_disconnect(&o->connection);
+    o->has_ended = false;
     o->written = from;
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
         (void)cairn_output_roll_back(&o->file, o->written, error);
@@ -62,32 +63,33 @@ static void look_for_bypass(stream_outlet *o, const char *chunk, size_t bytes)
     memmove(o->seam, bytes > kept ? chunk + bytes - kept : o->seam + head, kept);
 }
 
-uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error)
+size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error)
 {
-    const uint64_t start = o->written.bytes;
-    bool has_more = o->connection.ours >= 0;
+    const size_t before = o->held.bytes;
+    ssize_t got = 0;
 
-    while (has_more && error->status == CAIRN_OK && o->written.bytes - start < limit) {
-        size_t bytes = 0;
-        ssize_t got = 0;
-
-        while (bytes < STREAM_CHUNK_BYTES &&
-               (got = read(o->connection.ours, chunk + bytes, STREAM_CHUNK_BYTES - bytes)) > 0) {
-            bytes += (size_t)got;
-        }
-        if (got < 0 && errno != EAGAIN) {
-            stream_fail(error, "the program's output", "read");
-        }
-        has_more = bytes == STREAM_CHUNK_BYTES;
-        if (bytes > 0 && owns_file(o, error) && open_file(o, error) &&
-            cairn_write_at(o->file.fd, chunk, bytes, o->written.bytes, o->file.path, error) == CAIRN_OK) {
-            cairn_output_advance(&o->written, chunk, bytes);
-            look_for_bypass(o, chunk, bytes);
-            o->owes_notice = true;
-            o->needs_sync = true;
-        }
+    while (o->connection.ours >= 0 && !o->has_ended && error->status == CAIRN_OK && o->held.bytes < STREAM_HELD_BYTES &&
+           cairn_pack_ok(&o->held) && (got = read(o->connection.ours, chunk, STREAM_CHUNK_BYTES)) > 0) {
+        cairn_pack_bytes(&o->held, chunk, (size_t)got);
+        look_for_bypass(o, chunk, (size_t)got);
     }
-    return o->written.bytes - start;
+    if ((got < 0 && errno != EAGAIN) || !cairn_pack_ok(&o->held)) {
+        stream_fail(error, "the program's output", "read");
+    }
+    return o->held.bytes - before;
+}
+
+void outlet_store(stream_outlet *o, cairn_error *error)
+{
+    const cairn_pack held = o->held;
+
+    o->held.bytes = 0;
+    if (held.bytes > 0 && error->status == CAIRN_OK && owns_file(o, error) && open_file(o, error) &&
+        cairn_write_at(o->file.fd, held.data, held.bytes, o->written.bytes, o->file.path, error) == CAIRN_OK) {
+        cairn_output_advance(&o->written, (const char *)held.data, held.bytes);
+        o->owes_notice = true;
+        o->needs_sync = true;
+    }
 }
 
 void outlet_flush(stream_outlet *o, cairn_error *error)
@@ -107,5 +109,6 @@ void outlet_notify(stream_outlet *o, cairn_error *error)
 void outlet_close(stream_outlet *o)
 {
     stream_disconnect(&o->connection);
+    free(o->held.data);
     cairn_close(&o->file.fd);
 }

@@ -3,12 +3,14 @@
 #ifndef CAIRN_COMPANION_STREAMS_PARTS_H
 #define CAIRN_COMPANION_STREAMS_PARTS_H
 
+#include "foundation/base/pack.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/output.h"
 
 #include <stdatomic.h>
 
 #define STREAM_CHUNK_BYTES 65536
+#define STREAM_HELD_BYTES  ((size_t)1 << 20) /* an outlet reads no more until it has stored these */
 
 /* A pipe or a terminal. The program's end stays open here too, so ours never sees a hangup. */
 typedef struct stream_connection {
@@ -27,6 +29,8 @@ typedef struct stream_outlet {
     stream_connection connection;
     cairn_output_file file; /* not open until there is output, so that a silent rank costs nothing */
     cairn_output_position written;
+    cairn_pack held; /* read from the program, and not yet known to precede any death in its tree */
+    bool has_ended;  /* nothing more is read from this connection */
     double fenced_at, notified_at;
     bool owes_notice, needs_sync, is_name_durable;
     char seam[2 * CAIRN_BYPASS_SIGN_BYTES]; /* the end of the last chunk, and the start of the next */
@@ -36,8 +40,10 @@ typedef struct stream_outlet {
 /* Rolls the file back, and makes a new connection. */
 void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated, bool may_be_terminal,
                   cairn_error *error);
-/* Moves output until there is none, or `limit` bytes have been moved. Returns their number. */
-uint64_t outlet_move(stream_outlet *o, uint64_t limit, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+/* Reads output until there is none, or STREAM_HELD_BYTES are held. Returns the number of new bytes. */
+size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+/* Appends what is held to the file. */
+void outlet_store(stream_outlet *o, cairn_error *error);
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
 void outlet_close(stream_outlet *o);
