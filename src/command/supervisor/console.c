@@ -1,5 +1,6 @@
 #include "command/supervisor/console.h"
 
+#include "command/supervisor/output/file.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -61,7 +62,16 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
 {
     cairn_console_erase_bar(console);
     console->out_mid_line = data[bytes - 1] != '\n';
+    if (console->notes_first_output) {
+        char path[CAIRN_PATH_BYTES];
+
+        console->notes_first_output = false;
+        (void)cairn_rundir_path(path, console->copy.dir, RUNDIR_PASSED_FILE, NULL);
+        cairn_output_file_remember(path, console->out,
+                                   cairn_output_extent_of(cairn_output_fd_offset(console->out), data, bytes));
+    }
     cairn_output_copy_add(&console->copy, data, bytes);
+    console->out_bytes += bytes;
     return cairn_write_all(console->out, data, bytes);
 }
 
@@ -77,7 +87,9 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     if (console->timestamps && !console->err_mid_line && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
         memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
         (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
+        console->err_bytes += strlen(stamp) + 1;
     }
+    console->err_bytes += bytes;
     cairn_output_copy_add(&console->copy, data, bytes);
     (void)cairn_write_all(console->err, data, bytes);
     console->err_mid_line = data[bytes - 1] != '\n';

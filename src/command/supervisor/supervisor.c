@@ -8,6 +8,7 @@
 #include "command/supervisor/mistakes.h"
 #include "command/supervisor/monitor/monitor.h"
 #include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/output/check.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/force.h"
@@ -256,6 +257,9 @@ static int set_up(supervisor *s)
         return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
     }
     cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+    if (s->output == NULL) {
+        cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
+    }
     if (options->step == 0) {
         remember_invocation(s);
     }
@@ -265,7 +269,7 @@ static int set_up(supervisor *s)
     cairn_summary_resumed(&s->run);
     s->restarts = cairn_restarts_begin(&s->run);
     if (s->run.has_gone_back && s->output != NULL) {
-        cairn_output_allow_repeats(s->output);
+        cairn_output_allow_repeats(s->output, false);
     }
     cairn_probe_log(options, &s->traits, &s->console);
     if (options->local != NULL) {

@@ -216,6 +216,8 @@ static int await_step(standin *self)
         review(self);
         const bool has_moved = move_bytes(self);
         if (is_finished(self)) {
+            output_correct(&self->outputs[0], self->number);
+            output_correct(&self->outputs[1], self->number);
             broadcast_end(&self->broadcast, self->number);
             return self->status;
         }

@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio_ext.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -29,9 +30,11 @@ static struct {
     cairn_output_file file;
     int launcher, aside;
     cairn_output_position counted;
-    _Atomic off_t notified; /* the end of the file at the last notice */
-    _Atomic off_t synced;   /* the same at the last sync */
-} output = {.launcher = -1, .file.fd = -1, .aside = -1};
+    pthread_mutex_t mutex;     /* for `cut`, which the writer's thread reads */
+    cairn_output_position cut; /* of the newest snapshot */
+    _Atomic off_t notified;    /* the end of the file at the last notice */
+    _Atomic off_t synced;      /* the same at the last sync */
+} output = {.launcher = -1, .file.fd = -1, .aside = -1, .mutex = PTHREAD_MUTEX_INITIALIZER};
 
 _Noreturn static void fail(const char *what)
 {
@@ -141,6 +144,13 @@ static void drop_aside(void)
     }
 }
 
+static void set_cut(void)
+{
+    (void)pthread_mutex_lock(&output.mutex);
+    output.cut = output.counted;
+    (void)pthread_mutex_unlock(&output.mutex);
+}
+
 void output_roll_back(const cairn_output_position *to)
 {
     cairn_error error;
@@ -150,9 +160,10 @@ void output_roll_back(const cairn_output_position *to)
     if (to == NULL) {
         count_to_end();
     }
-    if (cairn_output_roll_back(&output.file, output.counted, &error) != CAIRN_OK) {
+    if (cairn_output_roll_back(&output.file, &output.counted, &error) != CAIRN_OK) {
         files_fail(output.process, &error);
     }
+    set_cut();
     output.synced = UNKNOWN;
     output.notified = output.counted.bytes > 0 ? UNKNOWN : 0;
 }
@@ -204,6 +215,7 @@ cairn_output_position output_cut(void)
                   output.file.path, p->self);
     }
     count_to_end();
+    set_cut();
     return output.counted;
 }
 
@@ -225,6 +237,9 @@ void output_notify(void)
 /* A failure ends the run, because the kernel reports lost data only once. */
 cairn_status output_sync(cairn_error *error)
 {
+    (void)pthread_mutex_lock(&output.mutex);
+    const cairn_output_position saved = output.cut;
+    (void)pthread_mutex_unlock(&output.mutex);
     const off_t end = end_of(output.file.fd);
     const bool is_first = output.synced <= 0;
 
@@ -238,6 +253,7 @@ cairn_status output_sync(cairn_error *error)
 
     if (status == CAIRN_OK) {
         output.synced = end;
+        cairn_output_note_synced(&output.file, saved);
     }
     return status;
 }

@@ -369,6 +369,7 @@ static int merge_options(resumption *r)
     options->dir = r->dir;
     options->job = r->job != NULL ? r->job : (const char *const *)r->stored.job.items;
     options->ranks = options->ranks > 0 ? options->ranks : default_ranks(r);
+    options->is_resume = true;
     options->keeps_finished = !begins_elsewhere(r);
     if (options->hostfile != NULL && cairn_path_absolute(r->hostfile, options->hostfile, NULL) == CAIRN_OK) {
         options->hostfile = r->hostfile;

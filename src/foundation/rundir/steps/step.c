@@ -26,9 +26,9 @@
 #define MEMBER(type, field) CAIRN_MEMBER(cairn_step_request, type, field)
 
 static const cairn_member members[] = {
-    MEMBER(TEXT, launcher),        MEMBER(LIST, arguments),   MEMBER(LIST, environment),
-    MEMBER(LIST, limits),          MEMBER(TEXT, workdir),     MEMBER(NUMBER, umask),
-    MEMBER(NUMBER, merges_errors), MEMBER(NUMBER, terminals), MEMBER(NUMBER, time),
+    MEMBER(TEXT, launcher), MEMBER(LIST, arguments), MEMBER(LIST, environment),     MEMBER(LIST, limits),
+    MEMBER(TEXT, workdir),  MEMBER(NUMBER, umask),   MEMBER(NUMBER, merges_errors), MEMBER(NUMBER, terminals),
+    MEMBER(NUMBER, time),   MEMBER(NUMBER, files),
 };
 static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 

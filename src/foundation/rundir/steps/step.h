@@ -21,6 +21,7 @@ typedef struct cairn_step_request {
     uint64_t umask;
     uint64_t merges_errors; /* 1: standard output and standard error are one file or pipe */
     uint64_t terminals;     /* bit 0: standard output is one; bit 1: standard error is */
+    uint64_t files;         /* the same for regular files, which the stand-in can correct */
     uint64_t time;          /* of the call, in seconds since 1970 */
 } cairn_step_request;
 

@@ -28,7 +28,7 @@ void cairn_file_state_pack(const cairn_file_state *state, cairn_pack *pack)
 {
     const cairn_output_position *output = &state->output;
     const uint64_t numbers[] = {state->attempt, state->generation, output->bytes,
-                                output->lines,  output->column,    output->letters};
+                                output->lines,  output->column,    output->hash};
 
     cairn_pack_u32(pack, STATE_FORMAT);
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbers); i++) {
@@ -44,7 +44,7 @@ cairn_status cairn_file_state_unpack(cairn_file_state *state, const void *data, 
 {
     cairn_output_position *output = &state->output;
     uint64_t *const numbers[] = {&state->attempt, &state->generation, &output->bytes,
-                                 &output->lines,  &output->column,    &output->letters};
+                                 &output->lines,  &output->column,    &output->hash};
     cairn_unpack unpack = {.data = data, .bytes = bytes};
     const cairn_status status = cairn_format_check(SUBJECT, cairn_unpack_u32(&unpack), STATE_FORMAT, error);
 
