@@ -23,6 +23,9 @@ static cairn_output *output;
 static cairn_output_position written[RANKS];
 static double now;
 static cairn_run_options options;
+static int reader = -1; /* of standard output, if that is a pipe */
+static cairn_pack piped;
+static char log_path[CAIRN_PATH_BYTES]; /* if it is a file */
 
 static void open_output(void)
 {
@@ -41,7 +44,13 @@ static void begin_on(int out)
 
 static void begin(void)
 {
-    begin_on(memfd_create("out", 0));
+    int ends[2];
+
+    CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
+    CU_ASSERT_EQUAL(fcntl(ends[0], F_SETFL, O_NONBLOCK), 0);
+    reader = ends[0];
+    piped.bytes = 0;
+    begin_on(ends[1]);
 }
 
 static void end(void)
@@ -49,6 +58,7 @@ static void end(void)
     cairn_output_close(output);
     cairn_close(&console.out);
     cairn_close(&console.err);
+    cairn_close(&reader);
     CU_ASSERT_EQUAL(cairn_remove_tree(directory, NULL), CAIRN_OK);
 }
 
@@ -56,6 +66,29 @@ static void replace_supervisor(void)
 {
     cairn_output_close(output);
     open_output();
+}
+
+/* A new supervisor, with `> NAME` or `>> NAME`. */
+static void redirect(const char *name, int flag)
+{
+    cairn_output_close(output);
+    cairn_close(&console.out);
+    console.out = open(cairn_path_join(log_path, directory, name), O_WRONLY | O_CREAT | flag, 0600);
+    open_output();
+}
+
+static void begin_file(void)
+{
+    begin();
+    redirect("log", O_TRUNC);
+}
+
+static void append_foreign(const char *text)
+{
+    int fd = open(log_path, O_WRONLY | O_APPEND);
+
+    CU_ASSERT(cairn_write_all(fd, text, strlen(text)));
+    cairn_close(&fd);
 }
 
 static int open_file(cairn_rundir_entry entry, uint32_t rank)
@@ -93,6 +126,7 @@ static void roll_back(uint32_t rank, cairn_output_position to)
     CU_ASSERT_EQUAL(cairn_output_write_rollback(directory, rank, to, &epoch, NULL), CAIRN_OK);
     written[rank] = to;
     cairn_close(&fd);
+    print(rank, "");
 }
 
 static bool is_pending(void)
@@ -104,10 +138,15 @@ static bool is_pending(void)
 
 static void show(void)
 {
-    while (is_pending()) {
+    char chunk[4096];
+
+    do {
         CU_ASSERT_EQUAL_FATAL(cairn_output_show(output, now, NULL), CAIRN_OK);
         CU_ASSERT_EQUAL_FATAL(cairn_output_wait(output, NULL), CAIRN_OK);
-    }
+        for (ssize_t got; (got = read(reader, chunk, sizeof chunk)) > 0;) {
+            cairn_pack_bytes(&piped, chunk, (size_t)got);
+        }
+    } while (is_pending());
 }
 
 static void show_rest(cairn_output_phase phase)
@@ -133,7 +172,37 @@ static const char *take(int fd)
 static bool shows(const char *expected)
 {
     show();
-    return strcmp(take(console.out), expected) == 0;
+    const size_t bytes = piped.bytes;
+
+    piped.bytes = 0;
+    return bytes == strlen(expected) && (bytes == 0 || memcmp(piped.data, expected, bytes) == 0);
+}
+
+static bool file_has(const char *name, const char *expected)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[200];
+
+    show();
+    return cairn_file_read_start(cairn_path_join(path, directory, name), text, sizeof text) >= 0 &&
+           strcmp(text, expected) == 0;
+}
+
+/* Ends the run, and returns what the supervisor has said. */
+static const char *last_words(void)
+{
+    show_rest(CAIRN_OUTPUT_PAUSED);
+    show_rest(CAIRN_OUTPUT_ENDED);
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, false, NULL), CAIRN_OK);
+    return take(console.err);
+}
+
+static bool ends_with_warning(const char *exact)
+{
+    const char *const words = last_words();
+
+    return strstr(words, "came out differently") != NULL && strstr(words, exact) != NULL &&
+           strchr(words + 1, '\n') == words + strlen(words) - 1;
 }
 
 static bool has_warned(const char *text)
@@ -141,37 +210,139 @@ static bool has_warned(const char *text)
     return strstr(take(console.err), text) != NULL;
 }
 
-static void repeated_lines_may_differ_in_numbers(void)
+static void a_pipe_is_told_of_a_difference_once_at_the_end(void)
 {
     begin();
-    print(0, "step 1 took 0.5 s\n");
+    print(0, "start\n");
     const cairn_output_position snapshot = written[0];
-    print(0, "step 2 took 10.25 s\nstep 3 took");
-    CU_ASSERT(shows("step 1 took 0.5 s\nstep 2 took 10.25 s\n"));
+    print(0, "count 40\n");
+    CU_ASSERT(shows("start\ncount 40\n"));
     roll_back(0, snapshot);
-    print(0, "step 2 took  9 s\nstep 3 took 1 s\n");
-    CU_ASSERT(shows("step 3 took 1 s\n"));
+    print(0, "count 40\n");
+    CU_ASSERT(shows(""));
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+
+    for (int i = 0; i < 2; i++) {
+        roll_back(0, snapshot);
+        print(0, i == 0 ? "count 41\nnext\n" : "count 100\nnext\n");
+        CU_ASSERT(shows(i == 0 ? "next\n" : ""));
+    }
     CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    replace_supervisor();
+    CU_ASSERT(ends_with_warning("/rank-000000"));
+    end();
+
+    begin();
+    print(1, "one\ntwo\n");
+    print(2, "other\n");
+    show();
+    roll_back(1, (cairn_output_position){0});
+    print(1, "one\n");
+    CU_ASSERT(ends_with_warning("/rank-*"));
     end();
 }
 
-static void other_words_or_fewer_lines_are_reported(void)
+static void a_file_is_corrected(void)
+{
+    begin_file();
+    print(0, "start\n");
+    show();
+    const cairn_output_position snapshot = written[0];
+    print(0, "count 40\n");
+    print(1, "other\n");
+    print(2, "third\n");
+    show();
+    print(0, "Killed\n");
+    CU_ASSERT(file_has("log", "start\ncount 40\nother\nthird\nKilled\n"));
+    roll_back(0, snapshot);
+    print(0, "count 100\nnext\nmore\n");
+    CU_ASSERT(file_has("log", "start\ncount 100\nother\nthird\nnext\nmore\n"));
+
+    redirect("log", O_APPEND);
+    roll_back(0, snapshot);
+    print(0, "fewer\n");
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT(file_has("log", "start\nfewer\nother\nthird\n"));
+    end();
+}
+
+static void text_of_others_is_never_lost(void)
 {
     begin();
-    print(1, "working\nworking\n");
-    CU_ASSERT(shows("working\nworking\n"));
-    roll_back(1, (cairn_output_position){0});
-    print(1, "working\nresult 7\nbye\n");
-    CU_ASSERT(shows("bye\n"));
-    CU_ASSERT(has_warned("rank 1 printed other words"));
+    redirect("log", O_APPEND);
+    append_foreign("header\n");
+    print(0, "took 1 s\n");
+    show();
+    append_foreign("slurmstepd: requeued\n");
+    redirect("log", O_APPEND);
+    roll_back(0, (cairn_output_position){0});
+    print(0, "took 2 s\n");
+    CU_ASSERT(file_has("log", "header\nslurmstepd: requeued\ntook 2 s\n"));
 
-    replace_supervisor();
-    roll_back(1, (cairn_output_position){0});
-    print(1, "result 7\n");
-    show_rest(CAIRN_OUTPUT_ENDED);
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
-    CU_ASSERT(has_warned("/rank-000001"));
+    append_foreign("another task\n"); /* it may write again at any moment */
+    roll_back(0, (cairn_output_position){0});
+    print(0, "took 3 s\nend\n");
+    CU_ASSERT(ends_with_warning("/rank-000000"));
+    CU_ASSERT(file_has("log", "header\nslurmstepd: requeued\ntook 2 s\nanother task\nend\n"));
     end();
+
+    begin_file();
+    print(0, "took 1 s\n");
+    show();
+    CU_ASSERT_EQUAL(pwrite(console.out, "mine", 4, 0), 4);
+    roll_back(0, (cairn_output_position){0});
+    print(0, "took 2 s\n");
+    CU_ASSERT(ends_with_warning("/rank-000000"));
+    CU_ASSERT(file_has("log", "mine 1 s\n"));
+    redirect("log", O_APPEND);
+    CU_ASSERT(has_warned("was changed since"));
+    print(0, "end\n");
+    CU_ASSERT(file_has("log", "mine 1 s\nend\n"));
+    end();
+}
+
+static void any_file_gets_all_output_in_its_order(void)
+{
+    static const char all[] = "b\na\nbb\nc\naa\n";
+
+    begin();
+    print(1, "b\n");
+    print(0, "a\n");
+    CU_ASSERT(shows("b\na\n"));
+    redirect("log", O_TRUNC);
+    print(1, "bb\n");
+    print(2, "c\n");
+    show();
+    print(0, "aa\n");
+    CU_ASSERT(file_has("log", all));
+    for (int i = 0; i < 4; i++) {
+        const char *const name = i < 2 ? "log" : "other";
+
+        redirect(name, i % 2 == 0 ? O_TRUNC : O_APPEND);
+        print(2, "");
+        CU_ASSERT(file_has(name, all));
+    }
+    CU_ASSERT_EQUAL(truncate(log_path, strlen("b\na\n")), 0);
+    redirect("other", O_APPEND);
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT(file_has("other", all));
+    end();
+}
+
+static void a_failed_attempt_stays_only_without_a_snapshot(void)
+{
+    for (int is_other = 0; is_other < 2; is_other++) {
+        begin_file();
+        print(0, "ERROR\n");
+        show();
+        cairn_output_allow_repeats(output, is_other);
+        redirect("log", O_APPEND);
+        roll_back(0, (cairn_output_position){0});
+        print(0, "result\n");
+        CU_ASSERT(file_has("log", is_other ? "ERROR\nresult\n" : "result\n"));
+        CU_ASSERT_STRING_EQUAL(last_words(), "");
+        end();
+    }
 }
 
 static void incomplete_lines_wait_for_the_end(void)
@@ -232,7 +403,7 @@ static void a_failed_program_repeats_its_message(void)
     const cairn_output_position snapshot = written[0];
     print(0, "ERROR\n");
     CU_ASSERT(shows("step 1\nERROR\n"));
-    cairn_output_allow_repeats(output);
+    cairn_output_allow_repeats(output, false);
     replace_supervisor();
     roll_back(0, snapshot);
     print(0, "step 2\n");
@@ -266,7 +437,30 @@ static void damaged_records_lose_nothing(void)
     damage(RUNDIR_SHOWN);
     replace_supervisor();
     print(0, "d\n");
-    CU_ASSERT(shows("a\nb\nc\nd\n"));
+    CU_ASSERT(shows("d\n"));
+
+    damage(RUNDIR_PIECES);
+    redirect("log", O_TRUNC);
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT(file_has("log", "a\nb\nc\nd\n"));
+    end();
+}
+
+static void damage_to_durable_output_is_reported(void)
+{
+    cairn_output_file file = {0};
+
+    begin_file();
+    print(0, "a line that is longer than the place of the damage\n");
+    show();
+    (void)cairn_path_format(file.directory, NULL, "%s", directory);
+    cairn_output_note_synced(&file, written[0]);
+    print(0, "not yet durable\n");
+    CU_ASSERT_EQUAL(cairn_output_check_ranks(directory, NULL), CAIRN_OK);
+    damage(RUNDIR_RANK_OUTPUT);
+    CU_ASSERT_EQUAL(cairn_output_check_ranks(directory, NULL), CAIRN_E_CORRUPT);
+    redirect("log", O_TRUNC);
+    CU_ASSERT(has_warned("rank-000000, the output of rank 0 so far, is missing, shortened or damaged"));
     end();
 }
 
@@ -308,7 +502,9 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     CU_ASSERT_STRING_EQUAL(error.text, "standard output: Broken pipe");
 
     cairn_close(&console.out);
-    console.out = memfd_create("out", 0);
+    CU_ASSERT_EQUAL_FATAL(pipe2(ends, O_NONBLOCK), 0);
+    reader = ends[0];
+    console.out = ends[1];
     replace_supervisor();
     show_rest(CAIRN_OUTPUT_PAUSED);
     CU_ASSERT(shows((const char *)all.data + bytes));
@@ -317,70 +513,54 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     end();
 }
 
-static void exponents_are_numbers(void)
-{
-    begin();
-    print(0, "took 1e-05 s\n");
-    CU_ASSERT(shows("took 1e-05 s\n"));
-    roll_back(0, (cairn_output_position){0});
-    print(0, "took 0.0001 s\nnext\n");
-    CU_ASSERT(shows("next\n"));
-    CU_ASSERT_STRING_EQUAL(take(console.err), "");
-    end();
-}
-
-static void binary_data_may_not_differ_in_any_byte(void)
+static void binary_data_that_differs_is_a_failure(void)
 {
     begin();
     print(0, "\1\n5;\n");
     CU_ASSERT(shows("\1\n5;\n"));
     roll_back(0, (cairn_output_position){0});
-    print(0, "\1\n5;\n");
-    CU_ASSERT(shows(""));
-    CU_ASSERT_STRING_EQUAL(take(console.err), "");
-    roll_back(0, (cairn_output_position){0});
     print(0, "\1\n6;\n");
     CU_ASSERT(shows(""));
-    CU_ASSERT(has_warned("other binary data"));
+    CU_ASSERT_EQUAL(cairn_output_sync(output, &console, NULL), CAIRN_OK);
     replace_supervisor();
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_E_MISMATCH);
-    end();
-
-    char log[1000] = "";
-    begin();
-    for (int time = 1; time <= 2; time++) { /* a stray byte does not make a log binary */
-        (void)snprintf(log, sizeof log, "\1 took %d s%900s\n", time, "");
-        roll_back(0, (cairn_output_position){0});
-        print(0, log);
-        show();
-    }
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_output_check_end(output, false, NULL), CAIRN_E_MISMATCH);
+    redirect("log", O_TRUNC);
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT(file_has("log", "\1\n6;\n"));
     end();
 }
 
-static bool file_has(const char *name, const char *expected)
+/* A program may be linked with the libcairn of such a release. */
+static void positions_of_earlier_releases_are_no_difference(void)
 {
-    char path[CAIRN_PATH_BYTES];
-    char text[100];
+    const cairn_output_position old = {.bytes = 2, .lines = 1, .hash = 'a'};
 
-    return cairn_file_read_start(cairn_path_join(path, directory, name), text, sizeof text) >= 0 &&
-           strcmp(text, expected) == 0;
+    begin();
+    print(0, "a\nb\n");
+    CU_ASSERT(shows("a\nb\n"));
+    roll_back(0, old);
+    print(0, "b\nc\n");
+    CU_ASSERT(shows("c\n"));
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    roll_back(0, old);
+    print(0, "b\nd\n");
+    CU_ASSERT(ends_with_warning("/rank-000000"));
+    end();
 }
 
-static void hashes_of_the_last_release_cause_no_failure(void)
+static void the_hash_does_not_depend_on_the_pieces(void)
 {
-    begin();
-    print(0, "\1\n\2");
-    CU_ASSERT(shows("\1\n"));
-    roll_back(0, (cairn_output_position){.bytes = 3, .lines = 1, .column = 1}); /* it has no letters */
-    const cairn_output_position snapshot = written[0];
-    for (int i = 0; i < 2; i++) {
-        print(0, "\3\n");
-        show();
-        roll_back(0, snapshot);
+    static const char text[] = "a text that is longer\nthan some strides";
+    cairn_output_position whole = {0};
+
+    cairn_output_advance(&whole, text, strlen(text));
+    for (size_t at = 0; at <= strlen(text); at++) {
+        cairn_output_position split = {0};
+
+        cairn_output_advance(&split, text, at);
+        cairn_output_advance(&split, text + at, strlen(text) - at);
+        CU_ASSERT_EQUAL(memcmp(&split, &whole, sizeof whole), 0);
     }
-    CU_ASSERT_STRING_EQUAL(take(console.err), "");
-    end();
 }
 
 /* Both streams have one destination, so there is nothing beside `directory`. */
@@ -395,79 +575,16 @@ static void begin_step(cairn_stream_options streams)
     console.err = memfd_create("err", 0);
 }
 
-static void lines_in_place_of_a_failure_are_shown(void)
+static void a_step_keeps_its_exact_output(void)
 {
-    begin_step((cairn_stream_options){0});
-    print(0, "step 1\nKilled\nstep 2\n");
-    CU_ASSERT(shows("step 1\nKilled\nstep 2\n"));
-    roll_back(0, (cairn_output_position){0});
-    print(0, "step 1\nstep 2\nstep 3\nstep 4\n");
-    CU_ASSERT(shows("step 2\nstep 3\nstep 4\n"));
-    CU_ASSERT(has_warned("both versions are shown"));
-    CU_ASSERT(file_has("exact-stdout-0", "step 1\nstep 2\nstep 3\nstep 4\n"));
-
-    print(1, "Traceback\n  here\n  there\n");
-    CU_ASSERT(shows("Traceback\n  here\n  there\n"));
+    begin_step((cairn_stream_options){.label = {"%t: "}});
+    print(1, "took 1 s\n");
+    print(0, "zero\n");
+    CU_ASSERT(shows("1: took 1 s\n0: zero\n"));
     roll_back(1, (cairn_output_position){0});
-    print(1, "result 7\n");
-    show_rest(CAIRN_OUTPUT_ENDED);
-    CU_ASSERT(shows("result 7\n"));
-
-    print(2, "Monday\na\nb\nc\n");
-    CU_ASSERT(shows("Monday\na\nb\nc\n"));
-    roll_back(2, (cairn_output_position){0});
-    print(2, "Tuesday\na\nb\nc\nd\n");
-    CU_ASSERT(shows("d\n"));
-    end();
-}
-
-static void other_words_in_a_header_or_another_order_are_no_warning(void)
-{
-    begin_step((cairn_stream_options){0});
-    print(0, "Monday on alpha\nstep 1\nstep 2\nstep 3\n");
-    print(1, "a begins\nb begins\nc begins\n");
-    show();
-    (void)take(console.out);
-    replace_supervisor();
-    roll_back(0, (cairn_output_position){0});
-    roll_back(1, (cairn_output_position){0});
-    print(0, "Tuesday on beta\nstep 1\nstep 2\nstep 3\nstep 4\n");
-    print(1, "c begins\na begins\nb begins\nend\n");
-    CU_ASSERT(shows("step 4\nend\n"));
-    CU_ASSERT_FALSE(has_warned("warning"));
-    end();
-}
-
-static void a_script_may_repeat_its_lines_in_any_order(void)
-{
-    begin_step((cairn_stream_options){0});
-    options = (cairn_run_options){.ranks = 1, .script = true};
-    replace_supervisor();
-    print(0, "start\n");
-    const cairn_output_position snapshot = written[0];
-    print(0, "step 11\nstep 21\ntook 5 s\nstep 12\nstep 22\nKilled\n");
-    CU_ASSERT(shows("start\nstep 11\nstep 21\ntook 5 s\nstep 12\nstep 22\nKilled\n"));
-
-    replace_supervisor();
-    roll_back(0, snapshot);
-    print(0, "step 21\nstep 22\nstep 23\ntook 10 s\nstep 24\n");
-    CU_ASSERT(shows(""));
-    print(0, "step 11\nstep 12\nstep 13\n");
-    now += 2;
-    CU_ASSERT(shows("step 23\nstep 24\nstep 13\n"));
-
-    roll_back(0, snapshot);
-    print(0, "step 11\nstep 12\nstep 13\nstep 14\nstep 21\nstep 22\nstep 23\nstep 24\ntook 7 s\nmore\nhalf");
-    show_rest(CAIRN_OUTPUT_PAUSED);
-    CU_ASSERT(shows("step 14\nmore\n"));
-
-    CU_ASSERT_EQUAL(cairn_output_sync(output, &console, NULL), CAIRN_OK);
-    replace_supervisor();
-    roll_back(0, written[0]);
-    print(0, " a line\nend");
-    show_rest(CAIRN_OUTPUT_ENDED);
-    CU_ASSERT(shows("half a line\nend"));
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, NULL), CAIRN_OK);
+    print(1, "took 10 s\nhalf");
+    CU_ASSERT(ends_with_warning("/exact-stdout"));
+    CU_ASSERT(file_has("exact-stdout", "1: took 10 s\n0: zero\n1: half"));
     end();
 }
 
@@ -488,23 +605,6 @@ static void a_step_shows_prompts_while_its_input_is_open(void)
     CU_ASSERT(shows(" 1%: \r1 of 2\r2 of 2, 10.5 s"));
     CU_ASSERT_STRING_EQUAL(take(console.err), "");
     end();
-}
-
-static void a_prompt_may_differ_in_numbers(void)
-{
-    static const char *const repeats[] = {"\r1000.25 s left:yes\n", "\r5 s left:yes\n"};
-    static const char *const rests[] = {":yes\n", "yes\n"};
-
-    for (int i = 0; i < 2; i++) {
-        begin_step((cairn_stream_options){0});
-        print(0, "\r10.5 s left:");
-        CU_ASSERT(shows("\r10.5 s left:"));
-        roll_back(0, (cairn_output_position){0});
-        print(0, repeats[i]);
-        CU_ASSERT(shows(rests[i]));
-        CU_ASSERT_STRING_EQUAL(take(console.err), "");
-        end();
-    }
 }
 
 static void begin_with_files(const char *name)
@@ -568,7 +668,7 @@ static void print_half(uint32_t rank)
     char text[64];
 
     if (written[rank].column == 0) {
-        (void)snprintf(text, sizeof text, "%u %llu ", rank, (unsigned long long)written[rank].lines);
+        (void)snprintf(text, sizeof text, "%u %llu ", rank, (unsigned long long)cairn_output_lines(&written[rank]));
     } else {
         (void)snprintf(text, sizeof text, "took %*u\n", (int)below(20), below(1000));
     }
@@ -591,56 +691,93 @@ static bool has_each_line_once(const char *text)
             return false;
         }
     }
-    return lines[0] >= written[0].lines && lines[1] >= written[1].lines && lines[2] >= written[2].lines;
+    return lines[0] >= cairn_output_lines(&written[0]) && lines[1] >= cairn_output_lines(&written[1]) &&
+           lines[2] >= cairn_output_lines(&written[2]);
+}
+
+/* Whether the file has the lines of each rank's file, and no others. */
+static bool is_exact(void)
+{
+    char *text = NULL;
+    cairn_output_position found[RANKS] = {{0}};
+    bool is_same = cairn_file_read(log_path, SIZE_MAX, &text, NULL, NULL) == CAIRN_OK;
+
+    for (const char *line = text; is_same && *line != '\0'; line = strchr(line, '\n') + 1) {
+        cairn_output_advance(&found[(unsigned)(*line - '0') % RANKS], line, strcspn(line, "\n") + 1);
+    }
+    for (uint32_t rank = 0; rank < RANKS; rank++) {
+        is_same = is_same && cairn_output_is_same(&found[rank], &written[rank]);
+    }
+    free(text);
+    return is_same;
 }
 
 /* The supervisor looks rarely, so it misses rollbacks, also those to older snapshots. */
+static void play_history(bool is_file)
+{
+    cairn_output_position snapshots[200][RANKS] = {{{0}}};
+    unsigned newest = 0;
+
+    for (int step = 0; step < 199; step++) {
+        const unsigned choice = below(100);
+
+        if (choice < 72) {
+            print_half(below(RANKS));
+        } else if (choice < 82) {
+            memcpy(snapshots[++newest], written, sizeof written);
+        } else if (choice < 88) {
+            newest -= newest > 0 && below(2) == 0;
+            for (uint32_t rank = 0; rank < RANKS; rank++) {
+                roll_back(rank, snapshots[newest][rank]);
+            }
+        } else if (choice < 97) {
+            show();
+        } else if (is_file) {
+            redirect("log", below(3) == 0 ? O_TRUNC : O_APPEND);
+        } else {
+            replace_supervisor();
+        }
+    }
+}
+
 static void random_histories(void)
 {
     for (int round = 0; round < unit_rounds(100); round++) {
-        cairn_output_position snapshots[200][RANKS] = {{{0}}};
-        unsigned newest = 0;
-
         begin();
-        for (int step = 0; step < 199; step++) {
-            const unsigned choice = below(100);
+        play_history(false);
+        show_rest(CAIRN_OUTPUT_PAUSED);
+        CU_ASSERT(has_each_line_once(cairn_pack_string(&piped)));
+        CU_ASSERT_STRING_EQUAL(take(console.err), "");
+        end();
 
-            if (choice < 76) {
-                print_half(below(RANKS));
-            } else if (choice < 86) {
-                memcpy(snapshots[++newest], written, sizeof written);
-            } else if (choice < 94) {
-                newest -= newest > 0 && below(2) == 0;
-                for (uint32_t rank = 0; rank < RANKS; rank++) {
-                    roll_back(rank, snapshots[newest][rank]);
-                }
-            } else if (choice < 98) {
-                show();
-            } else {
-                replace_supervisor();
+        begin_file();
+        play_history(true);
+        for (uint32_t rank = 0; rank < RANKS; rank++) {
+            if (written[rank].column > 0) {
+                print_half(rank);
             }
         }
-        show_rest(CAIRN_OUTPUT_PAUSED);
-        CU_ASSERT(has_each_line_once(take(console.out)));
-        CU_ASSERT_STRING_EQUAL(take(console.err), "");
+        CU_ASSERT_STRING_EQUAL(last_words(), "");
+        CU_ASSERT(is_exact());
         end();
     }
 }
 
-UNIT_MAIN("output", {"numbers may differ", repeated_lines_may_differ_in_numbers},
-          {"other differences", other_words_or_fewer_lines_are_reported},
+UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_once_at_the_end},
+          {"a difference in a file", a_file_is_corrected}, {"text of others", text_of_others_is_never_lost},
+          {"another file", any_file_gets_all_output_in_its_order},
+          {"a failed attempt", a_failed_attempt_stays_only_without_a_snapshot},
           {"incomplete lines", incomplete_lines_wait_for_the_end},
           {"a long line", a_long_line_holds_other_ranks_back_for_a_while},
           {"a line shown in part", a_line_that_was_shown_in_part_continues},
           {"a failed program", a_failed_program_repeats_its_message}, {"damaged records", damaged_records_lose_nothing},
+          {"damaged output", damage_to_durable_output_is_reported},
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
-          {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing}, {"exponents", exponents_are_numbers},
-          {"binary data", binary_data_may_not_differ_in_any_byte},
-          {"old hashes", hashes_of_the_last_release_cause_no_failure},
-          {"lines of a failure", lines_in_place_of_a_failure_are_shown},
-          {"headers and order", other_words_in_a_header_or_another_order_are_no_warning},
-          {"any order", a_script_may_repeat_its_lines_in_any_order},
+          {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing},
+          {"binary data", binary_data_that_differs_is_a_failure},
+          {"old positions", positions_of_earlier_releases_are_no_difference},
+          {"the hash", the_hash_does_not_depend_on_the_pieces},
+          {"a step's exact output", a_step_keeps_its_exact_output},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
-          {"numbers in a prompt", a_prompt_may_differ_in_numbers},
           {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},
           {"random histories", random_histories})

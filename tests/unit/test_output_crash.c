@@ -21,15 +21,17 @@
 #define NEVER   INT_MAX
 #define FOREIGN "slurmstepd: error: *** JOB 7 CANCELLED ***\n"
 
-enum { LOG, BATCH, SHOWN, FILES };
+enum { LOG, BATCH, SHOWN, FILES, PIECES = FILES };
 
 static char directory[CAIRN_PATH_BYTES];
-static char paths[FILES][CAIRN_PATH_BYTES];
-static cairn_pack on_disk[FILES]; /* as at their last sync; no data: the file is missing */
-static bool is_supervisor;        /* its calls are counted */
+static char paths[FILES + 1][CAIRN_PATH_BYTES];
+static cairn_pack on_disk[FILES + 1]; /* as at their last sync; no data: the file is missing */
+static bool is_supervisor;            /* its calls are counted */
 static int calls_left = NEVER;
 static bool tears; /* the last write gets half way */
 static bool is_binary, is_interrupted;
+static bool is_step;    /* its file is never corrected */
+static bool has_warned; /* any supervisor of the case */
 static int boots;
 
 /* ---------------------------------------------------------------- the disk */
@@ -69,7 +71,7 @@ static int sync_file(int fd)
     if (is_dead() || !cairn_proc_fd_path(fd, path)) {
         return -1;
     }
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i <= PIECES; i++) {
         if (strcmp(path, paths[i]) == 0 || (strcmp(path, directory) == 0 && access(paths[i], F_OK) != 0)) {
             free(on_disk[i].data);
             on_disk[i] = contents_of(paths[i]);
@@ -113,6 +115,11 @@ int fdatasync(int fd)
     return sync_file(fd);
 }
 
+int ftruncate(int fd, off_t size)
+{
+    return is_dead() ? -1 : (int)syscall(SYS_ftruncate, fd, size);
+}
+
 int unlink(const char *path)
 {
     return is_dead() ? -1 : unlinkat(AT_FDCWD, path, 0);
@@ -124,17 +131,19 @@ int gethostname(char *name, size_t capacity)
 }
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
-/* Bit i of `lost`: file i is as at its last sync. The next bit: the log has its size, with
+/* Bit i of `lost`: file i is as at its last sync, and the pieces are if SHOWN is. The next bit: the log has its size, with
  * zeros. */
 static void lose_power(unsigned lost)
 {
     struct stat before;
 
     CU_ASSERT_EQUAL(stat(paths[LOG], &before), 0);
-    for (int i = 0; i < FILES; i++) {
-        if ((lost >> i & 1) != 0 && on_disk[i].data != NULL) {
+    for (int i = 0; i <= PIECES; i++) {
+        const bool is_lost = (lost >> (i == PIECES ? SHOWN : i) & 1) != 0;
+
+        if (is_lost && on_disk[i].data != NULL) {
             append(paths[i], O_TRUNC, on_disk[i].data, on_disk[i].bytes);
-        } else if ((lost >> i & 1) != 0) {
+        } else if (is_lost) {
             (void)(i == LOG ? truncate(paths[i], 0) : unlink(paths[i]));
         }
     }
@@ -173,9 +182,11 @@ static void print_round(cairn_output *output, int round, int start)
 /* Runs the job from its beginning. Returns whether the supervisor has lived to the end. */
 static bool supervise(int start, int calls)
 {
-    static const cairn_run_options options = {.ranks = RANKS};
+    const cairn_run_options options = {.ranks = RANKS, .step = is_step, .dir = directory};
     char path[CAIRN_PATH_BYTES];
-    cairn_console console = {.out = open(paths[LOG], O_WRONLY | O_CREAT | O_APPEND, 0600), .err = memfd_create("", 0)};
+    const int log = open(paths[LOG], O_WRONLY | O_CREAT | O_APPEND, 0600);
+    const int messages = memfd_create("", 0);
+    cairn_console console = {.out = log, .err = is_step ? log : messages}; /* a step then has one stream */
     struct pollfd events[CAIRN_OUTPUT_STREAMS];
     cairn_output *output = NULL;
     uint64_t epoch;
@@ -188,6 +199,8 @@ static bool supervise(int start, int calls)
     is_supervisor = true;
     calls_left = calls;
     bool lives = cairn_output_open(&output, directory, &options, &console, NULL) == CAIRN_OK;
+
+    console.err = messages;
     for (int round = 0; lives && round < ROUNDS; round++) {
         print_round(output, round, start);
         while (lives && cairn_output_watch(output, 0, events)) {
@@ -195,10 +208,14 @@ static bool supervise(int start, int calls)
                     calls_left >= 0;
         }
     }
+    if (lives && !is_step) {
+        (void)cairn_output_check_end(output, true, &(cairn_error){0});
+    }
     lives = lives && cairn_output_sync(output, &console, NULL) == CAIRN_OK && calls_left >= 0;
     cairn_output_close(output);
     is_supervisor = false;
-    CU_ASSERT(!lives || lseek(console.err, 0, SEEK_END) == 0); /* no warning */
+    CU_ASSERT(!is_step || !lives || lseek(console.err, 0, SEEK_END) == 0);
+    has_warned = has_warned || lseek(console.err, 0, SEEK_END) > 0;
     cairn_close(&console.out);
     cairn_close(&console.err);
     return lives;
@@ -237,7 +254,8 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
 {
     static int second_calls;
 
-    for (int i = 0; i < FILES; i++) {
+    has_warned = false;
+    for (int i = 0; i <= PIECES; i++) {
         (void)unlink(paths[i]);
         free(on_disk[i].data);
         on_disk[i] = (cairn_pack){0};
@@ -261,8 +279,17 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
     cairn_pack log = contents_of(paths[LOG]);
     const bool is_alone = memmem(read.data, read.bytes, FOREIGN, strlen(FOREIGN)) == NULL && !has_foreign_end;
     const bool has_kept = !is_alone || (log.bytes >= read.bytes && memcmp(log.data, read.data, read.bytes) == 0);
-    if (!has_kept || !has_each_line_once(log)) {
-        printf("\n  call %d, tears %d, lost %d, foreign end %d", calls, tears, lost, has_foreign_end);
+    const bool is_corrected = memmem(log.data, log.bytes, "took 101", strlen("took 101")) == NULL &&
+                              (is_binary || memmem(log.data, log.bytes, "took 100", strlen("took 100")) == NULL);
+    const bool may_warn = lost >= 0 || !is_alone;
+    const bool is_right = is_step ? has_kept : has_warned ? may_warn : is_corrected;
+
+    /* A correction that moves the lines of others may be cut short, which is reported. */
+    const bool may_be_torn = !is_step && has_warned && has_foreign_end;
+
+    if (!is_right || (!may_be_torn && !has_each_line_once(log))) {
+        printf("\n  step %d, call %d, tears %d, lost %d, foreign end %d, warned %d", is_step, calls, tears, lost,
+               has_foreign_end, has_warned);
         CU_FAIL("the log is wrong");
     }
     free(read.data);
@@ -281,11 +308,13 @@ static void at_every_call(const int *losses, size_t count, bool has_foreign_line
     (void)cairn_path_join(paths[LOG], directory, "log");
     (void)cairn_rundir_child(paths[BATCH], directory, RUNDIR_BATCH, 0, NULL);
     (void)cairn_rundir_child(paths[SHOWN], directory, RUNDIR_SHOWN, 0, NULL);
+    (void)cairn_rundir_child(paths[PIECES], directory, RUNDIR_PIECES, 0, NULL);
     for (; !has_lived; calls++) {
-        for (size_t i = 0; i < 2 * count; i++) {
+        for (size_t i = 0; i < 2 * (count + 2); i++) {
             tears = i % 2 != 0;
+            is_step = i < 2 * count; /* another file is tried with the first and the last loss */
             is_interrupted = has_foreign_lines;
-            has_lived = try_case(calls, losses[i / 2], has_foreign_lines);
+            has_lived = try_case(calls, losses[is_step ? i / 2 : (i / 2 - count) * (count - 1)], has_foreign_lines);
         }
     }
     CU_ASSERT(calls > ROUNDS * 8);

@@ -1,6 +1,7 @@
 #include "command/supervisor/output.h"
 
 #include "command/supervisor/output/pattern.h"
+#include "command/supervisor/output/slot.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -10,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static const char *const stream_names[CAIRN_OUTPUT_STREAMS] = {"standard output", "standard error"};
@@ -18,10 +18,8 @@ static const char *const stream_names[CAIRN_OUTPUT_STREAMS] = {"standard output"
 struct cairn_output {
     cairn_console *console;
     uint32_t ranks;
-    cairn_stream *streams[CAIRN_OUTPUT_STREAMS]; /* NULL: there is none to show */
-    cairn_stream *shown[CAIRN_OUTPUT_STREAMS];   /* the same without gaps */
-    unsigned count;
-    int files[CAIRN_OUTPUT_STREAMS]; /* that the options name, or -1 */
+    cairn_output_slot slots[CAIRN_OUTPUT_STREAMS];
+    bool has_ended;
 
     bool passes_others;
     char line[256]; /* of the launcher's standard output */
@@ -44,7 +42,7 @@ static void take_line(cairn_output *o)
         cairn_console_write_err(o->console, o->line, o->line_bytes);
     }
     if (at != NULL && cairn_take_text(&at, CAIRN_OUTPUT_NOTICE) && cairn_take_u32(&at, &rank) && rank < o->ranks) {
-        cairn_stream *const stream = o->streams[cairn_take_text(&at, CAIRN_OUTPUT_OF_ERRORS)];
+        cairn_stream *const stream = o->slots[cairn_take_text(&at, CAIRN_OUTPUT_OF_ERRORS)].stream;
 
         if (stream != NULL) {
             cairn_stream_notice(stream, rank);
@@ -53,9 +51,12 @@ static void take_line(cairn_output *o)
     o->line_bytes = 0;
 }
 
-void cairn_output_pass_others(cairn_output *output, bool passes_others)
+void cairn_output_pass_others(cairn_output *output, bool is_first_launch)
 {
-    output->passes_others = passes_others;
+    cairn_destination *const d = cairn_stream_destination(output->slots[0].stream);
+
+    output->passes_others = is_first_launch || d->begins_anew;
+    d->begins_anew = false;
 }
 
 void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes)
@@ -75,8 +76,9 @@ cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, 
     cairn_status status = CAIRN_OK;
 
     output->line_bytes = 0;
-    for (unsigned i = 0; i < output->count; i++) {
-        status = status == CAIRN_OK ? cairn_stream_enter(output->shown[i], phase, error) : status;
+    output->has_ended = output->has_ended || phase == CAIRN_OUTPUT_ENDED;
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_enter(slot->stream, phase, error) : status;
     }
     return status;
 }
@@ -86,7 +88,7 @@ bool cairn_output_watch(const cairn_output *output, double now, struct pollfd ev
     bool is_pending = false;
 
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
-        cairn_stream *const stream = output != NULL ? output->shown[i] : NULL;
+        cairn_stream *const stream = output != NULL ? output->slots[i].stream : NULL;
 
         events[i] = (struct pollfd){.fd = -1};
         if (stream != NULL && cairn_stream_is_pending(stream, now)) {
@@ -101,19 +103,25 @@ cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *er
 {
     cairn_status status = CAIRN_OK;
 
-    for (unsigned i = 0; i < output->count; i++) {
-        status = status == CAIRN_OK ? cairn_stream_show(output->shown[i], now, error) : status;
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_show(slot->stream, now, error) : status;
     }
     return status;
+}
+
+static cairn_destination *destination_of(const cairn_output *output, unsigned i)
+{
+    return output->slots[i].stream != NULL ? cairn_stream_destination(output->slots[i].stream) : NULL;
 }
 
 cairn_status cairn_output_wait(cairn_output *output, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
-    for (unsigned i = 0; i < output->count; i++) {
-        status =
-            status == CAIRN_OK ? cairn_destination_wait(cairn_stream_destination(output->shown[i]), error) : status;
+    for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
+        cairn_destination *const d = destination_of(output, i);
+
+        status = status == CAIRN_OK && d != NULL ? cairn_destination_wait(d, error) : status;
     }
     return status;
 }
@@ -122,16 +130,20 @@ cairn_status cairn_output_sync(cairn_output *output, const cairn_console *consol
 {
     cairn_status status = CAIRN_OK;
 
-    for (unsigned i = 0; output != NULL && i < output->count; i++) {
-        cairn_destination *const d = cairn_stream_destination(output->shown[i]);
-        const cairn_status settled = cairn_destination_settle(d, status == CAIRN_OK ? error : NULL);
+    for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
+        cairn_destination *const d = destination_of(output, i);
+        const cairn_status settled =
+            d != NULL ? cairn_destination_settle(d, status == CAIRN_OK ? error : NULL) : CAIRN_OK;
 
         /* A pipe can fail only in a write, which has been reported. */
-        status = status == CAIRN_OK && d->is_file ? settled : status;
+        status = status == CAIRN_OK && d != NULL && d->is_file ? settled : status;
+        if (output->slots[i].left_path[0] != '\0') {
+            cairn_output_slot_catch_up(&output->slots[i], output->has_ended);
+        }
     }
     /* For the lines of the launcher and of the supervisor. */
     status = status == CAIRN_OK ? cairn_destination_sync_file(console->out, stream_names[0], error) : status;
-    if (status == CAIRN_OK && output != NULL && output->streams[1] != NULL) {
+    if (status == CAIRN_OK && output != NULL && output->slots[1].stream != NULL) {
         status = cairn_destination_sync_file(console->err, stream_names[1], error);
     }
     return status;
@@ -141,37 +153,45 @@ bool cairn_output_has_shown(const cairn_output *output)
 {
     bool has_shown = false;
 
-    for (unsigned i = 0; i < output->count; i++) {
-        for (uint32_t rank = 0; rank < output->ranks; rank++) {
-            has_shown = has_shown || cairn_stream_destination(output->shown[i])->readers[rank].shown.bytes > 0;
-        }
+    for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
+        has_shown =
+            has_shown || (destination_of(output, i) != NULL && !cairn_destination_is_unused(destination_of(output, i)));
     }
     return has_shown;
 }
 
-cairn_status cairn_output_check_end(cairn_output *output, cairn_error *error)
+cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn_error *error)
 {
-    for (unsigned i = 0; i < output->count; i++) {
-        cairn_stream_check_end(output->shown[i]);
-    }
-    const char *const exact = output->streams[0] != NULL ? cairn_stream_spoiled(output->streams[0]) : NULL;
+    /* The report of a step's failure is yet to come, and would be missing from a corrected file. */
+    const bool may_correct = !has_failed || output->slots[1].stream != NULL;
+    cairn_status status = CAIRN_OK;
 
-    return exact == NULL ? CAIRN_OK
-                         : cairn_fail(error, CAIRN_E_MISMATCH,
-                                      "the binary data on standard output is wrong, because it differed after a "
-                                      "rollback: the program has ended, so use its exact output in %s",
-                                      exact);
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->stream != NULL && cairn_output_slot_report(slot, may_correct, error) != CAIRN_OK) {
+            status = CAIRN_E_MISMATCH;
+        }
+    }
+    if (status != CAIRN_OK && has_failed) {
+        cairn_console_print(output->console, CAIRN_WARNING, "%s", error->text);
+    }
+    return has_failed ? CAIRN_OK : status;
 }
 
-void cairn_output_allow_repeats(cairn_output *output)
+void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt)
 {
-    for (unsigned i = 0; i < output->count; i++) {
-        cairn_destination *const d = cairn_stream_destination(output->shown[i]);
+    for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
+        cairn_destination *const d = destination_of(output, i);
 
-        for (uint32_t rank = 0; rank < output->ranks; rank++) {
-            d->readers[rank].repeats = d->readers[rank].shown.bytes > 0;
+        for (uint32_t rank = 0; d != NULL && rank < output->ranks; rank++) {
+            cairn_output_reader *const reader = &d->readers[rank];
+
+            if (reader->shown.bytes > 0) {
+                reader->flags = is_other_attempt ? CAIRN_READER_RESTARTS : reader->flags | CAIRN_READER_REPEATS;
+            }
         }
-        (void)cairn_destination_settle(d, NULL); /* a failure lasts */
+        if (d != NULL && cairn_destination_settle(d, NULL) == CAIRN_OK && is_other_attempt) { /* a failure lasts */
+            cairn_piece_list_cut(&d->pieces, 0);
+        }
     }
 }
 
@@ -230,14 +250,10 @@ static cairn_status open_files(const cairn_run_options *options, const char *pat
 
 static bool have_one_destination(const cairn_stream_options *streams, const cairn_console *console)
 {
-    struct stat out;
-    struct stat err;
-
     if (streams->file[0] != NULL && streams->file[1] != NULL) {
         return strcmp(streams->file[0], streams->file[1]) == 0;
     }
-    return streams->file[0] == NULL && streams->file[1] == NULL && fstat(console->out, &out) == 0 &&
-           fstat(console->err, &err) == 0 && out.st_dev == err.st_dev && out.st_ino == err.st_ino;
+    return streams->file[0] == NULL && streams->file[1] == NULL && cairn_output_fds_are_one(console->out, console->err);
 }
 
 static cairn_stream_layout choose_layout(const cairn_stream_options *streams, const cairn_console *console)
@@ -251,47 +267,47 @@ static cairn_stream_layout choose_layout(const cairn_stream_options *streams, co
                                  .input_rank = streams->input_rank};
 }
 
-static bool is_watched(const cairn_run_options *options, unsigned stream)
+static void read_request(cairn_output_slot *slot, const char *step, unsigned i)
 {
     cairn_step_request request = {0};
-    const bool is_terminal = options->step > 0 && cairn_step_request_read(options->dir, &request, NULL) == CAIRN_OK &&
-                             (request.terminals >> stream & 1) != 0;
 
+    if (cairn_step_request_read(step, &request, NULL) == CAIRN_OK) {
+        slot->setup.is_watched = (request.terminals >> i & 1) != 0;
+        slot->is_corrected_by_standin = (request.files >> i & 1) != 0;
+    }
     cairn_step_request_free(&request);
-    return is_terminal;
 }
 
 static cairn_status open_stream(cairn_output *o, unsigned i, const char *directory, const cairn_run_options *options,
                                 bool is_new, cairn_error *error)
 {
     const char *const pattern = options->streams.file[i];
-    cairn_stream_setup setup = {.console = o->console,
-                                .directory = directory,
-                                .name = pattern != NULL ? pattern : stream_names[i],
-                                .fd = i == 0 ? o->console->out : o->console->err,
-                                .ranks = options->ranks,
-                                .label = options->streams.label[i],
-                                .is_errors = i == 1,
-                                .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
-                                .is_script = options->script,
-                                .is_watched = pattern == NULL && is_watched(options, i),
-                                .dir = options->dir,
-                                .step = options->step > 0 ? options->dir : NULL};
+    cairn_output_slot *const slot = &o->slots[i];
 
+    (void)cairn_path_format(slot->directory, NULL, "%s", directory);
+    slot->is_errors = i == 1;
+    slot->is_quiet = options->quiet;
+    slot->setup = (cairn_stream_setup){.console = o->console,
+                                       .directory = slot->directory,
+                                       .name = pattern != NULL ? pattern : stream_names[i],
+                                       .fd = i == 0 ? o->console->out : o->console->err,
+                                       .ranks = options->ranks,
+                                       .label = options->streams.label[i],
+                                       .only_grows = options->step > 0 && pattern == NULL,
+                                       .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
+                                       .step = options->step > 0 ? options->dir : NULL};
+    if (slot->setup.only_grows) {
+        read_request(slot, options->dir, i);
+    }
     if (pattern != NULL) {
-        const cairn_status status = open_files(options, pattern, directory, is_new, &o->files[i], error);
+        const cairn_status status = open_files(options, pattern, directory, is_new, &slot->file, error);
 
-        setup.fd = o->files[i];
-        if (status != CAIRN_OK || setup.fd < 0) {
+        slot->setup.fd = slot->file;
+        if (status != CAIRN_OK || slot->file < 0) {
             return status;
         }
     }
-    const cairn_status status = cairn_stream_open(&o->streams[i], &setup, error);
-
-    if (status == CAIRN_OK) {
-        o->shown[o->count++] = o->streams[i];
-    }
-    return status;
+    return cairn_output_slot_open(slot, options->is_resume, error);
 }
 
 static cairn_status open_streams(cairn_output *o, const char *directory, const cairn_run_options *options,
@@ -328,7 +344,7 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
     if (o == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", options->ranks);
     }
-    *o = (cairn_output){.console = console, .ranks = options->ranks, .files = {-1, -1}};
+    *o = (cairn_output){.console = console, .ranks = options->ranks, .slots = {{.file = -1}, {.file = -1}}};
 
     const cairn_status status = open_streams(o, directory, options, error);
     if (status != CAIRN_OK) {
@@ -342,8 +358,8 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
 void cairn_output_close(cairn_output *output)
 {
     for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
-        cairn_stream_close(output->shown[i]);
-        cairn_close(&output->files[i]);
+        cairn_stream_close(output->slots[i].stream);
+        cairn_close(&output->slots[i].file);
     }
     free(output);
 }

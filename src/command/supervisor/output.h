@@ -5,11 +5,15 @@
  * That is standard output, and for a script or a step standard error too. If the two have one
  * destination when the run begins, they are one stream for good.
  *
+ *   output/slot.c         chooses where a stream goes, and says if that is not exact
  *   output/stream.c       reads the ranks' files, and leaves out what they repeat
- *   output/recent.c       finds new lines among the repeats
- *   output/pool.c         does so by content for a script
+ *   output/rewind.c       completes and corrects a regular file
+ *   output/exact.c        joins the ranks' files of a step
  *   output/destination.c  writes, and records what was shown
- *   output/batch.c        lets a file get everything exactly once */
+ *   output/batch.c        lets a file get everything exactly once
+ *   output/pieces.c       knows where each piece of output has gone
+ *   output/file.c         remembers the file for a resumed run
+ *   output/check.c        examines the earlier output */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_H
 #define CAIRN_SUPERVISOR_OUTPUT_H
 
@@ -29,9 +33,9 @@ void cairn_output_close(cairn_output *output);
 bool cairn_output_has_shown(const cairn_output *output);
 
 /* Takes the launcher's standard output. What is not a notice is passed on to standard error, or to
- * standard output while `passes_others` is set. */
+ * standard output in the first launch, and in one that writes a file from its beginning again. */
 void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes);
-void cairn_output_pass_others(cairn_output *output, bool passes_others);
+void cairn_output_pass_others(cairn_output *output, bool is_first_launch);
 
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */
 cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, cairn_error *error);
@@ -45,14 +49,15 @@ cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *er
 cairn_status cairn_output_wait(cairn_output *output, cairn_error *error);
 
 /* Makes the destinations durable if they are files, and then the record of what was shown. `output`
- * is NULL in a run that has none. */
+ * is NULL in a run that has none. Call it when no launch follows. */
 cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error);
 
-/* After the run has ended, warns if repeated lines that were not shown may have been new.
- * CAIRN_E_MISMATCH: binary data was shown that a rollback has contradicted. */
-cairn_status cairn_output_check_end(cairn_output *output, cairn_error *error);
+/* After the run has ended, warns if what was shown is not its exact output. CAIRN_E_MISMATCH: that
+ * was binary data, and the program has not failed. */
+cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn_error *error);
 /* A resumed run shall show all that follows its snapshot. After a failure of the program's own,
- * that is either the same error message or new output in its place. */
-void cairn_output_allow_repeats(cairn_output *output);
+ * that is either the same error message or new output in its place. With `is_other_attempt` there
+ * is nothing to resume, so what was shown stays in a file, as it would without Cairn. */
+void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt);
 
 #endif

@@ -145,7 +145,7 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identit
         status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options, run->console, error);
     }
     if (status == CAIRN_OK && inherits) {
-        cairn_output_allow_repeats(*output);
+        cairn_output_allow_repeats(*output, false);
     }
     if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
         cairn_console_print(run->console, CAIRN_NOTE, "the run's earlier output is in %s", path);
@@ -253,8 +253,8 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
-    if (status == CAIRN_OK && has_ended && cairn_output_check_end(output, &error) != CAIRN_OK &&
-        verdict.outcome == CAIRN_OUTCOME_DONE) {
+    if (status == CAIRN_OK && has_ended &&
+        cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
         verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
         verdict.outcome = CAIRN_OUTCOME_ENDED;
         verdict.is_own = true;
@@ -293,8 +293,9 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
 {
     const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
     char path[CAIRN_PATH_BYTES];
+    const bool has_nothing_to_resume = !point.may_exist && run->record->local == NULL;
 
-    cairn_output_allow_repeats(output);
+    cairn_output_allow_repeats(output, has_nothing_to_resume);
     if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "to resume from snapshot %llu: %s (--start-over begins a new run)",
@@ -302,7 +303,7 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
     }
     /* With nothing to resume, the next attempt finds the files as the program and the user have
      * left them, as it would without Cairn. */
-    if (!point.may_exist && run->record->local == NULL) {
+    if (has_nothing_to_resume) {
         remove_journal(run);
         remove_tree(run, path_of(path, run, RUNDIR_CRASH));
     }

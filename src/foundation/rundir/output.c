@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,14 +21,13 @@
 #define NOTICE_SECONDS          0.02
 #define NOTICE_SECONDS_PER_RANK 0.001
 #define NOTICE_SECONDS_MAX      2.0
-#define ALIGN_BYTES             64 /* by which the numbers of even a short line may have grown */
+#define CHUNK_BYTES             65536
+#define SYNCED_AT               64 /* in RUNDIR_ROLLBACK */
 
-/* The state of a position's hash. Every byte counts for a while after a binary one, so a stray NUL
- * in a log does not turn all later times into differences. */
-#define STATE_SHIFT   56
-#define BINARY_BYTES  0x7fU /* the mask, and the highest value, of the number that is left */
-#define AFTER_DIGIT   0x80U
-#define BINARY_FACTOR 0x100000001b3U
+/* The hash is a polynomial of the bytes, so its 64 bits are all that a snapshot has to keep. */
+#define HASH_FACTOR 0x9e3779b97f4a7c15U
+#define HASH_STRIDE 8
+#define HASH_MARK   ((uint64_t)0xff << 56) /* in `lines`; earlier releases have at most 0x80 there */
 
 const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
                                      const char *served)
@@ -48,59 +48,93 @@ double cairn_output_notice_interval(uint32_t ranks)
     return seconds < NOTICE_SECONDS_MAX ? seconds : NOTICE_SECONDS_MAX;
 }
 
-/* Control characters that no terminal's text has, and bytes that are never part of UTF-8. */
-static bool is_binary(unsigned char byte)
+/* The products of a stride do not depend on each other, which makes it several times as fast. */
+static uint64_t extend_hash(uint64_t hash, const unsigned char *data, size_t bytes)
 {
-    return byte < '\a' || (byte > '\r' && byte < ' ' && byte != '\033') || byte > 0xf4;
+    uint64_t powers[HASH_STRIDE + 1] = {1};
+    size_t at = 0;
+
+    for (size_t i = 1; i <= HASH_STRIDE; i++) {
+        powers[i] = powers[i - 1] * HASH_FACTOR;
+    }
+    for (; at + HASH_STRIDE <= bytes; at += HASH_STRIDE) {
+        uint64_t sum = 0;
+
+        for (size_t i = 0; i < HASH_STRIDE; i++) {
+            sum += data[at + i] * powers[HASH_STRIDE - 1 - i];
+        }
+        hash = (hash * powers[HASH_STRIDE]) + sum;
+    }
+    for (; at < bytes; at++) {
+        hash = (hash * HASH_FACTOR) + data[at];
+    }
+    return hash;
 }
 
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes)
 {
-    uint64_t lines = cairn_output_lines(position);
-    uint64_t letters = position->letters;
-    unsigned state = (unsigned)(position->lines >> STATE_SHIFT);
-    const char *const newline = bytes > 0 ? memrchr(data, '\n', bytes) : NULL;
+    if (bytes == 0) {
+        return;
+    }
+    const char *const end = data + bytes;
+    const char *line = data;
 
-    for (size_t i = 0; i < bytes; i++) {
-        const unsigned char byte = (unsigned char)data[i];
-
-        lines += byte == '\n';
-        if (is_binary(byte) || (state & BINARY_BYTES) != 0) {
-            letters = (letters ^ byte) * BINARY_FACTOR;
-            state = is_binary(byte) ? BINARY_BYTES : state - 1;
-        } else {
-            const unsigned small = byte | 0x20U;
-            const bool is_letter = small - 'a' <= 'z' - 'a';
-            const bool is_exponent = small == 'e' && state == AFTER_DIGIT;
-
-            letters = is_letter && !is_exponent ? (letters * 33) + byte : letters;
-            state = (unsigned)(byte - '0') <= 9 ? AFTER_DIGIT : 0;
-        }
+    position->lines |= position->bytes == 0 ? HASH_MARK : 0;
+    for (const char *newline; (newline = memchr(line, '\n', (size_t)(end - line))) != NULL; line = newline + 1) {
+        position->lines++;
+        position->column = 0;
     }
     position->bytes += bytes;
-    position->lines = lines | (uint64_t)state << STATE_SHIFT;
-    position->column = newline != NULL ? (uint64_t)(data + bytes - newline - 1) : position->column + bytes;
-    position->letters = letters;
+    position->column += (uint64_t)(end - line);
+    position->hash = extend_hash(position->hash, (const unsigned char *)data, bytes);
 }
 
 uint64_t cairn_output_lines(const cairn_output_position *position)
 {
-    return position->lines & (((uint64_t)1 << STATE_SHIFT) - 1);
+    return position->lines & ~HASH_MARK;
 }
 
-size_t cairn_output_count_binary(const char *data, size_t bytes)
+size_t cairn_output_first_lines(const char *data, size_t bytes, uint64_t lines)
 {
-    size_t count = 0;
+    size_t length = 0;
 
-    for (size_t i = 0; i < bytes; i++) {
-        count += data[i] != '\0' && is_binary((unsigned char)data[i]);
+    for (; lines > 0 && length < bytes; lines--) {
+        const char *const newline = memchr(data + length, '\n', bytes - length);
+
+        length = newline != NULL ? (size_t)(newline + 1 - data) : bytes;
     }
-    return count;
+    return length;
 }
 
-bool cairn_output_is_binary(const cairn_output_position *position)
+bool cairn_output_has_hash(const cairn_output_position *position)
 {
-    return (position->lines >> STATE_SHIFT & BINARY_BYTES) != 0;
+    return position->bytes == 0 || (position->lines & HASH_MARK) == HASH_MARK;
+}
+
+bool cairn_output_is_same(const cairn_output_position *position, const cairn_output_position *other)
+{
+    return position->bytes == other->bytes &&
+           (position->hash == other->hash || !cairn_output_has_hash(position) || !cairn_output_has_hash(other));
+}
+
+bool cairn_output_measure(const char *directory, uint32_t rank, uint64_t end, cairn_output_position *position)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_position at = *position;
+    char *const chunk = malloc(CHUNK_BYTES);
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    for (ssize_t got = 1; got > 0 && chunk != NULL && at.bytes < end;) {
+        got =
+            cairn_pread_all(fd, chunk, end - at.bytes < CHUNK_BYTES ? (size_t)(end - at.bytes) : CHUNK_BYTES, at.bytes);
+        cairn_output_advance(&at, chunk, got > 0 ? (size_t)got : 0);
+    }
+    cairn_close(&fd);
+    free(chunk);
+    *position = at.bytes == end ? at : *position;
+    return at.bytes == end;
 }
 
 bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other)
@@ -108,27 +142,6 @@ bool cairn_output_is_before(const cairn_output_position *position, const cairn_o
     const uint64_t lines = cairn_output_lines(position);
 
     return lines != cairn_output_lines(other) ? lines < cairn_output_lines(other) : position->column < other->column;
-}
-
-/* Numbers of another width move the place up to which an incomplete line was shown. It is found
- * again by its letters: the column changes only if that keeps a letter from being lost or repeated.
- * `data` is more of that line. */
-static void align_column(const cairn_output_position *position, cairn_output_position *shown, const char *data,
-                         size_t bytes)
-{
-    const uint64_t farthest = shown->column + (shown->column / 8) + ALIGN_BYTES;
-    cairn_output_position at = *position;
-
-    for (size_t i = 0; i <= bytes && at.column <= farthest; i++) {
-        cairn_output_position next = at;
-
-        cairn_output_advance(&next, data + i, i < bytes ? 1 : 0);
-        if (at.letters == shown->letters && (at.column >= shown->column || next.letters != at.letters)) {
-            shown->column = at.column;
-            return;
-        }
-        at = next;
-    }
 }
 
 size_t cairn_output_skip(cairn_output_position *position, cairn_output_position *shown, const char *data, size_t bytes)
@@ -140,9 +153,6 @@ size_t cairn_output_skip(cairn_output_position *position, cairn_output_position 
         size_t length = newline != NULL ? (size_t)(newline - data) - skipped : bytes - skipped;
         const bool is_last = cairn_output_lines(position) == cairn_output_lines(shown);
 
-        if (is_last && !cairn_output_is_binary(shown)) {
-            align_column(position, shown, data + skipped, length);
-        }
         if (!is_last) {
             length += newline != NULL;
         } else if (length >= shown->column - position->column) {
@@ -163,16 +173,12 @@ void cairn_output_follow(cairn_output_reader *reader, const cairn_output_rollbac
     }
     const bool is_still_valid = rollback->previous_epoch == reader->epoch && reader->read.bytes <= rollback->to.bytes;
 
-    if (reader->repeats != 0 && cairn_output_is_before(&rollback->to, &reader->shown)) {
-        reader->shown = rollback->to;
-    }
-    if (!cairn_output_is_before(&reader->shown, &rollback->to)) {
+    if (!cairn_output_is_before(&reader->shown, &rollback->to) && cairn_output_has_hash(&rollback->to)) {
         reader->read = rollback->to;
     } else if (!is_still_valid) {
         reader->read = (cairn_output_position){0}; /* a rollback that was missed may have gone further back */
     }
     reader->epoch = rollback->epoch;
-    reader->repeats = 0;
 }
 
 cairn_output_stored_reader cairn_output_store_reader(const cairn_output_reader *reader)
@@ -221,7 +227,8 @@ cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, ca
     if (bytes < 0) {
         return cairn_fail_errno(error, errno, path, "read");
     }
-    const bool is_intact = bytes == 0 || stored.checksum == cairn_digest_of(&stored, sizeof stored.rollback).low;
+    const bool is_unused = memcmp(&stored, &(stored_rollback){0}, sizeof stored) == 0;
+    const bool is_intact = is_unused || stored.checksum == cairn_digest_of(&stored, sizeof stored.rollback).low;
     *rollback =
         is_intact ? stored.rollback : (cairn_output_rollback){.epoch = EPOCH_DAMAGED, .previous_epoch = EPOCH_DAMAGED};
     return CAIRN_OK;
@@ -254,6 +261,76 @@ cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, c
     return status;
 }
 
+/* ---------------------------------------------------------------- the durable part */
+
+typedef struct stored_position {
+    cairn_output_position position;
+    uint64_t checksum;
+} stored_position;
+
+/* A missing or damaged record says that nothing is durable. */
+static cairn_output_position read_synced(const char *directory, uint32_t rank)
+{
+    char path[CAIRN_PATH_BYTES];
+    stored_position stored = {0};
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    (void)cairn_pread_all(fd, &stored, sizeof stored, SYNCED_AT);
+    cairn_close(&fd);
+    return stored.checksum == cairn_digest_of(&stored, sizeof stored.position).low ? stored.position
+                                                                                   : (cairn_output_position){0};
+}
+
+/* A record that is lost only leaves damage unnoticed, unless it lowers the position. */
+static void write_synced(const cairn_output_file *file, cairn_output_position synced, bool is_lower)
+{
+    char path[CAIRN_PATH_BYTES];
+    const stored_position stored = {synced, cairn_digest_of(&synced, sizeof synced).low};
+    int fd = open_rollback(path, file->directory, file->rank, O_WRONLY);
+
+    if (fd >= 0 && cairn_write_at(fd, &stored, sizeof stored, SYNCED_AT, path, NULL) == CAIRN_OK && is_lower) {
+        (void)cairn_sync_descriptor(fd);
+    }
+    cairn_close(&fd);
+}
+
+void cairn_output_note_synced(const cairn_output_file *file, cairn_output_position synced)
+{
+    write_synced(file, synced, false);
+}
+
+/* A link leads to a file of the user's, such as that of `srun -o out.%t`. */
+static cairn_status check_rank(const char *directory, uint32_t rank, cairn_error *error)
+{
+    const cairn_output_position synced = read_synced(directory, rank);
+    cairn_output_position found = {0};
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    if (synced.bytes == 0 || (lstat(path, &file) == 0 && S_ISLNK(file.st_mode)) ||
+        (cairn_output_measure(directory, rank, synced.bytes, &found) && cairn_output_is_same(&found, &synced))) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_CORRUPT, "%s, the output of rank %u so far, is missing, shortened or damaged",
+                      path, rank);
+}
+
+cairn_status cairn_output_check_ranks(const char *directory, cairn_error *error)
+{
+    uint64_t *ranks = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_rundir_list(directory, RUNDIR_ROLLBACK, &ranks, &count, error);
+
+    while (status == CAIRN_OK && count-- > 0) {
+        status = check_rank(directory, (uint32_t)ranks[count], error);
+    }
+    free(ranks);
+    return status;
+}
+
 /* ---------------------------------------------------------------- the writer */
 
 static void name(cairn_output_file *file, const char *dir, const char *run, cairn_rundir_entry entry, uint32_t rank)
@@ -273,11 +350,18 @@ void cairn_output_name_errors(cairn_output_file *file, const char *dir, const ch
     name(file, dir, run, RUNDIR_ERRORS, rank);
 }
 
-cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error)
+cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position *to, cairn_error *error)
 {
-    const off_t end = (off_t)to.bytes;
+    const off_t end = (off_t)to->bytes;
+    cairn_output_position measured = {0};
     struct stat before;
 
+    if (!cairn_output_has_hash(to) && cairn_output_measure(file->directory, file->rank, to->bytes, &measured)) {
+        *to = measured;
+    }
+    if (read_synced(file->directory, file->rank).bytes > to->bytes) {
+        write_synced(file, *to, true);
+    }
     if (fstat(file->fd, &before) != 0 || ftruncate(file->fd, end) != 0 || lseek(file->fd, end, SEEK_SET) < 0) {
         return cairn_fail_errno(error, errno, file->path, "truncate");
     }
@@ -285,7 +369,7 @@ cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_positi
     if (before.st_size < end) {
         cairn_notify(CAIRN_WARNING, "%s is shorter than at the snapshot; the missing part reads as zeros", file->path);
     }
-    return cairn_output_write_rollback(file->directory, file->rank, to, &file->epoch, error);
+    return cairn_output_write_rollback(file->directory, file->rank, *to, &file->epoch, error);
 }
 
 /* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk. */

@@ -6,8 +6,8 @@
  * RUNDIR_ROLLBACK, and only then appends again. So bytes that were read between two readings of the
  * same epoch belong to that epoch.
  *
- * Repeated output is recognised by its line numbers, because its bytes may differ: programs print
- * times. The records are little-endian, and the file `format` of the directory has their version.
+ * Repeated output is recognised by its line numbers, and a hash tells whether its bytes differ.
+ * The records are little-endian, and the file `format` of the directory has their version.
  *
  * The standard error of a script or a step goes the same way (steps/streams.h). */
 #ifndef CAIRN_RUNDIR_OUTPUT_H
@@ -35,17 +35,21 @@ double cairn_output_notice_interval(uint32_t ranks);
 /* All zeros is the beginning. */
 typedef struct cairn_output_position {
     uint64_t bytes;
-    uint64_t lines;   /* that are complete; the highest byte is the state of the hash */
-    uint64_t column;  /* bytes after them */
-    uint64_t letters; /* a hash of the letters, so that numbers may differ, and of all binary data */
+    uint64_t lines;  /* that are complete; the highest byte tells the kind of hash */
+    uint64_t column; /* bytes after them */
+    uint64_t hash;   /* of all bytes before the position */
 } cairn_output_position;
 
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes);
 uint64_t cairn_output_lines(const cairn_output_position *position);
-/* The number of bytes that no text has. NULs are left out, since Fortran pads strings with them. */
-size_t cairn_output_count_binary(const char *data, size_t bytes);
-/* Whether the last bytes were no text. */
-bool cairn_output_is_binary(const cairn_output_position *position);
+/* The length of the first lines of `data`, or all of it if it has fewer. */
+size_t cairn_output_first_lines(const char *data, size_t bytes, uint64_t lines);
+/* Earlier releases hashed only letters. Such a hash stays useless when its position advances. */
+bool cairn_output_has_hash(const cairn_output_position *position);
+/* Whether the same bytes precede both positions, as far as their hashes can tell. */
+bool cairn_output_is_same(const cairn_output_position *position, const cairn_output_position *other);
+/* Advances over a rank's file up to the offset `end`. False: it is shorter, or cannot be read. */
+bool cairn_output_measure(const char *directory, uint32_t rank, uint64_t end, cairn_output_position *position);
 /* Compares lines and columns. */
 bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other);
 /* Advances over the bytes that repeat what has been shown, and returns their number. If a line that
@@ -78,21 +82,38 @@ typedef struct cairn_output_file {
 /* A path that is too long fails when it is opened. */
 void cairn_output_name(cairn_output_file *file, const char *dir, const char *run, uint32_t rank);
 void cairn_output_name_errors(cairn_output_file *file, const char *dir, const char *run, uint32_t rank);
-/* Truncates the file, sets its position to the end, and records the rollback. */
-cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position to, cairn_error *error);
+/* Truncates the file, sets its position to the end, and records the rollback. A position of an
+ * earlier release gets a hash. */
+cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_position *to, cairn_error *error);
+/* Records that the file is durable up to here, so that damage to that part can be found. */
+void cairn_output_note_synced(const cairn_output_file *file, cairn_output_position synced);
 /* Makes what was written visible to other hosts, as a notice requires. False sets errno. */
 bool cairn_output_flush(const cairn_output_file *file);
 /* False: the launcher does not read, and must get the notice later. One that is gone needs none. */
 bool cairn_output_notify(const cairn_output_file *file, int launcher);
 
+/* CAIRN_E_CORRUPT: a rank's file of this directory has lost or changed bytes that were durable. It
+ * changes nothing, and reads all of the output. */
+cairn_status cairn_output_check_ranks(const char *directory, cairn_error *error);
+
+/* The flags of a reader. */
+enum {
+    CAIRN_READER_REPEATS = 1,         /* the lines that the next rollback takes away are not left out again */
+    CAIRN_READER_RESTARTS = 2,        /* the same, and they were those of another attempt */
+    CAIRN_READER_DIFFERS_IN_FILE = 4, /* a regular file has lines that the rank's file does not */
+    CAIRN_READER_DIFFERS_IN_PIPE = 8, /* another destination has got such lines */
+    CAIRN_READER_IS_DATA = 16,        /* they were binary data */
+    CAIRN_READER_DIFFERS = CAIRN_READER_DIFFERS_IN_FILE | CAIRN_READER_DIFFERS_IN_PIPE
+};
+
 /* How far the supervisor has read a rank's file, and how much it has shown in any epoch. */
 typedef struct cairn_output_reader {
     uint64_t epoch;
     cairn_output_position read, shown;
-    uint64_t repeats; /* 1: after the next rollback, repeated lines are shown again */
+    uint64_t flags;
 } cairn_output_reader;
 
-/* RUNDIR_SHOWN is an array of these. A missing or damaged one means that nothing was shown. */
+/* RUNDIR_SHOWN is an array of these. */
 typedef struct cairn_output_stored_reader {
     cairn_output_reader reader;
     uint64_t checksum;

@@ -202,7 +202,7 @@ static cairn_status save(void *context, cairn_sink *sink)
     cairn_pack_u64(&pack, o->written.bytes);
     cairn_pack_u64(&pack, o->written.lines);
     cairn_pack_u64(&pack, o->written.column);
-    cairn_pack_u64(&pack, o->written.letters);
+    cairn_pack_u64(&pack, o->written.hash);
     cairn_pack_u64(&pack, state->outlet == 0 ? inlet_position(&s->inlet, &s->error) : 0);
     cairn_status status = unlock(s, NULL);
     if (status == CAIRN_OK) {
@@ -226,7 +226,7 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     state.output.bytes = cairn_unpack_u64(&unpack);
     state.output.lines = cairn_unpack_u64(&unpack);
     state.output.column = cairn_unpack_u64(&unpack);
-    state.output.letters = cairn_unpack_u64(&unpack);
+    state.output.hash = cairn_unpack_u64(&unpack);
     state.input = cairn_unpack_u64(&unpack);
     if (unpack.bad || cairn_unpack_left(&unpack) > 0 || state.output.bytes > INT64_MAX) {
         return CAIRN_E_CORRUPT;
@@ -446,6 +446,8 @@ static cairn_status sync_outlet(cairn_streams *s, stream_outlet *o, cairn_error 
     (void)pthread_mutex_lock(&s->mutex);
     const int file = o->needs_sync ? o->file.fd : -1;
     const bool is_name_durable = o->is_name_durable;
+    const cairn_output_position written = o->written;
+    const uint64_t epoch = o->file.epoch;
     o->needs_sync = false;
     (void)pthread_mutex_unlock(&s->mutex);
     if (file < 0) {
@@ -462,6 +464,8 @@ static cairn_status sync_outlet(cairn_streams *s, stream_outlet *o, cairn_error 
     if (!is_synced) {
         errno = failure;
         stream_fail(&s->error, o->file.path, "sync");
+    } else if (o->file.epoch == epoch) {
+        outlet_note_synced(o, written, &s->error);
     }
     return unlock(s, error);
 }

@@ -5,12 +5,15 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "transparent/image/agent/agent.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -95,11 +98,17 @@ static void discard(output *o, uint64_t number, int cause)
     o->start = o->end;
 }
 
+bool output_is_file(int fd)
+{
+    struct stat file;
+
+    return fstat(fd, &file) == 0 && S_ISREG(file.st_mode);
+}
+
 bool output_write(output *o, uint64_t number)
 {
     const size_t before = o->start;
-    struct stat file;
-    const bool is_file = o->start < o->end && fstat(o->fd, &file) == 0 && S_ISREG(file.st_mode);
+    const bool is_file = o->start < o->end && output_is_file(o->fd);
 
     while (o->start < o->end && poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, 0) > 0) {
         const ssize_t written = write(o->fd, o->buffer + o->start, next_piece(o, is_file));
@@ -116,4 +125,88 @@ bool output_write(output *o, uint64_t number)
 bool output_is_drained(const output *o)
 {
     return o->start == o->end && !o->has_more;
+}
+
+/* ---------------------------------------------------------------- the exact output */
+
+/* Fills the buffer from one of the step's files, and returns the number of bytes. */
+static size_t read_piece(output *o, uint64_t number, cairn_rundir_entry entry, uint64_t offset)
+{
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    section_begin(&s, number);
+    int fd = open(section_path(&s, entry, path), O_RDONLY | O_CLOEXEC);
+    const ssize_t got = fd >= 0 ? cairn_pread_all(fd, o->buffer, OUTPUT_BYTES, offset) : -1;
+
+    if (got < 0) {
+        (void)cairn_fail_errno(&s.error, errno, path, "read");
+    }
+    cairn_close(&fd);
+    section_end(&s);
+    return got > 0 ? (size_t)got : 0;
+}
+
+/* Whether the file ends with all that was written to it, which then begins at `start`. */
+static bool ends_with_output(output *o, uint64_t number, uint64_t start)
+{
+    static char found[OUTPUT_BYTES];
+    int file = open(o->fd == STDOUT_FILENO ? "/proc/self/fd/1" : "/proc/self/fd/2", O_RDONLY | O_CLOEXEC);
+    uint64_t at = 0;
+    struct stat now;
+
+    for (size_t bytes = 1; bytes > 0 && at < o->offset; at += bytes) {
+        bytes = read_piece(o, number, o->entry, at);
+        if (cairn_pread_all(file, found, bytes, start + at) != (ssize_t)bytes || memcmp(found, o->buffer, bytes) != 0) {
+            break;
+        }
+    }
+    cairn_close(&file);
+    return at == o->offset && fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + at;
+}
+
+/* The script may have sent this command's standard error anywhere, so its own gets the warning. */
+static void warn_of_difference(const output *o, uint64_t number, cairn_rundir_entry exact)
+{
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    section_begin(&s, number);
+    int fd = cairn_agent_open_external(STDERR_FILENO);
+
+    (void)dprintf(fd >= 0 ? fd : STDERR_FILENO,
+                  CAIRN_NOTIFY_PREFIX "step %llu: warning: standard %s has lines that came out differently after a "
+                                      "rollback, in a file that others have written to; the exact output is in %s\n",
+                  (unsigned long long)number, o->fd == STDOUT_FILENO ? "output" : "error",
+                  section_path(&s, exact, path));
+    cairn_close(&fd);
+    section_end(&s);
+}
+
+void output_correct(output *o, uint64_t number)
+{
+    const cairn_rundir_entry exact =
+        o->fd == STDOUT_FILENO ? RUNDIR_STEP_CORRECTED_OUTPUT : RUNDIR_STEP_CORRECTED_ERRORS;
+    struct stat file;
+    section s;
+
+    section_begin(&s, number);
+    const bool differs = section_size(&s, exact) >= 0;
+    section_end(&s);
+    if (!differs) {
+        return;
+    }
+    const off_t start = fstat(o->fd, &file) == 0 ? file.st_size - (off_t)o->offset : -1;
+
+    if (start < 0 || !ends_with_output(o, number, (uint64_t)start) || ftruncate(o->fd, start) != 0) {
+        warn_of_difference(o, number, exact);
+        return;
+    }
+    (void)lseek(o->fd, start, SEEK_SET);
+    for (uint64_t at = 0; (o->end = read_piece(o, number, exact, at)) > 0; at += o->end) {
+        o->start = 0;
+        while (o->start < o->end) {
+            (void)output_write(o, number);
+        }
+    }
 }

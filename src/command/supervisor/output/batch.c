@@ -1,5 +1,6 @@
 #include "command/supervisor/output/batch.h"
 
+#include "command/supervisor/output/file.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
 #include "foundation/os/durable.h"
@@ -57,6 +58,7 @@ static uint64_t body_checksum(const header *h, const void *path, const void *sta
 static void adopt(cairn_batch_log *log, const header *h)
 {
     log->sequence = h->sequence;
+    log->offset = h->offset;
     log->body_start = h->body_start;
     log->body_end = h->body_start + body_bytes(h);
 }
@@ -69,15 +71,6 @@ static cairn_status sync_name(const cairn_batch_log *log, cairn_error *error)
 }
 
 /* ---------------------------------------------------------------- recording */
-
-static uint64_t next_offset(int fd)
-{
-    struct stat file;
-    const off_t offset =
-        (fcntl(fd, F_GETFL) & O_APPEND) != 0 && fstat(fd, &file) == 0 ? file.st_size : lseek(fd, 0, SEEK_CUR);
-
-    return offset > 0 ? (uint64_t)offset : 0;
-}
 
 cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *state, const cairn_pack *text,
                                 cairn_error *error)
@@ -92,7 +85,7 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *
                 .path_bytes = strlen(path) + 1,
                 .state_bytes = state->bytes,
                 .text_bytes = text->bytes,
-                .offset = next_offset(fd)};
+                .offset = cairn_output_fd_offset(fd)};
     h.body_start = log->sequence == 0 || BODIES_AT + body_bytes(&h) <= log->body_start ? BODIES_AT : log->body_end;
     h.body_checksum = body_checksum(&h, path, state->data, text->data);
     h.checksum = checksum_of(&h);
@@ -204,20 +197,19 @@ static cairn_status examine_file(int fd, const char *path, const header *h, cons
     return failure == 0 ? status : cairn_fail_errno(error, failure, path, "sync");
 }
 
-static int open_regular(const char *path)
+/* The recorded path may be that of the run's original, and so is never written to. */
+static int open_file(int destination, const char *path)
 {
     struct stat file;
 
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode)) {
-        return -1;
+    if (cairn_output_fd_is_file(destination)) {
+        return cairn_output_fd_reopen(destination);
     }
-    const int fd = open(path, O_RDWR | O_CLOEXEC);
-
-    return fd >= 0 ? fd : open(path, O_RDONLY | O_CLOEXEC);
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 }
 
-static cairn_status count_arrived(const header *h, const mark *m, const char *path, const uint8_t *text,
-                                  size_t *arrived, cairn_error *error)
+static cairn_status count_arrived(const header *h, const mark *m, int destination, const char *path,
+                                  const uint8_t *text, size_t *arrived, cairn_error *error)
 {
     const bool is_marked = m->sequence == h->sequence;
 
@@ -225,7 +217,7 @@ static cairn_status count_arrived(const header *h, const mark *m, const char *pa
         *arrived = h->text_bytes;
         return CAIRN_OK;
     }
-    int fd = open_regular(path);
+    int fd = open_file(destination, path);
     const cairn_status status = fd >= 0 ? examine_file(fd, path, h, text, arrived, error) : CAIRN_OK;
 
     cairn_close(&fd);
@@ -260,7 +252,8 @@ static cairn_status read_slot(const cairn_batch_log *log, const uint8_t *data, s
     return cairn_format_check(log->path, found.format, FORMAT, error);
 }
 
-cairn_status cairn_batch_recover(cairn_batch_log *log, cairn_pack *state, cairn_pack *missing, cairn_error *error)
+cairn_status cairn_batch_recover(cairn_batch_log *log, int fd, cairn_pack *state, cairn_pack *missing,
+                                 cairn_error *error)
 {
     char *contents = NULL;
     size_t bytes = 0;
@@ -280,7 +273,7 @@ cairn_status cairn_batch_recover(cairn_batch_log *log, cairn_pack *state, cairn_
     mark m;
 
     memcpy(&m, data + MARK_AT, sizeof m);
-    status = count_arrived(&h, &m, contents + h.body_start, text, &arrived, error);
+    status = count_arrived(&h, &m, fd, contents + h.body_start, text, &arrived, error);
     if (status == CAIRN_OK) {
         adopt(log, &h);
         cairn_pack_bytes(state, text - h.state_bytes, h.state_bytes);

@@ -16,6 +16,7 @@ typedef struct cairn_batch_log {
     char path[CAIRN_PATH_BYTES];
     uint64_t sequence;             /* of the newest batch; 0: the log does not exist */
     uint64_t body_start, body_end; /* of that batch, in the log */
+    uint64_t offset;               /* in the file; its text begins there or later */
 } cairn_batch_log;
 
 /* Records durably that `text` is about to be written to `fd`. */
@@ -32,8 +33,10 @@ typedef enum cairn_batch_progress {
 void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress);
 
 /* Appends the newest batch's state to `state`, and what its file lacks to `missing`. The rest of
- * the batch is durable afterwards. CAIRN_E_NOT_FOUND: there is no batch. */
-cairn_status cairn_batch_recover(cairn_batch_log *log, cairn_pack *state, cairn_pack *missing, cairn_error *error);
+ * the batch is durable afterwards. Its file is taken to be `fd` if that is a regular one, since the
+ * run may have moved. CAIRN_E_NOT_FOUND: there is no batch. */
+cairn_status cairn_batch_recover(cairn_batch_log *log, int fd, cairn_pack *state, cairn_pack *missing,
+                                 cairn_error *error);
 /* Call it once the state is stored elsewhere. */
 void cairn_batch_remove(cairn_batch_log *log);
 

@@ -1,5 +1,6 @@
 #include "command/supervisor/output/destination.h"
 
+#include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
@@ -11,7 +12,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <math.h>
-#include <sys/stat.h>
 #include <sys/timerfd.h>
 
 #define BATCH_BYTES ((size_t)4 << 20)
@@ -21,21 +21,15 @@
 #define PAUSE_FACTOR      2
 #define PAUSE_SECONDS_MIN 0.04
 #define PAUSE_SECONDS_MAX 0.5
-#define AT_ONCE           1e-9 /* 0 would disarm a timer */
-
-static bool is_file(int fd)
-{
-    struct stat about;
-
-    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
-}
+#define MOVED_BYTES_MAX   ((size_t)1 << 20) /* that another writer may put before a batch */
+#define AT_ONCE           1e-9              /* 0 would disarm a timer */
 
 /* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
 cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!is_file(fd)) {
+    if (!cairn_output_fd_is_file(fd)) {
         return CAIRN_OK;
     }
     const int failure = cairn_sync_descriptor(fd);
@@ -48,15 +42,18 @@ cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *
 
 /* ---------------------------------------------------------------- the record of what was shown */
 
-static void take_readers(cairn_destination *d, const void *data, size_t bytes)
+/* Marks the readers that are intact in `is_known`. */
+static void take_readers(cairn_destination *d, const void *data, size_t bytes, bool *is_known)
 {
-    for (size_t i = 0; i < d->count && i < bytes / sizeof(cairn_output_stored_reader); i++) {
+    for (uint32_t i = 0; i < d->count && i < bytes / sizeof(cairn_output_stored_reader); i++) {
         cairn_output_stored_reader stored;
 
         memcpy(&stored, (const char *)data + (i * sizeof stored), sizeof stored);
         if (stored.checksum == cairn_output_store_reader(&stored.reader).checksum) {
             d->readers[i] = stored.reader;
+            is_known[i] = true;
         }
+        d->stored_count = i < d->stored_count ? d->stored_count : i + 1;
     }
 }
 
@@ -65,15 +62,37 @@ static void pack_readers(cairn_destination *d)
 {
     uint32_t count = d->count;
 
-    while (count > 0 && d->readers[count - 1].shown.bytes == 0 && d->readers[count - 1].epoch == 0) {
+    while (count > d->stored_count &&
+           memcmp(&d->readers[count - 1], &(cairn_output_reader){0}, sizeof *d->readers) == 0) {
         count--;
     }
+    d->stored_count = count;
     d->state.bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
         const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[i]);
 
         cairn_pack_bytes(&d->state, &stored, sizeof stored);
     }
+}
+
+uint64_t cairn_destination_flags(const cairn_destination *d)
+{
+    uint64_t flags = 0;
+
+    for (uint32_t i = 0; i < d->count; i++) {
+        flags |= d->readers[i].flags;
+    }
+    return flags;
+}
+
+bool cairn_destination_is_unused(const cairn_destination *d)
+{
+    bool is_unused = true;
+
+    for (uint32_t i = 0; i < d->count; i++) {
+        is_unused = is_unused && d->readers[i].shown.bytes == 0;
+    }
+    return is_unused;
 }
 
 static bool write_shown(cairn_destination *d, const void *data, size_t bytes, uint64_t offset)
@@ -92,6 +111,75 @@ static void warn_of_record(cairn_destination *d)
         d->has_warned_of_record = true;
         cairn_console_print(d->console, CAIRN_WARNING, "%s; a resumed run may repeat output", d->record_failure.text);
     }
+}
+
+/* ---------------------------------------------------------------- pieces */
+
+static uint64_t console_bytes(const cairn_destination *d)
+{
+    const cairn_console *const console = d->console;
+
+    return (cairn_output_fds_are_one(d->fd, console->out) ? console->out_bytes : 0) +
+           (cairn_output_fds_are_one(d->fd, console->err) ? console->err_bytes : 0);
+}
+
+void cairn_destination_note_size(cairn_destination *d)
+{
+    d->base_size = cairn_output_fd_size(d->fd) - console_bytes(d);
+}
+
+uint64_t cairn_destination_expected_size(const cairn_destination *d)
+{
+    return d->base_size + console_bytes(d);
+}
+
+/* A piece of a pipe grows for as long as the same rank prints. */
+static cairn_output_piece *add_piece(cairn_destination *d, uint32_t rank, cairn_output_position from, size_t start)
+{
+    cairn_output_piece *piece = d->added_count > 0 ? &d->added[d->added_count - 1] : NULL;
+
+    if (piece == NULL || piece->rank != rank || !cairn_output_is_same(&piece->to, &from)) {
+        d->added_count = d->is_file ? d->added_count : 0;
+        if ((piece = CAIRN_APPEND(d->added, d->added_count, d->added_capacity)) == NULL) {
+            return NULL;
+        }
+        *piece =
+            (cairn_output_piece){.rank = rank, .from = from, .text.offset = d->is_file ? start : CAIRN_PIECE_IN_PIPE};
+    }
+    piece->to = d->readers[rank].shown;
+    piece->text.bytes += d->text.bytes - start;
+    return piece;
+}
+
+/* Stores the batch's pieces from `index` on, for a text that begins at `offset` of the file. */
+static void place_pieces(cairn_destination *d, uint64_t index, uint64_t offset)
+{
+    const uint8_t *text = d->text.data;
+
+    for (cairn_output_piece *piece = d->added; piece < d->added + d->added_count; piece++) {
+        piece->text = cairn_output_extent_of(offset + (uint64_t)(text - d->text.data), text, piece->text.bytes);
+        text += piece->text.bytes;
+    }
+    cairn_piece_list_put(&d->pieces, index, d->added, d->added_count);
+}
+
+/* Standard error, or another process, may have got in before the batch. `before` is where the file
+ * ended just before the write. */
+static uint64_t find_batch(const cairn_destination *d, uint64_t before)
+{
+    if (cairn_output_fd_offset(d->fd) == before + d->text.bytes) {
+        return before;
+    }
+    const size_t capacity = MOVED_BYTES_MAX + d->text.bytes;
+    char *const data = malloc(capacity);
+    int fd = cairn_output_fd_reopen(d->fd);
+    const ssize_t got = data != NULL ? cairn_pread_all(fd, data, capacity, before) : 0;
+    const char *const found = got > 0 ? memmem(data, (size_t)got, d->text.data, d->text.bytes) : NULL;
+    const uint64_t offset = before + (found != NULL ? (uint64_t)(found - data) : 0);
+
+    cairn_close(&fd);
+    free(data);
+    return offset;
 }
 
 /* ---------------------------------------------------------------- writing */
@@ -113,6 +201,7 @@ static bool write_text(cairn_destination *d)
     if (!cairn_write_all(d->fd, d->text.data, d->text.bytes)) {
         (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name, strerror(errno));
     }
+    d->base_size += d->text.bytes;
     return d->failure.status == CAIRN_OK;
 }
 
@@ -129,6 +218,11 @@ static bool sync_text(cairn_destination *d)
 
 static void write_batch(cairn_destination *d)
 {
+    const uint64_t first_piece = d->pieces.count;
+    const uint64_t expected = cairn_output_fd_offset(d->fd);
+
+    place_pieces(d, first_piece, expected);
+
     const bool is_recorded = cairn_batch_record(&d->log, d->fd, &d->state, &d->text, &d->record_failure) == CAIRN_OK;
 
     /* A step's output may be the script's data, so no byte of it may come twice. */
@@ -137,9 +231,17 @@ static void write_batch(cairn_destination *d)
         d->record_failure.status = CAIRN_OK;
         return;
     }
+    const uint64_t before = cairn_output_fd_offset(d->fd);
+
     if (!write_text(d)) {
         return;
     }
+    const uint64_t offset = find_batch(d, before);
+
+    if (offset != expected) {
+        place_pieces(d, first_piece, offset);
+    }
+    d->added_count = 0;
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN);
         /* A script may wait for this record. Once it exists, it can be renewed on a full disk. */
@@ -210,14 +312,20 @@ cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cai
     return status;
 }
 
-cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_error *error)
+cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_output_position from, size_t start,
+                                   cairn_error *error)
 {
-    if (!d->is_file && cairn_pack_ok(&d->text)) {
+    cairn_output_piece *const piece = add_piece(d, rank, from, start);
+
+    d->text.failed = d->text.failed || piece == NULL;
+    if (!d->is_file && piece != NULL && cairn_pack_ok(&d->text)) {
         const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[rank]);
+        const bool is_stored = piece->text.bytes > d->text.bytes && d->pieces.count > 0;
 
         tell_console(d);
         if (write_text(d)) {
             (void)write_shown(d, &stored, sizeof stored, rank * sizeof stored);
+            cairn_piece_list_put(&d->pieces, d->pieces.count - is_stored, piece, 1);
         }
         d->text.bytes = 0;
     }
@@ -262,6 +370,7 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
     }
     if (status_of(d, NULL) == CAIRN_OK && d->state.bytes > 0 && write_shown(d, d->state.data, d->state.bytes, 0) &&
         cairn_sync_descriptor(d->shown_file) == 0 && cairn_sync_directory(d->directory, NULL) == CAIRN_OK) {
+        (void)cairn_sync_descriptor(d->pieces.fd);
         cairn_batch_remove(&d->log);
     }
     cairn_close(&d->shown_file);
@@ -270,14 +379,100 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static cairn_status recover(cairn_destination *d, cairn_error *error)
+/* Whether a piece has gone out, although the reader that would say so is lost. */
+static bool has_arrived(const cairn_output_piece *piece, int file)
 {
-    const cairn_status status = cairn_batch_recover(&d->log, &d->state, &d->text, error);
+    return file < 0 || piece->text.offset == CAIRN_PIECE_IN_PIPE || cairn_output_extent_is_in(&piece->text, file);
+}
 
-    if (status != CAIRN_OK) {
-        return d->log.sequence == 0 && status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+/* The pieces stand in for readers that are lost. Those of a batch that was never recorded go. */
+static void match_pieces(cairn_destination *d, const bool *is_known)
+{
+    int file = d->is_file ? cairn_output_fd_reopen(d->fd) : -1;
+    uint64_t count = d->pieces.count;
+    cairn_output_piece piece;
+
+    for (uint64_t i = 0; i < count; i++) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece) && !is_known[piece.rank] && has_arrived(&piece, file)) {
+            d->readers[piece.rank].shown = piece.to;
+        }
     }
-    take_readers(d, d->state.data, d->state.bytes);
+    cairn_close(&file);
+    while (count > 0 && cairn_piece_list_get(&d->pieces, count - 1, &piece) &&
+           piece.text.offset != CAIRN_PIECE_IN_PIPE &&
+           cairn_output_is_before(&d->readers[piece.rank].shown, &piece.to)) {
+        count--;
+    }
+    cairn_piece_list_cut(&d->pieces, count);
+}
+
+/* A reader of an earlier release gets a hash if the rank's file still has what it has shown. */
+static void adopt_reader(cairn_destination *d, uint32_t rank)
+{
+    cairn_output_reader *const reader = &d->readers[rank];
+    const bool has_caught_up = cairn_output_is_same(&reader->read, &reader->shown);
+    cairn_output_rollback rollback;
+
+    if (!cairn_output_has_hash(&reader->read)) {
+        reader->read = (cairn_output_position){0};
+        if (has_caught_up && cairn_output_read_rollback(d->directory, rank, &rollback, NULL) == CAIRN_OK &&
+            rollback.epoch == reader->epoch &&
+            cairn_output_measure(d->directory, rank, reader->shown.bytes, &reader->read)) {
+            reader->shown = reader->read;
+        }
+    }
+    d->agreed[rank] = has_caught_up ? reader->read : (cairn_output_position){0};
+}
+
+static cairn_status load(cairn_destination *d, bool *is_known, cairn_error *error)
+{
+    char *data = NULL;
+    size_t bytes = 0;
+    cairn_status status = cairn_file_read(d->shown_path, SIZE_MAX, &data, &bytes, error);
+
+    take_readers(d, data, status == CAIRN_OK ? bytes : 0, is_known);
+    free(data);
+    if (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND) {
+        status = cairn_batch_recover(&d->log, d->fd, &d->state, &d->text, error);
+    }
+    if (status != CAIRN_OK && (status != CAIRN_E_NOT_FOUND || d->log.sequence != 0)) {
+        return status;
+    }
+    take_readers(d, d->state.data, d->state.bytes, is_known);
+    match_pieces(d, is_known);
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        adopt_reader(d, rank);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
+{
+    bool *const is_known = calloc(d->count, sizeof *is_known);
+
+    d->shown_file = -1;
+    d->is_terminal = isatty(d->fd);
+    d->is_file = cairn_output_fd_is_file(d->fd);
+    (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
+    (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
+    cairn_piece_list_open(&d->pieces, d->directory, d->count);
+    cairn_destination_note_size(d);
+    d->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    d->readers = calloc(d->count, sizeof *d->readers);
+    d->agreed = calloc(d->count, sizeof *d->agreed);
+
+    const cairn_status status = d->timer >= 0 && d->readers != NULL && d->agreed != NULL && is_known != NULL
+                                    ? load(d, is_known, error)
+                                    : cairn_fail_errno(error, errno, d->name, "prepare");
+    free(is_known);
+    return status;
+}
+
+cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error *error)
+{
+    if (d->log.sequence == 0) {
+        return CAIRN_OK;
+    }
     if (d->text.bytes > 0 && d->is_file) {
         write_batch(d);
     } else if (d->text.bytes > 0) {
@@ -287,33 +482,15 @@ static cairn_status recover(cairn_destination *d, cairn_error *error)
     return cairn_destination_settle(d, error);
 }
 
-cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
-{
-    char *data = NULL;
-    size_t bytes = 0;
-
-    d->shown_file = -1;
-    d->is_terminal = isatty(d->fd);
-    d->is_file = is_file(d->fd);
-    (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
-    (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
-    d->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-    d->readers = calloc(d->count, sizeof *d->readers);
-    if (d->timer < 0 || d->readers == NULL) {
-        return cairn_fail_errno(error, errno, d->name, "prepare");
-    }
-    const cairn_status status = cairn_file_read(d->shown_path, SIZE_MAX, &data, &bytes, error);
-
-    take_readers(d, data, status == CAIRN_OK ? bytes : 0);
-    free(data);
-    return status == CAIRN_OK || status == CAIRN_E_NOT_FOUND ? recover(d, error) : status;
-}
-
 void cairn_destination_close(cairn_destination *d)
 {
     (void)cairn_destination_wait(d, NULL);
     cairn_close(&d->timer);
+    cairn_piece_list_close(&d->pieces);
     free(d->readers);
+    free(d->agreed);
+    free(d->added);
+    free(d->plan.steps);
     free(d->text.data);
     free(d->state.data);
 }

@@ -9,11 +9,23 @@
 
 #include "command/supervisor/console.h"
 #include "command/supervisor/output/batch.h"
+#include "command/supervisor/output/pieces.h"
 #include "foundation/rundir/output.h"
 
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+
+/* The order in which output is shown again: each step continues a rank's up to a line. */
+typedef struct cairn_replay_step {
+    uint32_t rank;
+    uint64_t lines, bytes; /* the latter as it was the last time */
+} cairn_replay_step;
+
+typedef struct cairn_replay {
+    cairn_replay_step *steps;
+    size_t next, count, capacity;
+} cairn_replay;
 
 typedef struct cairn_destination {
     /* The caller sets these, and leaves the rest zero. */
@@ -21,18 +33,31 @@ typedef struct cairn_destination {
     const char *directory; /* of the ranks' files */
     const char *name;      /* for messages */
     int fd;
-    uint32_t count; /* of ranks */
+    uint32_t count;  /* of ranks */
+    bool only_grows; /* it is a step's file, which the script may have read */
 
-    cairn_output_reader *readers; /* the caller advances one, and adds to `text` what that shows */
+    cairn_output_reader *readers;  /* the caller advances one, and adds to `text` what that shows */
+    cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
     cairn_pack text;
     bool is_terminal, is_file;
 
+    /* For rewind.h. */
+    cairn_replay plan;
+    bool has_damaged_source; /* a rank's file is damaged, so nothing is replaced by its contents */
+    bool begins_anew;        /* the file lacked all of the earlier output */
+    bool was_changed;        /* by somebody else, so that it is not known what it lacks */
+    uint64_t base_size;      /* of the file, without what the console has written to it */
+
     char shown_path[CAIRN_PATH_BYTES];
-    int shown_file; /* open only while it is written, so that a server of NFS gets it */
+    int shown_file;        /* open only while it is written, so that a server of NFS gets it */
+    uint32_t stored_count; /* of readers in it */
     bool has_warned_of_record;
 
     /* While `is_busy`, the thread owns `text` and these. */
     cairn_batch_log log;
+    cairn_piece_list pieces;
+    cairn_output_piece *added; /* those of `text`, with offsets in it; for a pipe, the last one */
+    size_t added_count, added_capacity;
     cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
     bool is_name_durable;
     cairn_error failure; /* of the file; it lasts, and a resumed run finds out what has arrived */
@@ -44,17 +69,29 @@ typedef struct cairn_destination {
     atomic_bool is_urgent; /* there is no pause between batches */
 } cairn_destination;
 
-/* Loads the readers, and writes what an earlier supervisor has left unwritten. Close it after a
- * failure too. */
+/* Loads the readers, and into `text` what an earlier supervisor has left unwritten. Close it after
+ * a failure too. */
 cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error);
+/* Writes that text. */
+cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error *error);
 void cairn_destination_close(cairn_destination *d);
+
+/* The flags of all readers together. */
+uint64_t cairn_destination_flags(const cairn_destination *d);
+/* Whether no rank's output has been shown. */
+bool cairn_destination_is_unused(const cairn_destination *d);
+/* The size of the file if only this supervisor has written to it since its size was noted. The
+ * thread must be idle. */
+uint64_t cairn_destination_expected_size(const cairn_destination *d);
+void cairn_destination_note_size(cairn_destination *d);
 
 /* For poll(2): what to await until cairn_destination_capacity is worth a call. */
 struct pollfd cairn_destination_event(const cairn_destination *d);
 /* How many bytes can be added to `text` now, and be written without blocking. */
 cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cairn_error *error);
-/* Output of this rank has been added to `text`. */
-cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_error *error);
+/* Output of this rank, from that position on, has been added to `text` at `start`. */
+cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_output_position from, size_t start,
+                                   cairn_error *error);
 /* Nothing more is added for now. */
 cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error);
 void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent);

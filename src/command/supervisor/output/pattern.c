@@ -27,3 +27,18 @@ bool cairn_pattern_expand(cairn_pack *text, const char *pattern, uint32_t rank, 
     }
     return has_rank;
 }
+
+void cairn_pattern_label(cairn_pack *text, const char *label, uint32_t rank, const char *data, size_t bytes,
+                         bool begins_line)
+{
+    for (size_t at = 0; at < bytes; begins_line = true) {
+        const char *const newline = label != NULL ? memchr(data + at, '\n', bytes - at) : NULL;
+        const size_t length = newline != NULL ? (size_t)(newline + 1 - data) - at : bytes - at;
+
+        if (begins_line && label != NULL) {
+            (void)cairn_pattern_expand(text, label, rank, false);
+        }
+        cairn_pack_bytes(text, data + at, length);
+        at += length;
+    }
+}

@@ -1,5 +1,6 @@
 /* One stream of a run, standard output or standard error: reads the ranks' files in turn, leaves
- * out what they repeat, and hands whole lines to the destination. */
+ * out what they repeat, and hands whole lines to the destination. A repeat that differs corrects a
+ * regular file (rewind.h). Where that cannot be done, the rank's reader gets a flag. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_STREAM_H
 #define CAIRN_SUPERVISOR_OUTPUT_STREAM_H
 
@@ -21,11 +22,11 @@ typedef struct cairn_stream_setup {
     int fd;
     uint32_t ranks;
     const char *label; /* the pattern of what precedes each line, or NULL */
-    bool is_errors, is_script;
-    bool may_be_data; /* it is standard output, and standard error goes elsewhere */
-    bool is_watched;  /* the stand-in of this step prints to a terminal */
-    const char *dir;  /* DIR */
-    const char *step; /* its directory; NULL: the run is no step */
+    bool only_grows;   /* as in cairn_destination */
+    bool is_optional;  /* as for cairn_rewind_begin */
+    bool may_be_data;  /* it is standard output, and standard error goes elsewhere */
+    bool is_watched;   /* the stand-in of this step prints to a terminal */
+    const char *step;  /* the step's directory; NULL: the run is no step */
 } cairn_stream_setup;
 
 cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *setup, cairn_error *error);
@@ -39,8 +40,5 @@ void cairn_stream_notice(cairn_stream *stream, uint32_t rank);
 cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error);
 bool cairn_stream_is_pending(const cairn_stream *stream, double now);
 cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *error);
-void cairn_stream_check_end(cairn_stream *stream);
-/* If binary data has differed after a rollback, at any time in the run: the exact file. Or NULL. */
-const char *cairn_stream_spoiled(const cairn_stream *stream);
 
 #endif

@@ -43,7 +43,7 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     o->has_ended = false;
     o->written = from;
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
-        (void)cairn_output_roll_back(&o->file, o->written, error);
+        (void)cairn_output_roll_back(&o->file, &o->written, error);
         o->owes_notice = o->written.bytes > 0;
     }
     if (!may_be_terminal || !stream_open_terminal(&o->connection)) {
@@ -89,6 +89,13 @@ void outlet_store(stream_outlet *o, cairn_error *error)
         cairn_output_advance(&o->written, (const char *)held.data, held.bytes);
         o->owes_notice = true;
         o->needs_sync = true;
+    }
+}
+
+void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error)
+{
+    if (owns_file(o, error)) {
+        cairn_output_note_synced(&o->file, synced);
     }
 }
 

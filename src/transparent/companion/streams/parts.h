@@ -44,6 +44,7 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
 size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
 /* Appends what is held to the file. */
 void outlet_store(stream_outlet *o, cairn_error *error);
+void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error);
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
 void outlet_close(stream_outlet *o);

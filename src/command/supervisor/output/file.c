@@ -1,0 +1,145 @@
+#include "command/supervisor/output/file.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/requests/command_file.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define EXTENT_BYTES_MAX ((uint64_t)1 << 30) /* a longer one is damaged */
+
+bool cairn_output_fd_is_file(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+}
+
+bool cairn_output_fd_appends(int fd)
+{
+    return (fcntl(fd, F_GETFL) & O_APPEND) != 0;
+}
+
+bool cairn_output_fds_are_one(int fd, int other)
+{
+    struct stat a;
+    struct stat b;
+
+    return fstat(fd, &a) == 0 && fstat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+uint64_t cairn_output_fd_size(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 ? (uint64_t)about.st_size : 0;
+}
+
+uint64_t cairn_output_fd_offset(int fd)
+{
+    if (cairn_output_fd_appends(fd)) {
+        return cairn_output_fd_size(fd);
+    }
+    const off_t offset = lseek(fd, 0, SEEK_CUR);
+
+    return offset > 0 ? (uint64_t)offset : 0;
+}
+
+int cairn_output_fd_reopen(int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+    const int reopened = open(cairn_proc_path(path, getpid(), "fd/%d", fd), O_RDWR | O_CLOEXEC);
+
+    return reopened >= 0 ? reopened : open(path, O_RDONLY | O_CLOEXEC);
+}
+
+/* ---------------------------------------------------------------- extents */
+
+/* JSON has no room for the highest bit. */
+cairn_output_extent cairn_output_extent_of(uint64_t offset, const void *text, size_t bytes)
+{
+    return (cairn_output_extent){offset, bytes, cairn_digest_of(text, bytes).low >> 1};
+}
+
+bool cairn_output_extent_is_in(const cairn_output_extent *extent, int fd)
+{
+    const size_t bytes = (size_t)extent->bytes;
+    char *const text = extent->bytes <= EXTENT_BYTES_MAX ? malloc(bytes + 1) : NULL;
+    const bool is_in = text != NULL && cairn_pread_all(fd, text, bytes, extent->offset) == (ssize_t)bytes &&
+                       cairn_output_extent_of(0, text, bytes).hash == extent->hash;
+
+    free(text);
+    return is_in;
+}
+
+/* ---------------------------------------------------------------- the record */
+
+typedef struct stored_file {
+    char *path, *workdir;
+    uint64_t offset, bytes, hash;
+} stored_file;
+
+#define MEMBER(type, field) CAIRN_MEMBER(stored_file, type, field)
+
+static const cairn_member members[] = {MEMBER(TEXT, path), MEMBER(TEXT, workdir), MEMBER(NUMBER, offset),
+                                       MEMBER(NUMBER, bytes), MEMBER(NUMBER, hash)};
+static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
+
+static void find_workdir(char workdir[static CAIRN_PATH_BYTES])
+{
+    if (getcwd(workdir, CAIRN_PATH_BYTES) == NULL) {
+        (void)cairn_path_format(workdir, NULL, "/");
+    }
+}
+
+/* Returns the path as a record has it, which lies in `path`. */
+static char *name_of(int fd, char path[static CAIRN_PATH_BYTES])
+{
+    char workdir[CAIRN_PATH_BYTES];
+
+    find_workdir(workdir);
+    if (!cairn_proc_fd_path(fd, path)) {
+        path[0] = '\0';
+    }
+    const size_t length = strlen(workdir);
+
+    return strncmp(path, workdir, length) == 0 && path[length] == '/' ? path + length + 1 : path;
+}
+
+void cairn_output_file_recall(const char *record_path, cairn_output_file_record *record)
+{
+    char workdir[CAIRN_PATH_BYTES];
+    stored_file stored = {0};
+
+    *record = (cairn_output_file_record){0};
+    if (cairn_command_file_read(record_path, &layout, &stored, NULL) == CAIRN_OK && stored.path != NULL) {
+        find_workdir(workdir);
+        (void)cairn_path_format(record->path, NULL, "%s", stored.path);
+        record->is_of_other_place =
+            stored.path[0] == '/' && (stored.workdir == NULL || strcmp(stored.workdir, workdir) != 0);
+        record->first = (cairn_output_extent){stored.offset, stored.bytes, stored.hash};
+    }
+    cairn_command_file_free(&layout, &stored);
+}
+
+bool cairn_output_file_is_recorded(const cairn_output_file_record *record, int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return record->path[0] != '\0' && strcmp(record->path, name_of(fd, path)) == 0;
+}
+
+void cairn_output_file_remember(const char *record_path, int fd, cairn_output_extent first)
+{
+    char path[CAIRN_PATH_BYTES];
+    char workdir[CAIRN_PATH_BYTES];
+    const stored_file stored = {name_of(fd, path), workdir, first.offset, first.bytes, first.hash};
+
+    find_workdir(workdir);
+    (void)cairn_command_file_write(record_path, &layout, &stored, NULL);
+}

@@ -1,0 +1,66 @@
+#include "command/supervisor/output/pieces.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+/* It is part of each checksum, so the pieces of another version count as damaged. */
+#define FORMAT 1
+
+static uint64_t checksum_of(const cairn_output_piece *piece)
+{
+    return cairn_digest_of(piece, offsetof(cairn_output_piece, checksum)).low + FORMAT;
+}
+
+void cairn_piece_list_open(cairn_piece_list *pieces, const char *directory, uint32_t ranks)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_PIECES, 0, NULL);
+    *pieces = (cairn_piece_list){.fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600), .ranks = ranks};
+    pieces->count = cairn_output_fd_size(pieces->fd) / sizeof(cairn_output_piece);
+}
+
+void cairn_piece_list_close(cairn_piece_list *pieces)
+{
+    cairn_close(&pieces->fd);
+}
+
+bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *piece)
+{
+    if (index < pieces->cache_start || index >= pieces->cache_start + pieces->cache_count) {
+        pieces->cache_start = index - (index % CAIRN_PIECES_CACHED);
+        const ssize_t got =
+            cairn_pread_all(pieces->fd, pieces->cache, sizeof pieces->cache, pieces->cache_start * sizeof *piece);
+
+        pieces->cache_count = got > 0 ? (uint64_t)got / sizeof *piece : 0;
+    }
+    if (index >= pieces->count || index >= pieces->cache_start + pieces->cache_count) {
+        return false;
+    }
+    *piece = pieces->cache[index - pieces->cache_start];
+    return piece->checksum == checksum_of(piece) && piece->rank < pieces->ranks;
+}
+
+void cairn_piece_list_put(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *items, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        items[i].checksum = checksum_of(&items[i]);
+    }
+    (void)cairn_write_at(pieces->fd, items, count * sizeof *items, index * sizeof *items, "", NULL);
+    pieces->count = index + count;
+    pieces->cache_count = 0;
+}
+
+void cairn_piece_list_cut(cairn_piece_list *pieces, uint64_t count)
+{
+    if (count < pieces->count && ftruncate(pieces->fd, (off_t)(count * sizeof(cairn_output_piece))) == 0) {
+        (void)cairn_sync_descriptor(pieces->fd);
+    }
+    pieces->count = count < pieces->count ? count : pieces->count;
+    pieces->cache_count = 0;
+}

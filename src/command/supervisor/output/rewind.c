@@ -1,0 +1,284 @@
+#include "command/supervisor/output/rewind.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define PLAN_STEPS_MAX  ((size_t)1 << 22) /* beyond them, the ranks' lines come in any order */
+#define OTHER_BYTES_MAX ((size_t)64 << 20)
+
+static uint64_t end_of(const cairn_output_piece *piece)
+{
+    return piece->text.offset + piece->text.bytes;
+}
+
+/* The steps that are left of an earlier plan follow those of the pieces. */
+static void plan_from(cairn_destination *d, uint64_t first)
+{
+    cairn_replay plan = {0};
+    cairn_output_piece piece;
+
+    for (uint64_t i = first; i < d->pieces.count && plan.count < PLAN_STEPS_MAX; i++) {
+        if (!cairn_piece_list_get(&d->pieces, i, &piece)) {
+            continue;
+        }
+        plan.count -= plan.count > 0 && plan.steps[plan.count - 1].rank == piece.rank;
+        cairn_replay_step *const step = CAIRN_APPEND(plan.steps, plan.count, plan.capacity);
+
+        if (step != NULL) {
+            *step = (cairn_replay_step){(uint32_t)piece.rank, cairn_output_lines(&piece.to), piece.to.bytes};
+        }
+    }
+    for (size_t i = d->plan.next; i < d->plan.count && CAIRN_RESERVE(plan.steps, plan.capacity, plan.count + 1); i++) {
+        plan.steps[plan.count++] = d->plan.steps[i];
+    }
+    free(d->plan.steps);
+    d->plan = plan;
+}
+
+/* The readers are stored before the pieces go, so that a crash in between leaves the evidence. */
+static cairn_status drop_pieces(cairn_destination *d, uint64_t first, cairn_error *error)
+{
+    plan_from(d, first);
+    const cairn_status status = cairn_destination_settle(d, error);
+
+    cairn_piece_list_cut(&d->pieces, first);
+    return status;
+}
+
+/* ---------------------------------------------------------------- a resumed run */
+
+/* Each rank continues after its last piece among the first `kept`. Reading its file from the start
+ * then shows whether those pieces still hold. */
+static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error *error)
+{
+    cairn_output_piece piece;
+
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        const uint64_t cleared =
+            CAIRN_READER_DIFFERS_IN_PIPE | CAIRN_READER_IS_DATA | (kept == 0 ? CAIRN_READER_DIFFERS : 0);
+
+        d->readers[rank] =
+            (cairn_output_reader){.epoch = d->readers[rank].epoch, .flags = d->readers[rank].flags & ~cleared};
+        d->agreed[rank] = (cairn_output_position){0};
+    }
+    for (uint64_t i = 0; i < kept; i++) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece)) {
+            d->readers[piece.rank].shown = piece.to;
+        }
+    }
+    d->text.bytes = 0;
+    d->begins_anew = kept == 0;
+    return drop_pieces(d, kept, error);
+}
+
+typedef struct finding {
+    uint64_t kept;    /* pieces up to the last one that begins in the file */
+    bool is_intact;   /* the file has that one */
+    bool lacks_later; /* others have followed it, apart from those of the unfinished batch */
+} finding;
+
+static finding examine(cairn_destination *d)
+{
+    const uint64_t size = cairn_output_fd_size(d->fd);
+    finding found = {.kept = d->pieces.count};
+    cairn_output_piece piece;
+
+    for (; found.kept > 0; found.kept--) {
+        if (!cairn_piece_list_get(&d->pieces, found.kept - 1, &piece) ||
+            (d->text.bytes > 0 && piece.text.offset != CAIRN_PIECE_IN_PIPE && piece.text.offset >= d->log.offset)) {
+            continue;
+        }
+        if (piece.text.offset < size) {
+            int fd = cairn_output_fd_reopen(d->fd);
+
+            found.is_intact = cairn_output_extent_is_in(&piece.text, fd);
+            cairn_close(&fd);
+            break;
+        }
+        found.lacks_later = true;
+    }
+    return found;
+}
+
+cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record record;
+
+    if (!d->is_file || d->only_grows) {
+        return cairn_destination_complete_batch(d, error);
+    }
+    (void)cairn_rundir_child(path, d->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(path, &record);
+
+    const bool is_recorded = cairn_output_file_is_recorded(&record, d->fd);
+    const finding found = examine(d);
+    /* Without a proof, only this says that the file has the earlier output. */
+    const bool is_appended_to =
+        (is_recorded || record.path[0] == '\0') && cairn_output_fd_appends(d->fd) && cairn_output_fd_size(d->fd) > 0;
+    const bool is_changed = is_appended_to && found.kept > 0 && !found.is_intact;
+    const bool has_all = !found.lacks_later && (found.is_intact || is_appended_to) &&
+                         (cairn_destination_flags(d) & CAIRN_READER_DIFFERS_IN_PIPE) == 0;
+
+    if (is_changed && is_optional) {
+        return CAIRN_E_MISMATCH;
+    }
+    if (found.is_intact) {
+        (void)lseek(d->fd, 0, SEEK_END);
+    }
+    if (!is_recorded || record.is_of_other_place) {
+        cairn_output_file_remember(path, d->fd, (cairn_output_extent){0});
+    }
+    d->was_changed = is_changed;
+    if (has_all || is_changed || (cairn_destination_is_unused(d) && d->text.bytes == 0)) {
+        return cairn_destination_complete_batch(d, error);
+    }
+    return keep_pieces(d, found.is_intact ? found.kept : 0, error);
+}
+
+/* ---------------------------------------------------------------- a repeat that differs */
+
+/* Finds the piece that has the first byte of the rank's that may be wrong. False: the pieces from
+ * there on do not account for all that was shown since. `ends` has room for a position per rank. */
+static bool find_suspect(cairn_destination *d, uint32_t rank, cairn_output_position *ends, uint64_t *index)
+{
+    cairn_output_piece piece;
+
+    for (uint32_t i = 0; i < d->count; i++) {
+        ends[i] = d->readers[i].shown;
+    }
+    for (*index = d->pieces.count; ends[rank].bytes > d->agreed[rank].bytes; --*index) {
+        if (*index == 0 || !cairn_piece_list_get(&d->pieces, *index - 1, &piece) ||
+            !cairn_output_is_same(&piece.to, &ends[piece.rank]) || !cairn_output_has_hash(&piece.from)) {
+            return false;
+        }
+        ends[piece.rank] = piece.from;
+    }
+    return true;
+}
+
+static uint64_t find_wrong(cairn_destination *d, uint32_t rank, uint64_t index)
+{
+    cairn_output_piece piece;
+
+    for (; index < d->pieces.count && cairn_piece_list_get(&d->pieces, index, &piece); index++) {
+        if (piece.rank == rank && !(cairn_output_measure(d->directory, rank, piece.to.bytes, &piece.from) &&
+                                    cairn_output_is_same(&piece.from, &piece.to))) {
+            break;
+        }
+    }
+    return index;
+}
+
+static bool read_other(int fd, uint64_t from, uint64_t to, cairn_pack *other)
+{
+    if (to <= from || to - from > OTHER_BYTES_MAX - other->bytes) {
+        return to == from;
+    }
+    uint8_t *const room = cairn_pack_extend(other, (size_t)(to - from));
+
+    return room != NULL && cairn_read_at(fd, room, (size_t)(to - from), from, "", NULL) == CAIRN_OK;
+}
+
+/* Proves that the file has the pieces from `first` on, and collects what else it has from there to
+ * its end. *start is the offset of the first. */
+static bool prove(cairn_destination *d, int fd, uint64_t first, uint64_t *start, cairn_pack *other)
+{
+    uint64_t end = 0;
+    cairn_output_piece piece;
+
+    for (uint64_t i = first; i < d->pieces.count; i++) {
+        if (!cairn_piece_list_get(&d->pieces, i, &piece) || !cairn_output_extent_is_in(&piece.text, fd)) {
+            return false;
+        }
+        if (i == first) {
+            *start = end = piece.text.offset;
+        }
+        if (!read_other(fd, end, piece.text.offset, other)) {
+            return false;
+        }
+        end = end_of(&piece);
+    }
+    return read_other(fd, end, cairn_destination_expected_size(d), other);
+}
+
+/* No system call shortens a file only if it has not grown, so a file that has had another writer
+ * during this supervisor's life is left alone. The tasks of a job array may share a log in which
+ * they know the places of their own lines. */
+static bool may_shorten(const cairn_destination *d, int fd, const cairn_pack *other)
+{
+    return cairn_output_fd_size(fd) == cairn_destination_expected_size(d) &&
+           (other->bytes == 0 || getenv("SLURM_ARRAY_TASK_ID") == NULL);
+}
+
+/* The other text is in its new place before the old one goes. */
+static bool shorten(cairn_destination *d, int fd, uint64_t start, const cairn_pack *other)
+{
+    const off_t size = (off_t)(start + other->bytes);
+
+    if (cairn_write_at(fd, other->data, other->bytes, start, d->name, NULL) != CAIRN_OK || ftruncate(fd, size) != 0) {
+        return false;
+    }
+    (void)lseek(d->fd, size, SEEK_SET);
+    cairn_destination_note_size(d);
+
+    const int failure = cairn_sync_descriptor(fd);
+    if (failure != 0) {
+        (void)cairn_fail_errno(&d->failure, failure, d->name, "sync");
+    }
+    return true;
+}
+
+/* A reader's position must be one of the rank's present file, and only `agreed` is known to be. */
+static void go_back(cairn_destination *d, uint64_t first)
+{
+    cairn_output_piece piece;
+
+    for (uint64_t i = d->pieces.count; i-- > first;) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece)) {
+            cairn_output_position *const agreed = &d->agreed[piece.rank];
+
+            *agreed = piece.from.bytes <= agreed->bytes ? piece.from : *agreed;
+            d->readers[piece.rank].shown = piece.from;
+            d->readers[piece.rank].read = *agreed;
+        }
+    }
+}
+
+cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank)
+{
+    if (!d->is_file || d->only_grows || d->has_damaged_source ||
+        (cairn_destination_flags(d) & CAIRN_READER_DIFFERS) != 0 || cairn_destination_flush(d, NULL) != CAIRN_OK ||
+        cairn_destination_wait(d, NULL) != CAIRN_OK) {
+        return CAIRN_REWIND_REFUSED;
+    }
+    cairn_output_position *const ends = calloc(d->count, sizeof *ends);
+    uint64_t first = 0;
+    const bool is_known = ends != NULL && find_suspect(d, rank, ends, &first);
+
+    free(ends);
+    first = is_known ? find_wrong(d, rank, first) : first;
+    if (!is_known || first == d->pieces.count) {
+        return is_known ? CAIRN_REWIND_NEEDLESS : CAIRN_REWIND_REFUSED;
+    }
+    (void)cairn_destination_settle(d, NULL); /* no batch is left that a resumed run would look for */
+    int fd = cairn_output_fd_reopen(d->fd);
+    cairn_pack other = {0};
+    uint64_t start = 0;
+    const bool is_shortened =
+        prove(d, fd, first, &start, &other) && may_shorten(d, fd, &other) && shorten(d, fd, start, &other);
+
+    cairn_close(&fd);
+    free(other.data);
+    if (!is_shortened) {
+        return CAIRN_REWIND_REFUSED;
+    }
+    go_back(d, first);
+    (void)drop_pieces(d, first, NULL);
+    return CAIRN_REWIND_DONE;
+}

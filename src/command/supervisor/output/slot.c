@@ -1,0 +1,237 @@
+#include "command/supervisor/output/slot.h"
+
+#include "command/supervisor/output/exact.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- the exact output */
+
+/* Names the file of the only rank that has printed, or those of all by a pattern. */
+static const char *name_ranks(const cairn_output_slot *slot, char path[static CAIRN_PATH_BYTES])
+{
+    const cairn_destination *const d = cairn_stream_destination(slot->stream);
+    uint32_t printers = 0;
+    uint32_t last = 0;
+
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        if (d->readers[rank].shown.bytes > 0) {
+            printers++;
+            last = rank;
+        }
+    }
+    (void)cairn_rundir_child(path, slot->directory, RUNDIR_RANK_OUTPUT, last, NULL);
+    if (printers > 1) {
+        memcpy(strrchr(path, '-'), "-*", sizeof "-*");
+    }
+    return path;
+}
+
+static const char *step_path(const cairn_output_slot *slot, bool is_for_standin, char path[static CAIRN_PATH_BYTES])
+{
+    static const cairn_rundir_entry entries[2][2] = {{RUNDIR_STEP_EXACT_OUTPUT, RUNDIR_STEP_EXACT_ERRORS},
+                                                     {RUNDIR_STEP_CORRECTED_OUTPUT, RUNDIR_STEP_CORRECTED_ERRORS}};
+
+    (void)cairn_rundir_child(path, slot->setup.step, entries[is_for_standin][slot->is_errors], 0, NULL);
+    return path;
+}
+
+cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
+{
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+    const uint64_t flags = cairn_destination_flags(d);
+    const bool is_for_standin = may_correct && slot->is_corrected_by_standin && !d->has_damaged_source;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error failure = {0};
+
+    if ((flags & CAIRN_READER_DIFFERS) == 0) {
+        return CAIRN_OK;
+    }
+    (void)cairn_destination_wait(d, NULL);
+    if (slot->setup.step == NULL) {
+        (void)name_ranks(slot, path);
+    } else if (cairn_exact_write(d, slot->setup.label, step_path(slot, is_for_standin, path), &failure) == CAIRN_OK &&
+               is_for_standin) {
+        return CAIRN_OK;
+    }
+    const char *const where = failure.status == CAIRN_OK ? "is in" : "cannot be kept:";
+    const char *const exact = failure.status == CAIRN_OK ? path : failure.text;
+
+    slot->has_warned = true;
+    if ((flags & CAIRN_READER_IS_DATA) != 0) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "the binary data on standard output is wrong, because it differed after a rollback; the "
+                          "exact output %s %s",
+                          where, exact);
+    }
+    cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                        "%s has lines that came out differently after a rollback; the exact output %s %s",
+                        slot->setup.name, where, exact);
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- opening */
+
+/* An earlier release has recorded a difference of binary data in a file of its own. */
+static void adopt_spoiled(const cairn_output_slot *slot, cairn_destination *d)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, slot->directory, RUNDIR_SPOILED, 0, NULL);
+    if (access(path, F_OK) != 0) {
+        return;
+    }
+    if (!d->begins_anew) {
+        d->readers[0].flags |= CAIRN_READER_DIFFERS_IN_FILE | CAIRN_READER_IS_DATA;
+    }
+    if (cairn_destination_settle(d, NULL) == CAIRN_OK) {
+        (void)unlink(path);
+    }
+}
+
+static void examine_earlier(const cairn_output_slot *slot)
+{
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+    char path[CAIRN_PATH_BYTES];
+    cairn_error damage;
+
+    adopt_spoiled(slot, d);
+    d->has_damaged_source = cairn_output_check_ranks(slot->directory, &damage) != CAIRN_OK;
+    if (d->has_damaged_source) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s; what is shown of it from now on is not exact",
+                            damage.text);
+    } else if (d->was_changed) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                            "the file of %s was changed since the run printed to it, and gets only new lines; the "
+                            "exact output is in %s",
+                            slot->setup.name, name_ranks(slot, path));
+    }
+    if (slot->setup.step != NULL) {
+        (void)unlink(step_path(slot, true, path)); /* the step will end again */
+    }
+}
+
+/* Returns -1 if it is no regular file any more. */
+static int open_left(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+    if (!cairn_output_fd_is_file(fd)) {
+        cairn_close(&fd);
+    }
+    return fd;
+}
+
+/* Opens the stream on the file of an earlier start, unless somebody has changed that. */
+static bool open_on(cairn_output_slot *slot, int fd)
+{
+    cairn_stream_setup setup = slot->setup;
+
+    setup.fd = fd;
+    setup.is_optional = true;
+    return fd >= 0 && cairn_stream_open(&slot->stream, &setup, NULL) == CAIRN_OK;
+}
+
+static void tell(const cairn_output_slot *slot, const char *path, bool is_continued)
+{
+    if (!is_continued) {
+        cairn_console_print(slot->setup.console, CAIRN_NOTE, "%s, where %s went before, is not continued", path,
+                            slot->setup.name);
+    } else if (!slot->is_quiet) {
+        cairn_console_print(slot->setup.console, CAIRN_NOTE, "%s continues in %s", slot->setup.name, path);
+    }
+}
+
+/* Returns whether the stream is open. */
+static bool continue_left(cairn_output_slot *slot, const cairn_output_file_record *record)
+{
+    const int own = slot->setup.fd;
+    int fd = cairn_output_fd_is_file(own) || record->is_of_other_place ? -1 : open_left(record->path);
+    const bool is_left = fd >= 0 && !isatty(own);
+
+    if (is_left) {
+        (void)cairn_path_format(slot->left_path, NULL, "%s", record->path);
+        slot->left_size = cairn_output_fd_size(fd);
+    } else if (open_on(slot, fd) && !slot->is_errors && dup2(fd, own) >= 0) { /* as if it had been redirected */
+        cairn_stream_destination(slot->stream)->fd = own;
+    } else if (slot->stream != NULL) { /* Cairn's messages stay on the terminal */
+        slot->file = fd;
+        fd = -1;
+    }
+    cairn_close(&fd);
+    if (!is_left && (slot->stream != NULL || !slot->is_quiet)) {
+        tell(slot, record->path, slot->stream != NULL);
+    }
+    return slot->stream != NULL;
+}
+
+cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record record;
+
+    (void)cairn_rundir_child(path, slot->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(path, &record);
+
+    const bool has_left =
+        continues && record.path[0] != '\0' && !cairn_output_file_is_recorded(&record, slot->setup.fd);
+    const cairn_status status =
+        has_left && continue_left(slot, &record) ? CAIRN_OK : cairn_stream_open(&slot->stream, &slot->setup, error);
+
+    if (status == CAIRN_OK) {
+        examine_earlier(slot);
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- a file beside a pipe */
+
+/* The pipe may lead to the same file, as with `| tee -a`. A lease is refused while another process
+ * has the file open. SIGURG is ignored, in case one opens it at this moment. */
+static bool is_used_by_other(const cairn_output_slot *slot, int fd)
+{
+    (void)fcntl(fd, F_SETSIG, SIGURG);
+    const bool is_open = fcntl(fd, F_SETLEASE, F_WRLCK) != 0 && errno == EAGAIN;
+
+    (void)fcntl(fd, F_SETLEASE, F_UNLCK);
+    return is_open || cairn_output_fd_size(fd) != slot->left_size;
+}
+
+static cairn_status show_all(cairn_stream *stream, cairn_output_phase phase, cairn_error *error)
+{
+    cairn_status status = cairn_stream_enter(stream, phase, error);
+
+    while (status == CAIRN_OK && cairn_stream_is_pending(stream, 0)) {
+        status = cairn_stream_show(stream, 0, error);
+        status = status == CAIRN_OK ? cairn_destination_wait(cairn_stream_destination(stream), error) : status;
+    }
+    return status;
+}
+
+void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended)
+{
+    const bool has_damaged_source = cairn_stream_destination(slot->stream)->has_damaged_source;
+    cairn_error error;
+
+    cairn_stream_close(slot->stream);
+    slot->stream = NULL;
+    slot->file = open_left(slot->left_path);
+    if (has_damaged_source || is_used_by_other(slot, slot->file) || !open_on(slot, slot->file)) {
+        tell(slot, slot->left_path, false);
+    } else if (show_all(slot->stream, CAIRN_OUTPUT_PAUSED, &error) != CAIRN_OK ||
+               (has_ended && show_all(slot->stream, CAIRN_OUTPUT_ENDED, &error) != CAIRN_OK) ||
+               cairn_destination_settle(cairn_stream_destination(slot->stream), &error) != CAIRN_OK) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s is incomplete: %s", slot->left_path, error.text);
+    } else {
+        tell(slot, slot->left_path, true);
+        if (has_ended && !slot->has_warned && cairn_output_slot_report(slot, false, &error) != CAIRN_OK) {
+            cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s", error.text);
+        }
+    }
+    slot->left_path[0] = '\0';
+}

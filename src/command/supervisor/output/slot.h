@@ -1,0 +1,33 @@
+/* What a run does with one of its two streams beyond showing it: it continues the file of an
+ * earlier start, and tells the user if a destination is not exact. */
+#ifndef CAIRN_SUPERVISOR_OUTPUT_SLOT_H
+#define CAIRN_SUPERVISOR_OUTPUT_SLOT_H
+
+#include "command/supervisor/output/stream.h"
+
+typedef struct cairn_output_slot {
+    /* The caller sets these. */
+    cairn_stream_setup setup;
+    char directory[CAIRN_PATH_BYTES];
+    int file; /* that the options name, or -1 */
+    bool is_errors, is_quiet;
+    bool is_corrected_by_standin; /* the script has sent this stream of a step to a regular file */
+
+    cairn_stream *stream;             /* NULL: there is none to show */
+    char left_path[CAIRN_PATH_BYTES]; /* the file that is brought up to date at the end, or "" */
+    uint64_t left_size;               /* as it was at the start */
+    bool has_warned;
+} cairn_output_slot;
+
+/* Opens the stream. With `continues`, the file that it last went to takes the place of a terminal,
+ * and is left for cairn_output_slot_catch_up if the stream goes to a pipe. */
+cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cairn_error *error);
+/* Gives that file what the pipe has got. Nothing can be shown afterwards. */
+void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended);
+
+/* At the end of the run: if the destination is not exact, says where the exact output is. With
+ * `may_correct`, a step leaves a regular file to its stand-in instead. CAIRN_E_MISMATCH: the output
+ * is binary data. */
+cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error);
+
+#endif
