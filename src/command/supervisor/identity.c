@@ -2,6 +2,8 @@
 
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -33,6 +35,25 @@ cairn_identity cairn_identity_of(const char *const *job, const cairn_program *pr
         cairn_digest_print(cairn_digest_of("", 0), identity.input);
     }
     return identity;
+}
+
+bool cairn_identity_is_submitted(const cairn_run_options *options)
+{
+    return options->script && options->obey_stop && !options->is_resume &&
+           cairn_rundir_has(options->dir, RUNDIR_SBATCH_SUBMISSION);
+}
+
+/* Whether a program has repeated the command: Slurm, `cairn sbatch` or `cairn rehearse`. The server
+ * and slurm/cairn.sh show it by --unless-done 0. */
+static bool is_automatic(const cairn_run_options *options)
+{
+    return cairn_slurm_was_requeued() || cairn_identity_is_submitted(options) || cairn_config_is_set(CONFIG_PLAN) ||
+           (options->unless_done >= 0 && options->unless_done < 1);
+}
+
+bool cairn_identity_means_to_resume(const cairn_run_options *options)
+{
+    return options->is_resume || options->force || options->back_to > 0 || is_automatic(options);
 }
 
 bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_run_record *record)
@@ -117,7 +138,10 @@ cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cai
 bool cairn_identity_refuses_input(const cairn_identity *identity, const cairn_run_record *record,
                                   const cairn_run_options *options)
 {
-    return cairn_identity_input_difference(identity, record) != NULL && !options->other_input &&
+    const bool is_accepted =
+        options->other_input || (!identity->is_relaunch && (options->force || is_automatic(options)));
+
+    return cairn_identity_input_difference(identity, record) != NULL && !is_accepted &&
            !(record->transparent > 0 && is_empty(identity->input));
 }
 
@@ -129,9 +153,9 @@ static cairn_status resume_transparent(const cairn_identity *identity, const cai
 
     if (cairn_identity_refuses_input(identity, record, options)) {
         return cairn_fail(error, CAIRN_E_STATE,
-                          "%s holds an unfinished run, but %s: resume it with its original input by --other-input, use "
-                          "another --dir, or discard the run with --start-over",
-                          options->dir, difference);
+                          "%s holds an unfinished run, but %s: use another --dir, discard the run with "
+                          "--start-over, or resume it with its original input by --other-input or with: %s",
+                          options->dir, difference, options->resume_command);
     }
     if (difference != NULL && !is_empty(identity->input)) {
         cairn_console_print(console, CAIRN_WARNING,
@@ -153,11 +177,11 @@ cairn_status cairn_identity_enter(const cairn_identity *identity, cairn_run_reco
     if (record->transparent > 0 && has_state) {
         return resume_transparent(identity, record, options, console, error);
     }
-    if (difference != NULL && has_state && !options->other_input) {
+    if (has_state && cairn_identity_refuses_input(identity, record, options)) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "%s holds an unfinished run, but %s: give it the same input, use another --dir, discard the "
-                          "run with --start-over, or resume it anyway with --other-input",
-                          options->dir, difference);
+                          "run with --start-over, or resume it anyway with --other-input or with: %s",
+                          options->dir, difference, options->resume_command);
     }
     if (difference != NULL) {
         cairn_console_print(console, CAIRN_WARNING, "the run in %s continues with this input, although %s",

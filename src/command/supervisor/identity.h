@@ -1,7 +1,7 @@
 /* What a run is computed from: its arguments, its standard input and its program. DIR/run.json has
  * the arguments, and checksums of the other two. A snapshot that is resumed with different input
  * gives an answer that belongs to neither input, so that is refused. A rebuilt program is usually
- * intended (a bug was fixed), and gets a warning.
+ * intended (a bug was fixed), and gets a warning. inputs/ deals with the files that a job reads.
  *
  * A transparent run has copies of its input and its program, and needs neither to be resumed. Its
  * identity includes the number of ranks. */
@@ -15,10 +15,16 @@
 typedef struct cairn_identity {
     const char *const *job;
     char input[CAIRN_DIGEST_TEXT_BYTES], program[CAIRN_DIGEST_TEXT_BYTES]; /* "": unknown */
+    bool is_relaunch; /* the supervisor has launched the job before */
 } cairn_identity;
 
 /* Reads the program and the input as they are now. */
 cairn_identity cairn_identity_of(const char *const *job, const cairn_program *program, const cairn_job_input *input);
+
+/* Whether the start is that of a job of `cairn sbatch`. */
+bool cairn_identity_is_submitted(const cairn_run_options *options);
+/* Whether the start is meant to continue the run in DIR, even if input files have changed. */
+bool cairn_identity_means_to_resume(const cairn_run_options *options);
 
 bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_run_record *record);
 /* Prints that DIR, as `state` has it, has a run with other arguments, and all of those. */

@@ -1,5 +1,6 @@
 #include "command/supervisor/record.h"
 
+#include "command/supervisor/inputs/review.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/branch.h"
@@ -141,9 +142,29 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
 static cairn_status enter_identity(cairn_run *run, const cairn_identity *identity, bool has_snapshot,
                                    cairn_error *error)
 {
-    const bool has_state = has_snapshot || run->record->local != NULL || cairn_run_uses_resume_arguments(run);
+    run->has_state = has_snapshot || run->record->local != NULL || cairn_run_uses_resume_arguments(run);
+    const cairn_status status =
+        run->has_state && !identity->is_relaunch
+            ? cairn_inputs_review(identity, run->record, run->options, false, run->console, error)
+            : CAIRN_OK;
 
-    return cairn_identity_enter(identity, run->record, has_state, run->options, run->console, error);
+    return status == CAIRN_OK
+               ? cairn_identity_enter(identity, run->record, run->has_state, run->options, run->console, error)
+               : status;
+}
+
+/* The user of a job script sees this note too. But a step is resumed with its script, and the log
+ * of `cairn sbatch` is that of one long job. */
+static void announce_resume(const cairn_run *run, cairn_restart_point point)
+{
+    const cairn_run_options *const options = run->options;
+    cairn_diversion *const diversion = &run->console->diversion;
+    const bool was_on = diversion->is_on;
+
+    diversion->is_on = options->quiet || options->step > 0 || (was_on && cairn_identity_is_submitted(options));
+    cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s", options->dir,
+                        cairn_run_describe_start(run, point));
+    diversion->is_on = was_on;
 }
 
 static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_error *error)
@@ -184,8 +205,7 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     run->has_started = run->record->launches > 0;
     const cairn_status status = enter_identity(run, identity, point.may_exist, error);
     if (status == CAIRN_OK) {
-        cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s", dir,
-                            cairn_run_describe_start(run, point));
+        announce_resume(run, point);
     }
     return status;
 }
@@ -304,8 +324,10 @@ cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, c
     const bool has_snapshot =
         run->newest_snapshot > 0 || (cairn_identity_input_difference(identity, run->record) != NULL &&
                                      cairn_restart_point_of(run->options->dir, run->record->run).may_exist);
+    cairn_identity again = *identity;
 
-    return enter_identity(run, identity, has_snapshot, error);
+    again.is_relaunch = true;
+    return enter_identity(run, &again, has_snapshot, error);
 }
 
 cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)

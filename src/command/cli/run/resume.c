@@ -369,6 +369,7 @@ static int merge_options(resumption *r)
     options->dir = r->dir;
     options->job = r->job != NULL ? r->job : (const char *const *)r->stored.job.items;
     options->ranks = options->ranks > 0 ? options->ranks : default_ranks(r);
+    options->is_resume = true;
     options->keeps_finished = !begins_elsewhere(r);
     if (options->hostfile != NULL && cairn_path_absolute(r->hostfile, options->hostfile, NULL) == CAIRN_OK) {
         options->hostfile = r->hostfile;
@@ -400,6 +401,19 @@ static void announce(const resumption *r)
     free(line.data);
 }
 
+/* If DIR has no copy of an input file that has changed, the job reads it as it is, with a warning. */
+static cairn_status restore_input(resumption *r, cairn_error *error)
+{
+    cairn_run_options *const options = &r->settings.run;
+    const cairn_status status = resume_input(r->dir, &r->stored, r->record, options, error);
+
+    if (status != CAIRN_E_STATE || r->stored.input == NULL || access(r->stored.input, R_OK) != 0) {
+        return status;
+    }
+    options->other_input = true;
+    return resume_input(r->dir, &r->stored, r->record, options, error);
+}
+
 static int restore_context(resumption *r)
 {
     cairn_run_options *const options = &r->settings.run;
@@ -415,7 +429,7 @@ static int restore_context(resumption *r)
     }
     resume_variables(&r->stored, &r->restored);
     options->program = r->job == NULL ? resume_program(&r->stored) : NULL;
-    if (resume_input(r->dir, &r->stored, r->record, options, &error) != CAIRN_OK) {
+    if (restore_input(r, &error) != CAIRN_OK) {
         return report(CAIRN_EXIT_USAGE, "%s", error.text);
     }
     if (!options->quiet) {

@@ -36,7 +36,8 @@
  *     owners.c     other users and groups           broker.c    asks the keeper outside
  *     listings.c   entries of directories
  *
- * writes/ lets writes pass the journal's filter, and has a map of its own.
+ * reads/ tells the owner which files are read, and writes/ lets writes pass the journal's filter.
+ * Each has a map of its own.
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */

@@ -2,6 +2,7 @@
  * the kernel after a restore. All signals are blocked. */
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/agent/system_v.h"
 
 #include <asm/prctl.h>
@@ -151,6 +152,7 @@ static uint64_t save_process(void)
     refuse(cairn_settings_save(NULL));
     cairn_frames_save();
     cairn_paths_save();
+    cairn_objects_save();
     cairn_tallies_drop();
     cairn_clocks_save();
     refuse(cairn_system_v_save());

@@ -18,8 +18,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-/* Small input files are compared by their contents, so a copy or a `touch` does no harm. They are
- * read while the program is stopped, hence the limits. */
+/* An image has the contents of small input files, so a copy or a `touch` does no harm, and a shell
+ * continues with its script as it was. They are read while the program is stopped, hence the
+ * limits. */
 #define DIGEST_FILE_BYTES ((uint64_t)1 << 20)
 #define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
 
@@ -89,13 +90,17 @@ static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_obje
     object->named.size = (uint64_t)about.st_size;
     object->named.modified_ns = modified_ns(&about);
     if (object->named.size <= DIGEST_FILE_BYTES && scan->digested + object->named.size <= DIGEST_ALL_BYTES) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
+        char *contents = NULL;
+        size_t bytes = 0;
 
         scan->digested += object->named.size;
-        if (fd >= 0 && cairn_digest_fd(fd, 0, &object->named.digest, &object->named.size, path, NULL) == CAIRN_OK) {
+        if (cairn_file_read(path, DIGEST_FILE_BYTES, &contents, &bytes, NULL) == CAIRN_OK) {
             object->named.check = FD_CHECK_DIGEST;
+            object->named.size = bytes;
+            object->named.digest = cairn_digest_of(contents, bytes);
+            cairn_pack_bytes(&object->content, contents, bytes);
         }
-        cairn_close(&fd);
+        free(contents);
     }
     return CAIRN_OK;
 }
@@ -210,10 +215,9 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
     return CAIRN_OK;
 }
 
-cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
+static cairn_status open_present(cairn_descriptors *model, fd_description *description, int flags, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
-    const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
     char parent[CAIRN_PATH_BYTES];
 
     description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
@@ -246,6 +250,28 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
     }
     return cairn_fail(error, CAIRN_E_MISMATCH, "%s, which the program had open on %s, cannot be opened again: %s",
                       object->path, model->host, strerror(why));
+}
+
+/* Earlier releases kept the contents only in job scripts and their steps. */
+cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
+{
+    const fd_object *object = &model->objects[description->object];
+    const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
+    const cairn_status status = open_present(model, description, flags, error);
+    const bool is_kept =
+        object->named.check == FD_CHECK_DIGEST && object->content.bytes == object->named.size &&
+        cairn_digest_equal(cairn_digest_of(object->content.data, object->content.bytes), object->named.digest);
+    const int kept = status == CAIRN_E_MISMATCH && is_kept ? cairn_fd_open_kept(object, flags) : -1;
+
+    if (kept < 0) {
+        return status;
+    }
+    (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_KEPT_INPUT], CAIRN_E_MISMATCH,
+                     "%s, which the program has open, %s; it goes on reading the earlier contents", object->path,
+                     description->fd >= 0 ? "has changed" : "cannot be opened again");
+    cairn_close(&description->fd);
+    description->fd = kept;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_fd_open_proc(const fd_object *object, pid_t pid, fd_description *description, cairn_error *error)

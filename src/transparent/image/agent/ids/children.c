@@ -2,6 +2,7 @@
  * tells the owner of a child that was killed, which a wrapper script would turn into an exit
  * status. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/reads/reads.h"
 
 #include <pthread.h>
 #include <spawn.h>
@@ -108,6 +109,7 @@ static int spawn(bool searches, pid_t *pid, const char *path, const posix_spawn_
     posix_spawnattr_t shielded;
     pid_t real = 0;
 
+    cairn_reads_note_code(path);
     attributes = shield(attributes, path, searches, &shielded);
     environment = CAIRN_WITH_LIBRARIES(environment);
     cairn_before_child();

@@ -1,6 +1,7 @@
 /* Paths in /proc that a restore would change: those with a process id or a thread id, and the link
  * to the executable, which names the loader. A tree in a PID namespace needs neither as a rule. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/reads/reads.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -95,6 +96,9 @@ static int open_at(int directory, const char *path, int flags, mode_t mode)
     if (fd >= 0 && (flags & (O_ACCMODE | O_PATH)) == O_RDONLY) {
         cairn_proc_correct(fd, path);
     }
+    if (fd >= 0 && (flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
+        cairn_reads_opened(directory, path, fd);
+    }
     return fd;
 }
 
@@ -133,7 +137,15 @@ WRAP_OPEN(open64, AT_FDCWD, const char *path)
 WRAP_OPEN(openat, directory, int directory, const char *path)
 WRAP_OPEN(openat64, directory, int directory, const char *path)
 
-#define WRAP_FOPEN(name)                                                                                               \
+static FILE *note_stream(FILE *stream, const char *path, const char *mode)
+{
+    if (stream != NULL && path != NULL && (mode[0] == 'r' || (mode[0] == 'a' && strchr(mode, '+') != NULL))) {
+        cairn_reads_opened(AT_FDCWD, path, -1);
+    }
+    return stream;
+}
+
+#define WRAP_FOPEN(name, reopen)                                                                                       \
     WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
@@ -141,11 +153,16 @@ WRAP_OPEN(openat64, directory, int directory, const char *path)
         if (stream != NULL && mode[0] == 'r') {                                                                        \
             cairn_proc_correct(fileno(stream), path);                                                                  \
         }                                                                                                              \
-        return stream;                                                                                                 \
+        return note_stream(stream, path, mode);                                                                        \
+    }                                                                                                                  \
+    WRAPPER(FILE *, reopen, const char *path, const char *mode, FILE *stream)                                          \
+    {                                                                                                                  \
+        char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
+        return note_stream(CAIRN_NEXT(reopen)(translate(path, true, buffer), mode, stream), path, mode);               \
     }
 
-WRAP_FOPEN(fopen)
-WRAP_FOPEN(fopen64)
+WRAP_FOPEN(fopen, freopen)
+WRAP_FOPEN(fopen64, freopen64)
 
 /* ---------------------------------------------------------------- links */
 
@@ -303,9 +320,6 @@ WRAP(lgetxattr, a, false)
 WRAP(listxattr, a, true)
 WRAP(llistxattr, a, false)
 WRAP(linkat, b, (e & AT_SYMLINK_FOLLOW) != 0)
-WRAP(freopen, a, true)
-WRAP(freopen64, a, true)
 WRAP(opendir, a, true)
 WRAP(scandir, a, true)
 WRAP(scandir64, a, true)
-WRAP(chdir, a, true)

@@ -1,0 +1,76 @@
+#include "command/supervisor/inputs/review.h"
+
+#include "foundation/base/text.h"
+#include "foundation/rundir/input/changes.h"
+
+#define NAMED_MAX 10
+
+/* The file of standard input does not matter if the user gives the same input from elsewhere.
+ * `cairn resume` takes the copy of a transparent run by itself. */
+static bool matters(const cairn_input_change *change, const cairn_identity *identity, const cairn_run_record *record,
+                    const cairn_run_options *options)
+{
+    if (!change->is_standard_input || (options->is_resume && record->transparent > 0)) {
+        return true;
+    }
+    return cairn_identity_input_difference(identity, record) != NULL && (options->is_resume || !options->other_input);
+}
+
+static void print_changes(const cairn_input_changes *changes, bool is_refused, cairn_console *console)
+{
+    const cairn_notify_level level = is_refused ? CAIRN_ERROR : CAIRN_WARNING;
+
+    for (size_t i = 0; i < changes->count && i < NAMED_MAX; i++) {
+        const cairn_input_change *const change = &changes->items[i];
+
+        cairn_console_print(console, level, "%s %s %s%s%s",
+                            change->is_standard_input ? "the standard input"
+                            : change->may_be_own      ? "the argument"
+                                                      : "the input file",
+                            change->name, change->what, change->may_be_own ? ", perhaps through the job itself" : "",
+                            is_refused ? "" : "; the run keeps what it has computed from the earlier contents");
+    }
+    if (changes->count > NAMED_MAX) {
+        const size_t rest = changes->count - NAMED_MAX;
+
+        cairn_console_print(console, level, "%zu more input %s changed", rest,
+                            cairn_plural_of(rest, "file has", "files have"));
+    }
+}
+
+cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run_record *record,
+                                 const cairn_run_options *options, bool is_trial, cairn_console *console,
+                                 cairn_error *error)
+{
+    cairn_input_changes changes;
+    cairn_error cause;
+    size_t kept = 0;
+
+    if (options->step > 0) { /* its script has been reviewed */
+        return CAIRN_OK;
+    }
+    const bool is_known = cairn_inputs_compare(options->dir, ".", &changes, &cause) == CAIRN_OK;
+    bool is_refused = !is_known;
+
+    for (size_t i = 0; i < changes.count; i++) {
+        if (matters(&changes.items[i], identity, record, options)) {
+            is_refused = is_refused || !changes.items[i].may_be_own;
+            changes.items[kept++] = changes.items[i];
+        }
+    }
+    changes.count = kept;
+    is_refused = is_refused && !cairn_identity_means_to_resume(options);
+    if (is_refused || !is_trial) {
+        print_changes(&changes, is_refused, console);
+    }
+    if (!is_known && (is_refused || !is_trial)) {
+        cairn_console_print(console, is_refused ? CAIRN_ERROR : CAIRN_WARNING,
+                            "%s, so it is unknown whether the run's input files have changed", cause.text);
+    }
+    cairn_input_changes_free(&changes);
+    return is_refused ? cairn_fail(error, CAIRN_E_STATE,
+                                   "an unfinished run has used the earlier files. To begin anew, add --start-over; to "
+                                   "continue that run: %s",
+                                   options->resume_command)
+                      : CAIRN_OK;
+}

@@ -1,0 +1,413 @@
+#include "foundation/rundir/input/notes.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/format.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/lines/line_log.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/invocation.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/run_record.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FORMAT        1
+#define SEAL          " #%08" PRIx32
+#define SEAL_BYTES    10
+#define LEVELS_IN_DIR 4 /* of a host's file */
+
+/* A process digests files up to the first size until it has read the second, and then only small
+ * ones. */
+#define LARGE_FILE_BYTES ((uint64_t)256 << 20)
+#define ALL_FILES_BYTES  ((uint64_t)1 << 30)
+#define SMALL_FILE_BYTES ((uint64_t)1 << 20)
+/* Some file systems count whole seconds, so a write this soon after another one may not show. */
+#define TIME_RESOLUTION_NS UINT64_C(2000000000)
+
+/* ---------------------------------------------------------------- files */
+
+static uint64_t nanoseconds(struct timespec time)
+{
+    return ((uint64_t)time.tv_sec * 1000000000) + (uint64_t)time.tv_nsec;
+}
+
+static int digest_file(const char *path, struct stat *about, cairn_digest *digest)
+{
+    struct stat after;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int failure = fd >= 0 && fstat(fd, about) == 0 ? 0 : errno; /* NFS has fresh attributes only now */
+
+    if (failure == 0 && (cairn_digest_fd(fd, 0, digest, NULL, path, NULL) != CAIRN_OK || fstat(fd, &after) != 0)) {
+        failure = EIO;
+    }
+    if (failure == 0 &&
+        (after.st_size != about->st_size || nanoseconds(after.st_mtim) != nanoseconds(about->st_mtim))) {
+        failure = EAGAIN;
+    }
+    cairn_close(&fd);
+    return failure;
+}
+
+int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_note *note)
+{
+    const uint64_t now = cairn_wall_ns();
+    struct stat about;
+
+    if (stat(path, &about) != 0) {
+        return errno == ENOTDIR ? ENOENT : errno;
+    }
+    if (!S_ISREG(about.st_mode)) {
+        return ENOENT;
+    }
+    note->digest = (cairn_digest){0};
+    const int failure =
+        digest_bytes > 0 && (uint64_t)about.st_size <= digest_bytes ? digest_file(path, &about, &note->digest) : 0;
+
+    note->size = (uint64_t)about.st_size;
+    note->modified_ns = nanoseconds(about.st_mtim);
+    note->changed_ns = nanoseconds(about.st_ctim) + TIME_RESOLUTION_NS < now ? nanoseconds(about.st_ctim) : 0;
+    return failure;
+}
+
+bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note)
+{
+    const int failure =
+        cairn_input_examine(path, notes->digested < ALL_FILES_BYTES ? LARGE_FILE_BYTES : SMALL_FILE_BYTES, note);
+
+    notes->digested += cairn_input_has_digest(note) ? note->size : 0;
+    if (failure == EAGAIN && note->kind == CAIRN_NOTED_READ) {
+        note->kind = CAIRN_NOTED_OVERTAKEN;
+    }
+    return failure == 0 || failure == EAGAIN;
+}
+
+/* ---------------------------------------------------------------- names */
+
+const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path)
+{
+    const char *name = path;
+
+    return cairn_take_text(&name, notes->workdir) && (notes->workdir[1] == '\0' || cairn_take_text(&name, "/")) ? name
+                                                                                                                : path;
+}
+
+/* Removes "//" and "/./". Where ".." leads depends on links, so the directory is resolved then. */
+static bool clean(const char *path, char result[static CAIRN_PATH_BYTES])
+{
+    char parent[CAIRN_PATH_BYTES];
+    size_t length = 0;
+
+    if (strstr(path, "/../") != NULL) {
+        return realpath(cairn_path_parent(parent, path), result) != NULL &&
+               cairn_path_format(result, NULL, "%s/%s", result[1] != '\0' ? result : "", cairn_path_base(path)) ==
+                   CAIRN_OK;
+    }
+    for (const char *at = path; *at != '\0' && length < CAIRN_PATH_BYTES - 1; at++) {
+        if (cairn_starts_with(at, "/./")) {
+            at++;
+        } else if (!cairn_starts_with(at, "//")) {
+            result[length++] = *at;
+        }
+    }
+    result[length] = '\0';
+    return true;
+}
+
+/* These paths mean something else in each process, or at each moment. */
+static bool is_of_kernel(const char *path)
+{
+    return cairn_path_is_within(path, "/proc") || cairn_path_is_within(path, "/sys") ||
+           cairn_path_is_within(path, "/dev/fd") || cairn_starts_with(path, "/dev/std");
+}
+
+/* A DIR that holds the working directory has the user's files too. */
+static bool is_in_dir(const cairn_input_notes *notes, const char *path)
+{
+    return cairn_path_is_within(notes->workdir, notes->dir) ? cairn_rundir_owns(notes->dir, path)
+                                                            : cairn_path_is_within(path, notes->dir);
+}
+
+bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
+                        cairn_input_note *note)
+{
+    if (!clean(path, buffers[0]) || is_of_kernel(buffers[0]) || realpath(path, buffers[1]) == NULL ||
+        is_of_kernel(buffers[1]) || is_in_dir(notes, buffers[1])) {
+        return false;
+    }
+    note->target = cairn_input_name_of(notes, buffers[1]);
+    note->name = cairn_input_name_of(notes, buffers[0]);
+    note->name = note->name[0] == '/' && note->target[0] != '/' ? note->target : note->name;
+    return true;
+}
+
+/* ---------------------------------------------------------------- writing */
+
+cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, const char *workdir,
+                                    cairn_error *error)
+{
+    *notes = (cairn_input_notes){.fd = -1};
+    (void)snprintf(notes->run, sizeof notes->run, "%s", run_id);
+    if (realpath(dir, notes->dir) == NULL) {
+        return cairn_fail_errno(error, errno, dir, "find its path");
+    }
+    if (realpath(workdir, notes->workdir) == NULL) { /* a rank's host may not have it */
+        (void)cairn_path_format(notes->workdir, NULL, "%s", workdir);
+    }
+    const cairn_status status = cairn_rundir_of_run(notes->directory, dir, run_id, RUNDIR_INPUT_NOTES, error);
+
+    return status == CAIRN_OK
+               ? cairn_rundir_child(notes->path, notes->directory, RUNDIR_HOST_INPUT_NOTES, cairn_place_host(), error)
+               : status;
+}
+
+/* If the supervisor could not store the invocation, it has said so. */
+cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, cairn_error *error)
+{
+    cairn_run_record *record = NULL;
+    cairn_invocation invocation = {0};
+    cairn_status status = cairn_run_record_read(dir, &record, error);
+
+    *notes = (cairn_input_notes){.fd = -1};
+    if (status == CAIRN_OK) {
+        const bool is_known = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK;
+
+        status = cairn_input_notes_open(notes, dir, record->run, is_known ? invocation.workdir : ".", error);
+    }
+    cairn_invocation_free(&invocation);
+    cairn_run_record_free(record);
+    return status;
+}
+
+void cairn_input_notes_close(cairn_input_notes *notes)
+{
+    cairn_close(&(int){atomic_exchange(&notes->fd, -1)});
+    free(notes->lines.data);
+    notes->lines = (cairn_pack){0};
+}
+
+static void add_name(cairn_pack *lines, const char *name)
+{
+    cairn_pack_u8(lines, ' ');
+    for (; *name != '\0'; name++) {
+        if (strchr(" \n%#", *name) != NULL) {
+            cairn_pack_printf(lines, "%%%02x", (unsigned)*name);
+        } else {
+            cairn_pack_u8(lines, (uint8_t)*name);
+        }
+    }
+}
+
+/* Each write begins with a newline, which ends a line that another process has left torn. */
+void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *note)
+{
+    cairn_pack *const lines = &notes->lines;
+    char digest[CAIRN_DIGEST_TEXT_BYTES];
+
+    if (lines->bytes == 0) {
+        cairn_pack_u8(lines, '\n');
+    }
+    const size_t begin = lines->bytes;
+
+    cairn_digest_print(note->digest, digest);
+    cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " %s", FORMAT, (char)note->kind, note->size,
+                      note->modified_ns, note->changed_ns, cairn_input_has_digest(note) ? digest : "-");
+    add_name(lines, note->name);
+    if (note->target != NULL && strcmp(note->target, note->name) != 0) {
+        add_name(lines, note->target);
+    }
+    if (cairn_pack_ok(lines)) {
+        cairn_pack_printf(lines, SEAL "\n", (uint32_t)cairn_digest_of(lines->data + begin, lines->bytes - begin).low);
+    }
+}
+
+static int open_file(const cairn_input_notes *notes)
+{
+    return open(notes->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+}
+
+cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *error)
+{
+    unsigned made = 0;
+
+    if (!cairn_pack_ok(&notes->lines)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
+    }
+    if (notes->lines.bytes == 0) {
+        return CAIRN_OK;
+    }
+    if (notes->fd < 0 && (notes->fd = open_file(notes)) < 0 && errno == ENOENT &&
+        cairn_rundir_has(notes->dir, RUNDIR_LOG)) { /* a DIR that was removed is not made again */
+        (void)cairn_make_directories_unsynced(notes->directory, &made, NULL);
+        notes->fd = open_file(notes);
+    }
+    if (notes->fd < 0 || !cairn_write_all(notes->fd, notes->lines.data, notes->lines.bytes)) {
+        return cairn_fail_errno(error, errno, notes->path, "write");
+    }
+    notes->lines.bytes = 0;
+    notes->is_unsynced = true;
+    return CAIRN_OK;
+}
+
+cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error)
+{
+    if (!atomic_exchange(&notes->is_unsynced, false)) {
+        return CAIRN_OK;
+    }
+    const int failure = cairn_sync_descriptor(notes->fd);
+    cairn_status status = failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, notes->path, "sync");
+
+    if (status == CAIRN_OK && !notes->is_named_durably) {
+        status = cairn_sync_above(notes->path, LEVELS_IN_DIR, error);
+        notes->is_named_durably = status == CAIRN_OK;
+    }
+    if (status != CAIRN_OK) {
+        notes->is_unsynced = true;
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+/* Decodes a name in place, and returns what follows it. */
+static char *take_name(char *at, const char **name)
+{
+    char *end = at;
+    uint64_t value = 0;
+
+    for (*name = at; *at != ' ' && *at != '\0'; at++, end++) {
+        const bool is_escaped = at[0] == '%' && at[1] != '\0' && at[2] != '\0' &&
+                                cairn_take_hex(&(const char *){(char[]){at[1], at[2], '\0'}}, &value);
+
+        *end = (char)(is_escaped ? (char)value : *at);
+        at += is_escaped ? 2 : 0;
+    }
+    char *const rest = at + (*at == ' ');
+
+    *end = '\0';
+    return rest;
+}
+
+static bool parse(char *line, cairn_input_note *note)
+{
+    const char *at = line;
+
+    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwaue", *at) == NULL) {
+        return false;
+    }
+    *note = (cairn_input_note){.kind = (cairn_input_kind)*at++};
+    if (!(cairn_take_text(&at, " ") && cairn_take_u64(&at, &note->size) && cairn_take_text(&at, " ") &&
+          cairn_take_u64(&at, &note->modified_ns) && cairn_take_text(&at, " ") &&
+          cairn_take_u64(&at, &note->changed_ns) && cairn_take_text(&at, " ") &&
+          (*at == '-' || cairn_digest_parse(at, &note->digest)) && (at = strchr(at, ' ')) != NULL)) {
+        return false;
+    }
+    char *const rest = take_name(line + (at + 1 - line), &note->name);
+
+    note->target = note->name;
+    if (*rest != '\0') {
+        (void)take_name(rest, &note->target);
+    }
+    return note->name[0] != '\0';
+}
+
+/* A line that lacks a whole seal is torn. It was never synced, so no snapshot relies on it. */
+static cairn_status take_line(cairn_input_list *list, char *line, const char *path, cairn_error *error)
+{
+    char *const seal = strstr(line, " #");
+    char expected[SEAL_BYTES + 1];
+    cairn_input_note note;
+
+    if (seal == NULL || strlen(seal) < SEAL_BYTES) {
+        return CAIRN_OK;
+    }
+    (void)snprintf(expected, sizeof expected, SEAL, (uint32_t)cairn_digest_of(line, (size_t)(seal - line)).low);
+    const bool is_sealed = strcmp(seal, expected) == 0;
+
+    *seal = '\0';
+    if (is_sealed && cairn_leading_u64(line, 0) > FORMAT) {
+        return cairn_format_check(path, cairn_leading_u64(line, 0), FORMAT, error);
+    }
+    if (!is_sealed || !parse(line, &note)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", path);
+    }
+    cairn_input_note *const added = CAIRN_APPEND(list->items, list->count, list->capacity);
+
+    if (added == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", path);
+    }
+    *added = note;
+    return CAIRN_OK;
+}
+
+static cairn_status read_file(cairn_input_list *list, const char *path, cairn_error *error)
+{
+    cairn_lines lines = {0};
+
+    if (!CAIRN_RESERVE(list->texts, list->text_capacity, list->text_count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", path);
+    }
+    cairn_status status = cairn_file_read(path, SIZE_MAX / 2, &lines.data, &lines.bytes, error);
+
+    list->texts[list->text_count++] = lines.data;
+    while (lines.data != NULL && cairn_lines_next(&lines)) {
+        lines.data[lines.end - (lines.is_torn ? 0 : 1)] = '\0';
+        const cairn_status taken = take_line(list, lines.data + lines.begin, path, error);
+
+        status = taken != CAIRN_OK ? taken : status;
+    }
+    return status;
+}
+
+static int by_name(const void *left, const void *right)
+{
+    return strcmp(((const cairn_input_note *)left)->name, ((const cairn_input_note *)right)->name);
+}
+
+static bool is_of_host(const char *name)
+{
+    return cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL);
+}
+
+cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_names hosts = {0};
+
+    *list = (cairn_input_list){0};
+    (void)cairn_rundir_of_run(directory, dir, run_id, RUNDIR_INPUT_NOTES, NULL);
+    cairn_status status = cairn_dir_list(directory, is_of_host, &hosts, error);
+
+    status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+    for (size_t i = 0; i < hosts.count; i++) {
+        const cairn_status read = read_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
+
+        status = read != CAIRN_OK ? read : status;
+    }
+    cairn_names_free(&hosts);
+    if (list->count > 0) {
+        qsort(list->items, list->count, sizeof *list->items, by_name);
+    }
+    return status;
+}
+
+void cairn_input_list_free(cairn_input_list *list)
+{
+    for (size_t i = 0; i < list->text_count; i++) {
+        free(list->texts[i]);
+    }
+    free((void *)list->texts);
+    free(list->items);
+    *list = (cairn_input_list){0};
+}

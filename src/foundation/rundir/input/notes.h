@@ -1,0 +1,92 @@
+/* RUNDIR_INPUT_NOTES: what a run knows of the files that its job reads and writes. All processes
+ * of a host append lines to one file there. docs/internals/inputs.md has the format.
+ *
+ * A name is relative to the run's working directory, or absolute if the file is elsewhere. */
+#ifndef CAIRN_RUNDIR_INPUT_NOTES_H
+#define CAIRN_RUNDIR_INPUT_NOTES_H
+
+#include "foundation/base/checksum.h"
+#include "foundation/base/pack.h"
+#include "foundation/os/path.h"
+
+/* These letters are stored. */
+typedef enum cairn_input_kind {
+    CAIRN_NOTED_READ = 'r',      /* a transparent job has read the file, or its command names it */
+    CAIRN_NOTED_OVERTAKEN = 'o', /* the job has read it, and it has changed before it was examined */
+    CAIRN_NOTED_STANDARD = 'i',  /* it is the job's standard input */
+    CAIRN_NOTED_WRITTEN = 'w',   /* the job has changed it, so neither it nor anything below is an input */
+    /* The rest is for jobs whose writes are not seen. */
+    CAIRN_NOTED_ARGUMENT = 'a',  /* the command names it */
+    CAIRN_NOTED_UNSETTLED = 'u', /* it has changed while the job ran */
+    CAIRN_NOTED_ENDED = 'e'      /* the job has ended, and all such files are noted */
+} cairn_input_kind;
+
+typedef struct cairn_input_note {
+    cairn_input_kind kind;
+    uint64_t size, modified_ns;
+    uint64_t changed_ns; /* 0: it was so recent that another change might not show in it */
+    cairn_digest digest; /* zeros: the file was too large */
+    const char *name;
+    const char *target; /* the name without symbolic links */
+} cairn_input_note;
+
+static inline bool cairn_input_has_digest(const cairn_input_note *note)
+{
+    return !cairn_digest_equal(note->digest, (cairn_digest){0});
+}
+
+/* Sets the size and the times, and the digest if the file has at most `digest_bytes`. Returns 0 or
+ * an errno; what is no regular file counts as ENOENT. EAGAIN: it has changed meanwhile. */
+int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_note *note);
+
+/* ---------------------------------------------------------------- writing */
+
+/* The functions that take it as const, and cairn_input_notes_sync, are thread-safe. */
+typedef struct cairn_input_notes {
+    char dir[CAIRN_PATH_BYTES], workdir[CAIRN_PATH_BYTES]; /* real paths */
+    char run[CAIRN_RUN_BYTES];
+    char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
+    _Atomic int fd; /* -1 until the first line is written */
+    _Atomic bool is_unsynced, is_named_durably;
+    cairn_pack lines; /* that are not written yet */
+    _Atomic uint64_t digested;
+} cairn_input_notes;
+
+/* `dir` is the DIR of the whole run, also for a step. Nothing is created yet. */
+cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, const char *workdir,
+                                    cairn_error *error);
+/* The same for a rank or a step, with the run and the working directory that `dir` has. */
+cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, cairn_error *error);
+void cairn_input_notes_close(cairn_input_notes *notes);
+
+/* The name of an absolute path, which points into it. */
+const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path);
+/* Finds the names of the file that the absolute `path` leads to. They point into the buffers.
+ * Returns false if there is none, or if it is Cairn's own or the kernel's. */
+bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
+                        cairn_input_note *note);
+/* cairn_input_examine within the limits on what one process digests. A file that is changing
+ * becomes CAIRN_NOTED_OVERTAKEN. Returns false if it cannot be read. Thread-safe. */
+bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note);
+
+void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *note);
+/* Appends the added lines to the file. After a failure they are kept for the next call. */
+cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *error);
+/* Makes durable what has been flushed. */
+cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error);
+
+/* ---------------------------------------------------------------- reading */
+
+typedef struct cairn_input_list {
+    cairn_input_note *items; /* sorted by name */
+    size_t count, capacity;
+    char **texts; /* into which the names point */
+    size_t text_count, text_capacity;
+} cairn_input_list;
+
+/* Reads the notes of all hosts. A run of an earlier release has none. CAIRN_E_CORRUPT and
+ * CAIRN_E_VERSION name the file, and the list then has all other notes. Free it in any case. */
+cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error);
+void cairn_input_list_free(cairn_input_list *list);
+
+#endif

@@ -1,0 +1,280 @@
+#include "transparent/companion/inputs.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/thread.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/steps/step.h"
+#include "transparent/image/reads.h"
+#include "transparent/journal/core/sets.h"
+
+#include <linux/futex.h>
+
+#define PAUSE_SECONDS 0.1
+#define PYTHON_CACHE  "/__pycache__/"
+
+typedef struct opened_file {
+    char *path;
+    uint64_t time;
+} opened_file;
+
+struct cairn_inputs {
+    const char *tools;
+    cairn_input_list earlier; /* read during a restore, if it needs them */
+    bool has_earlier;
+
+    pthread_t thread;
+    atomic_bool is_ending;
+
+    pthread_mutex_t examining; /* for the next four; it is taken before `lock` */
+    cairn_reads *reads;        /* NULL: no tree is followed */
+    jn_table seen;             /* the paths that agents have reported */
+    opened_file *queue;
+    size_t first, count, capacity;
+    atomic_uint waiters; /* for `examining`, which the thread leaves to them */
+
+    pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
+    cairn_input_notes notes;
+    jn_table written;
+};
+
+/* ---------------------------------------------------------------- sets of paths */
+
+static bool contains(const jn_table *set, const char *text, size_t length)
+{
+    const cairn_digest key = cairn_digest_of(text, length);
+
+    return jn_table_get(set, key.high, key.low) != 0;
+}
+
+/* Without memory a path is only noted more than once. */
+static void insert(jn_table *set, const char *text)
+{
+    const cairn_digest key = cairn_digest_of(text, strlen(text));
+
+    (void)jn_table_set(set, key.high, key.low, 1);
+}
+
+/* ---------------------------------------------------------------- writes */
+
+static bool is_written(const cairn_inputs *inputs, const char *name)
+{
+    for (size_t length = strlen(name); length > 0; length--) {
+        if ((name[length] == '\0' || name[length] == '/') && contains(&inputs->written, name, length)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A file that exists may have a note as an input, so this one must be stored before the change. If
+ * that fails, the next snapshot reports it. */
+void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists)
+{
+    const char *const name = cairn_input_name_of(&inputs->notes, path);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (!is_written(inputs, name)) {
+        insert(&inputs->written, name);
+        cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
+        if (exists) {
+            (void)cairn_input_notes_flush(&inputs->notes, NULL);
+        }
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* ---------------------------------------------------------------- reads */
+
+/* Python does not open a module whose compiled form is up to date. The input is the module. */
+static const char *source_of(const char *path, char source[static CAIRN_PATH_BYTES])
+{
+    const char *const base = cairn_path_base(path);
+    const size_t directory = (size_t)(base - path);
+
+    if (directory < strlen(PYTHON_CACHE) || !cairn_starts_with(base - strlen(PYTHON_CACHE), PYTHON_CACHE)) {
+        return path;
+    }
+    (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(PYTHON_CACHE)), path,
+                            (int)strcspn(base, "."), base);
+    return source;
+}
+
+static void examine(cairn_inputs *inputs, opened_file file)
+{
+    char source[CAIRN_PATH_BYTES];
+    char paths[2][CAIRN_PATH_BYTES];
+    cairn_input_note note = {.kind = CAIRN_NOTED_READ};
+
+    if (!cairn_input_locate(&inputs->notes, source_of(file.path, source), paths, &note) || note.name[0] == '/' ||
+        cairn_path_is_within(paths[1], inputs->tools)) {
+        return;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool is_own = is_written(inputs, note.target);
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (is_own || !cairn_input_describe(&inputs->notes, paths[1], &note)) {
+        return;
+    }
+    /* A time in the future only shows that a file server has another clock. */
+    if (file.time != 0 && note.modified_ns > file.time && note.modified_ns <= cairn_wall_ns()) {
+        note.kind = CAIRN_NOTED_OVERTAKEN;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_input_notes_add(&inputs->notes, &note);
+    if (note.target[0] != '/' && strcmp(note.target, note.name) != 0) { /* the link may be the job's own */
+        note.name = note.target;
+        cairn_input_notes_add(&inputs->notes, &note);
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* Empties the agents' slots into the queue. */
+static void collect(cairn_inputs *inputs)
+{
+    cairn_reads *const reads = inputs->reads;
+    char path[CAIRN_READ_LONG_BYTES];
+
+    if (reads == NULL) {
+        return;
+    }
+    reads->next = 0; /* so that the same few pages are used */
+    for (uint32_t i = 0; i < CAIRN_COUNT_OF(reads->states); i++) {
+        if (reads->states[i] != CAIRN_READ_FULL) {
+            continue;
+        }
+        const cairn_read_slot slot = cairn_read_slot_at(reads, i);
+        const size_t length = strnlen(slot.path, slot.bytes - 1);
+        const opened_file file = {.path = memcpy(path, slot.path, length), .time = *slot.time};
+
+        path[length] = '\0';
+        reads->states[i] = CAIRN_READ_FREE;
+        if (contains(&inputs->seen, path, length)) {
+            continue;
+        }
+        insert(&inputs->seen, path);
+        char *const copy = CAIRN_RESERVE(inputs->queue, inputs->capacity, inputs->count + 1) ? strdup(path) : NULL;
+
+        if (copy != NULL) {
+            inputs->queue[inputs->count++] = (opened_file){copy, file.time};
+        } else {
+            examine(inputs, file);
+        }
+    }
+}
+
+/* Examines the files that have been reported by now, and writes the notes. The thread `yields` to
+ * a snapshot. The caller holds `examining`. */
+static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *error)
+{
+    uint32_t bell = inputs->reads != NULL ? inputs->reads->bell : 0;
+
+    collect(inputs);
+    for (const size_t end = inputs->count; inputs->first < end && !(yields && inputs->waiters > 0); inputs->first++) {
+        examine(inputs, inputs->queue[inputs->first]);
+        free(inputs->queue[inputs->first].path);
+        if (inputs->reads != NULL && inputs->reads->bell != bell) {
+            bell = inputs->reads->bell;
+            collect(inputs);
+        }
+    }
+    if (inputs->first == inputs->count) {
+        inputs->first = inputs->count = 0;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    const cairn_status status = cairn_input_notes_flush(&inputs->notes, error);
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return status;
+}
+
+static void *follow(void *context)
+{
+    cairn_inputs *const inputs = context;
+    _Atomic uint32_t *const bell = &inputs->reads->bell;
+    const struct timespec pause = cairn_timespec(PAUSE_SECONDS);
+
+    for (uint32_t seen = 0; !inputs->is_ending;) {
+        (void)syscall(SYS_futex, bell, FUTEX_WAIT, seen, &pause, NULL, 0);
+        seen = *bell;
+        (void)pthread_mutex_lock(&inputs->examining);
+        (void)catch_up(inputs, true, NULL);
+        (void)pthread_mutex_unlock(&inputs->examining);
+    }
+    return NULL;
+}
+
+cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
+{
+    inputs->waiters++;
+    (void)pthread_mutex_lock(&inputs->examining);
+    inputs->waiters--;
+    const cairn_status status = catch_up(inputs, false, error);
+    (void)pthread_mutex_unlock(&inputs->examining);
+    return status == CAIRN_OK ? cairn_input_notes_sync(&inputs->notes, error) : status;
+}
+
+/* ---------------------------------------------------------------- trees */
+
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error)
+{
+    cairn_input_list_free(&inputs->earlier);
+    inputs->has_earlier = false;
+    (void)pthread_mutex_lock(&inputs->examining);
+    inputs->reads = cairn_tree_reads(tree);
+    inputs->is_ending = false;
+    const int failure = cairn_thread_start(&inputs->thread, follow, inputs);
+
+    inputs->reads = failure == 0 ? inputs->reads : NULL;
+    (void)pthread_mutex_unlock(&inputs->examining);
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, "the notes of input files", "start a thread");
+}
+
+void cairn_inputs_unwatch(cairn_inputs *inputs)
+{
+    if (inputs == NULL || inputs->reads == NULL) {
+        return;
+    }
+    inputs->is_ending = true;
+    inputs->reads->bell++;
+    (void)syscall(SYS_futex, &inputs->reads->bell, FUTEX_WAKE, 1, NULL, NULL, 0);
+    (void)pthread_join(inputs->thread, NULL);
+    (void)pthread_mutex_lock(&inputs->examining);
+    (void)catch_up(inputs, false, NULL);
+    inputs->reads = NULL;
+    (void)pthread_mutex_unlock(&inputs->examining);
+}
+
+bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
+{
+    if (!inputs->has_earlier &&
+        cairn_input_list_read(inputs->notes.dir, inputs->notes.run, &inputs->earlier, NULL) != CAIRN_OK) {
+        cairn_input_list_free(&inputs->earlier);
+    }
+    inputs->has_earlier = true;
+    return cairn_input_is_intact(&inputs->earlier, cairn_input_name_of(&inputs->notes, path), path);
+}
+
+/* Steps write their notes into the DIR of their script, where they outlast the step. */
+cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, cairn_error *error)
+{
+    char of_script[CAIRN_PATH_BYTES];
+    const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(dir, of_script, &(uint64_t){0});
+    cairn_inputs *const inputs = calloc(1, sizeof *inputs);
+    const cairn_status status = inputs != NULL
+                                    ? cairn_input_notes_join(&inputs->notes, is_step ? of_script : dir, error)
+                                    : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
+
+    if (inputs == NULL || status != CAIRN_OK) {
+        free(inputs);
+        return status;
+    }
+    inputs->tools = tools;
+    (void)pthread_mutex_init(&inputs->examining, NULL);
+    (void)pthread_mutex_init(&inputs->lock, NULL);
+    *out = inputs;
+    return CAIRN_OK;
+}

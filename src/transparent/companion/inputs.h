@@ -1,0 +1,29 @@
+/* Notes the files below the run's working directory that the rank's program reads, and all that it
+ * writes (foundation/rundir/input/notes.h). Its agents report the first, and the journal the
+ * second. A thread examines the files, so the program does not wait for that. */
+#ifndef CAIRN_COMPANION_INPUTS_H
+#define CAIRN_COMPANION_INPUTS_H
+
+#include "transparent/image/tree.h"
+
+typedef struct cairn_inputs cairn_inputs;
+
+/* `dir` is the rank's DIR, which may be that of a step. Files in `tools` are no inputs. */
+cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, cairn_error *error);
+
+/* Follows a tree that was created with `notes_reads`, until the next cairn_inputs_unwatch. */
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error);
+/* Call it before the tree is freed. Does nothing if no tree is followed. */
+void cairn_inputs_unwatch(cairn_inputs *inputs);
+
+/* The rest is thread-safe. */
+/* The program is about to create, change, move or remove what has this real path. */
+void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
+/* Makes the notes of all that the program has read and written so far durable. */
+cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
+
+/* For a restore: whether the file has the contents that the job has read, whatever its times are.
+ * It is for the thread that calls cairn_inputs_watch. */
+bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path);
+
+#endif

@@ -1,0 +1,189 @@
+/* An open must cost little more than without Cairn, so this makes no system call as a rule: the
+ * working directory is remembered, and the owner resolves the paths and examines the files. */
+#include "transparent/image/agent/reads/reads.h"
+
+#include "transparent/image/agent/parts.h"
+
+#include <fcntl.h>
+#include <linux/futex.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#define RECENT_PATHS 1024
+#define BELL_PERIOD  (CAIRN_READS_SHORT / 4)
+
+/* The hashes of paths that the owner knows. It drops the repetitions that pass. */
+static _Atomic uint64_t recent[RECENT_PATHS];
+
+/* Threads that fill it at once write the same. */
+static struct {
+    _Atomic uint32_t changes;
+    _Atomic uint64_t known_at; /* the moment for which the rest holds; 0: none */
+    size_t length;
+    uint64_t hash;
+    char path[CAIRN_READ_LONG_BYTES]; /* ends with a slash */
+} working;
+
+static cairn_reads *find_reads(void)
+{
+    cairn_tree_control *const control = cairn_agent_attach();
+
+    return control != NULL && control->notes_reads ? &control->reads : NULL;
+}
+
+static __attribute__((noinline)) bool learn_working_directory(uint64_t moment)
+{
+    char path[sizeof working.path];
+    const long length = CAIRN_SYSTEM_CALL(SYS_getcwd, path, sizeof path);
+
+    if (length <= 0 || path[0] != '/') {
+        return false;
+    }
+    path[length - 1] = '/';
+    memcpy(working.path, path, (size_t)length);
+    working.length = (size_t)length;
+    working.hash = XXH3_64bits(path, (size_t)length);
+    /* A child of vfork has this memory, and a directory of its own. */
+    working.known_at = cairn_agent_pid() == cairn_self.pid ? moment : 0;
+    return true;
+}
+
+static bool know_working_directory(void)
+{
+    const uint64_t moment = ((uint64_t)cairn_self.restores << 32U) + working.changes + 1;
+
+    return working.known_at == moment || learn_working_directory(moment);
+}
+
+static void ring(cairn_reads *reads)
+{
+    reads->bell++;
+    (void)CAIRN_SYSTEM_CALL(SYS_futex, &reads->bell, FUTEX_WAKE, 1);
+}
+
+/* Returns false if no slot is free. A restore brings other slots, so no cut may come in between. */
+static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t length, uint64_t time)
+{
+    const bool is_short = prefix + length < CAIRN_READ_SHORT_BYTES;
+    const uint32_t count = is_short ? CAIRN_READS_SHORT : CAIRN_READS_LONG;
+    bool is_put = false;
+
+    cairn_agent_defer();
+    for (uint32_t tried = 0, first = reads->next++; tried < count && !is_put; tried++) {
+        const uint32_t index =
+            is_short ? (first + tried) % CAIRN_READS_SHORT : CAIRN_READS_SHORT + ((first + tried) % CAIRN_READS_LONG);
+        uint8_t state = CAIRN_READ_FREE;
+
+        is_put = atomic_compare_exchange_strong(&reads->states[index], &state, CAIRN_READ_TAKEN);
+        if (is_put) {
+            const cairn_read_slot slot = cairn_read_slot_at(reads, index);
+
+            *slot.time = time;
+            memcpy(mempcpy(slot.path, working.path, prefix), path, length + 1);
+            atomic_store_explicit(&reads->states[index], CAIRN_READ_FULL, memory_order_release);
+        }
+        if (is_put && first % BELL_PERIOD == BELL_PERIOD - 1) {
+            ring(reads);
+        }
+    }
+    cairn_agent_allow();
+    return is_put;
+}
+
+/* With `time` NULL the file has just been opened. */
+static void note(cairn_reads *reads, const char *path, const uint64_t *time)
+{
+    const bool is_relative = path[0] != '/';
+
+    if (is_relative ? !know_working_directory() : strncmp(path, "/proc/", strlen("/proc/")) == 0) {
+        return;
+    }
+    const size_t prefix = is_relative ? working.length : 0;
+    const size_t length = strlen(path);
+    const uint64_t hash = XXH3_64bits(path, length) + (is_relative ? working.hash : 0);
+
+    if (recent[hash % RECENT_PATHS] == hash || prefix + length >= CAIRN_READ_LONG_BYTES) {
+        return;
+    }
+    const uint64_t opened = time != NULL ? *time : cairn_reads_now();
+
+    while (!put(reads, prefix, path, length, opened)) {
+        ring(reads);
+        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+    }
+    atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_relaxed);
+}
+
+/* Not by the program's clock_gettime, which a library such as libfaketime may have replaced. */
+uint64_t cairn_reads_now(void)
+{
+    struct timespec now = {0};
+
+    (void)CAIRN_NEXT(clock_gettime)(CLOCK_REALTIME, &now);
+    return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
+}
+
+/* Only the kernel knows where the descriptor of a directory leads. */
+static __attribute__((noinline)) void note_descriptor(cairn_reads *reads, int fd)
+{
+    char link[48] = "/proc/thread-self/fd/";
+    char path[CAIRN_READ_LONG_BYTES];
+
+    *cairn_agent_digits(link + strlen(link), fd) = '\0';
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlink, link, path, sizeof path - 1);
+
+    if (length > 0 && path[0] == '/') {
+        path[length] = '\0';
+        note(reads, path, NULL);
+    }
+}
+
+void cairn_reads_opened(int directory, const char *path, int fd)
+{
+    cairn_reads *const reads = find_reads();
+
+    if (reads != NULL && (directory == AT_FDCWD || path[0] == '/')) {
+        note(reads, path, NULL);
+    } else if (reads != NULL) {
+        note_descriptor(reads, fd);
+    }
+}
+
+void cairn_reads_note(const char *path, uint64_t time)
+{
+    cairn_reads *const reads = find_reads();
+
+    if (reads != NULL && path[0] != '\0') {
+        note(reads, path, &time);
+    }
+}
+
+void cairn_reads_note_code(const char *name)
+{
+    cairn_reads *const reads = find_reads();
+
+    if (reads != NULL && name != NULL && cairn_is_readable(name, 1) && strchr(name, '/') != NULL) {
+        note(reads, name, NULL);
+    }
+}
+
+CAIRN_WRAPPER int chdir(const char *path)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+    const int result = CAIRN_NEXT(chdir)(cairn_paths_translate(path, buffer));
+
+    working.changes++;
+    return result;
+}
+
+CAIRN_WRAPPER int fchdir(int fd)
+{
+    const int result = CAIRN_NEXT(fchdir)(fd);
+
+    working.changes++;
+    return result;
+}

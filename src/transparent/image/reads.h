@@ -1,0 +1,49 @@
+/* How agents tell the owner of their tree which files they have opened for reading, without a
+ * system call. It is a part of the control block, so it may be extended but not changed.
+ *
+ * An agent takes any free slot, fills it and marks it as full. The owner empties full slots, in no
+ * order. A process that is killed in between costs one slot, and blocks nobody. */
+#ifndef CAIRN_IMAGE_READS_H
+#define CAIRN_IMAGE_READS_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#define CAIRN_READS_SHORT      8192
+#define CAIRN_READS_LONG       64
+#define CAIRN_READ_SHORT_BYTES 248
+#define CAIRN_READ_LONG_BYTES  4096
+
+enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL };
+
+typedef struct cairn_reads {
+    _Atomic uint32_t next; /* where to look for a free slot */
+    _Atomic uint32_t bell; /* a futex, which counts requests to empty the slots soon */
+    _Atomic uint8_t states[CAIRN_READS_SHORT + CAIRN_READS_LONG];
+    struct {
+        uint64_t time;
+        char path[CAIRN_READ_SHORT_BYTES];
+    } short_slots[CAIRN_READS_SHORT];
+    struct {
+        uint64_t time;
+        char path[CAIRN_READ_LONG_BYTES];
+    } long_slots[CAIRN_READS_LONG];
+} cairn_reads;
+
+typedef struct cairn_read_slot {
+    uint64_t *time; /* of the open, in nanoseconds since 1970; 0: it is unknown */
+    char *path;     /* absolute, and not resolved; the file need not exist */
+    uint32_t bytes;
+} cairn_read_slot;
+
+static inline cairn_read_slot cairn_read_slot_at(cairn_reads *reads, uint32_t index)
+{
+    const uint32_t beyond = index - CAIRN_READS_SHORT;
+
+    return index < CAIRN_READS_SHORT ? (cairn_read_slot){&reads->short_slots[index].time,
+                                                         reads->short_slots[index].path, CAIRN_READ_SHORT_BYTES}
+                                     : (cairn_read_slot){&reads->long_slots[beyond].time,
+                                                         reads->long_slots[beyond].path, CAIRN_READ_LONG_BYTES};
+}
+
+#endif

@@ -1,0 +1,182 @@
+#!/usr/bin/env bash
+# A repeated `cairn run` does not resume a run whose input files have changed, and its advice works.
+# shellcheck disable=SC2016 # the jobs are scripts
+in_memory=yes
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/../script/common.sh"
+python=/usr/bin/python3
+[ -x "$python" ] || skip "there is no Python"
+
+# refuses COUNT PATTERN: the command is refused, and names so many files.
+refuses() {
+    run_transparent "${command[@]}"
+    expect_code 2 "$2"
+    expect_text "$err" "^cairn: run: the $2" "a refusal"
+    [ "$(grep -c '^cairn: run: the ' "$err")" = "$1" ] || fail "$2: not $1 files are named"
+    expect_text "$err" "add --start-over; .* resume $dir\$" "$2"
+}
+
+# refuses_edit FILE [NAME]: afterwards the file has its old contents again, with a new inode and time.
+refuses_edit() {
+    cp "$work/$1" "$room/saved"
+    printf X | dd of="$work/$1" conv=notrunc status=none
+    refuses 1 "input file ${2:-$1} has changed"
+    mv "$room/saved" "$work/$1"
+}
+
+# Runs the command that the last refusal has named.
+paste_advice() {
+    run "${as_user[@]}" "PATH=${cairn%/*}:$PATH" sh -c "$(sed -n 's/.*to continue that run: //p' "$err")"
+}
+
+# let_exit STATUS
+let_exit() {
+    touch "$room/state/$1" && ln -sfn "$room/state/$1" "$work/go"
+}
+
+stop() {
+    kill -TERM "$pid"
+    finish
+    expect_code 85 "a stop"
+}
+
+contents() {
+    find "$work" "$dir"/{run.json,invocation.json,snapshots,transparent} -type f -exec cksum {} + | sort
+}
+
+echo "- what a job reads is noted, on all ranks, and survives SIGKILL"
+work=$room/state/work
+as_user=("${ordinary[@]}" env -C "$work" -u PYTHONDONTWRITEBYTECODE "HOME=$room/home" "TEST_OWNER=$room"
+    "LD_LIBRARY_PATH=$work/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}")
+long=$(printf 'long%.0s' {1..30})
+plain=(of-rank-1 absolute read-write "$long/$long/$long" stdio reopened sub/at after-child sub/moved parent)
+mkdir -p "$work"/{sub,lib,"$long/$long"}
+for file in "${plain[@]}" of-rank-0 'odd name #%41' state consumed updated log unread named ../{outside,linked,kept}; do
+    echo 1 >"$work/$file"
+done
+ln -s ../linked "$work/link-out" && ln -s ../kept "$work/link-state"
+cp "$top/tests/mpi/transparent/reader.py" "$work/model.py"
+echo 'FACTOR = 1' >"$work/helper.py"
+printf '#!/bin/sh\n' >"$work/sub/tool" && chmod +x "$work/sub/tool"
+cp "$(ldd "$cairn" | sed -n 's/.*libxxhash.* => \([^ ]*\).*/\1/p')" "$work/lib/libplugin.so"
+truncate -s 2M "$work/large"
+truncate -s 300M "$work/huge"
+give "$room/state"
+"${as_user[@]}" "$python" -c 'import helper'
+[ -d "$work/__pycache__" ] || fail "Python has not compiled the module"
+command=(-n 2 --interval off -- "$python" model.py --table=named huge)
+"${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${command[@]}" >/dev/null 2>>"$work/log" </dev/null &
+pid=$! show=$work/log
+started+=("$pid")
+await_text "$work/log" '^ready' 2
+take_snapshot
+touch "$work/../write"
+await_text "$work/log" '^written'
+kill_job
+rm "$work/../write"
+for file in "${plain[@]}" model.py helper.py named sub/tool lib/libplugin.so; do
+    refuses_edit "$file"
+done
+refuses_edit 'odd name #%41'
+refuses_edit ../linked link-out
+chmod +x "$work/sub/tool"
+
+echo "- a refusal touches nothing; a huge file is judged by its size and time"
+touch -r "$work/huge" "$room/time" && touch "$work/huge"
+refuses 1 'input file huge may have changed .*too large'
+rm "$work/huge" && mv "$work/named" "$room/named"
+before=$(contents)
+refuses 2 'input file named is gone'
+[ "$(contents)" = "$before" ] || fail "a refusal has changed a file"
+truncate -s 300M "$work/huge" && touch -r "$room/time" "$work/huge" && mv "$room/named" "$work"
+
+echo "- a copy by tar has the same inputs"
+mkdir "$room/copy" && tar -C "$room/state" --exclude='*.sock' -cS . | tar -C "$room/copy" -x
+echo 2 >"$room/copy/work/stdio"
+run "${ordinary[@]}" env -C "$room/copy/work" "$cairn" run --transparent --dir ../run "${command[@]}"
+expect_code 2 "a copy"
+[ "$(grep 'input file' "$err")" = 'cairn: run: the input file stdio has changed' ] || fail "a copy: other files are named"
+rm -r "$room/copy"
+
+echo "- the same contents are no change, nor are the job's own files, its log, or what it has not read"
+echo 2 | tee "$work/unread" "$work/../outside" >/dev/null
+touch "$work/large"
+begin_transparent "${command[@]}"
+await_text "$err" 'restarted from snapshot'
+take_snapshot
+expect_text "$err" 'resuming the unfinished run' "the same contents"
+expect_no_text "$err" 'warning' "the same contents"
+
+echo "- an edit while the job runs counts, and the job is not stopped for a command that is refused"
+sed -i 's/^RATE = 1/RATE = 500/' "$work/model.py"
+running_pid=$pid
+run "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --take-over "$patience" "${command[@]}"
+expect_code 2 "--take-over"
+expect_text "$err" 'model.py has changed' "--take-over"
+still_lives "$running_pid" || fail "a refused command has stopped the run"
+stop
+refuses 1 'input file model.py has changed'
+
+echo "- --force and a requeue continue with a warning; the program's own failure changes nothing"
+let_exit 3
+run_transparent --force --quiet "${command[@]}"
+expect_code 3 "--force"
+expect_text "$err" 'warning: the input file model.py has changed' "--force"
+expect_no_text "$err" 'resuming' "--quiet"
+SLURM_JOB_ID=1 SLURM_RESTART_COUNT=1 run_transparent "${command[@]}"
+expect_code 3 "a requeue"
+expect_text "$err" 'warning: the input file model.py has changed' "a requeue"
+refuses 1 'input file model.py has changed'
+let_exit 0
+paste_advice
+expect_code 0 "cairn resume"
+expect_text "$err" 'warning: the input file model.py has changed' "cairn resume"
+expect_text "$out" '^rate 1 1$' "cairn resume"
+
+echo "- a job script and its step: a resume says so, and an edited script goes on as it was"
+fresh
+job=$work/job.sh
+echo 1 | tee "$work"/{first,second,third} >/dev/null
+write_job <<'END'
+mpirun -n 2 cat first </dev/null >/dev/null
+read -r line
+echo "ready $line"
+until [ -e go ]; do sleep 0.05; done
+echo "the old end"
+END
+give "$work"
+input=$work/second
+command=(--script --interval off -- ./job.sh)
+begin_transparent "${command[@]}"
+await_text "$out" '^ready 1'
+stop
+refuses_edit first
+echo 2 >"$input"
+refuses 1 'standard input second has changed'
+input=$work/third
+begin_transparent "${command[@]}"
+await_step 0 2
+expect_text "$err" 'resuming the unfinished run' "a script without a terminal"
+stop
+sed 's/the old end/a new end/; 2i # a comment' "$job" >"$room/saved" && cat "$room/saved" >"$job"
+refuses 1 'input file job.sh has changed'
+cp -a "$dir" "$room/stopped"
+let_exit 0
+paste_advice
+expect_code 0 "an edited script"
+expect_text "$out" '^the old end$' "an edited script"
+expect_text "$err" 'warning: .*job.sh, which the program has open, has changed' "an edited script"
+expect_text "$err" 'warning: the standard input second has changed' "an edited script"
+
+echo "- --start-over; without a snapshot nothing is refused"
+rm -r "$dir" && mv "$room/stopped" "$dir"
+command=(-n 1 --interval off -- sh -c 'cat first; exit 3')
+run_transparent --start-over "${command[@]}"
+expect_code 3 "--start-over"
+echo 2 >"$work/first"
+run_transparent "${command[@]}"
+expect_code 3 "no snapshot"
+expect_text "$out" '^2$' "no snapshot"
+expect_no_text "$err" 'input file' "no snapshot"
+
+report
