@@ -1,5 +1,6 @@
 #include "command/supervisor/lock.h"
 
+#include "command/supervisor/inputs/review.h"
 #include "command/supervisor/monitor/processes.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -72,6 +73,8 @@ static cairn_status check_resumable(const cairn_run_options *options, const cair
         } else if (cairn_identity_refuses_input(identity, record, options)) {
             status = cairn_fail(error, CAIRN_E_STATE,
                                 "%s is in use by a run with different standard input: use another --dir", options->dir);
+        } else if (status == CAIRN_OK) {
+            status = cairn_inputs_review(identity, record, options, true, console, error);
         }
     }
     cairn_run_record_free(record);

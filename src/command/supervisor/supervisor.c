@@ -2,6 +2,7 @@
 
 #include "command/supervisor/companion.h"
 #include "command/supervisor/costs.h"
+#include "command/supervisor/inputs/named.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/lock.h"
 #include "command/supervisor/logind.h"
@@ -258,6 +259,9 @@ static int set_up(supervisor *s)
     cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
     if (options->step == 0) {
         remember_invocation(s);
+    }
+    if (cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
     }
     if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
         cairn_console_print(&s->console, CAIRN_NOTE, "%s; nothing is recorded for `cairn status`", error.text);
@@ -717,6 +721,9 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_monitor_control_await_steps(&s.control, false);
     if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.has_result)) {
         exit_status = sync_output(&s, exit_status);
+    }
+    if (s.has_launched) {
+        cairn_inputs_note_end(&s.run);
     }
     cairn_monitor_control_hand_over(&s.control);
     cairn_summary_exit(&s.run, exit_status);

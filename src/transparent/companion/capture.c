@@ -236,6 +236,9 @@ static cairn_status sync_files(void *context, cairn_error *error)
     if (status == CAIRN_OK) {
         status = cairn_streams_sync(c->streams, error);
     }
+    if (status == CAIRN_OK) {
+        status = cairn_inputs_sync(c->inputs, error);
+    }
     return status == CAIRN_OK ? keep_files(c, error) : status;
 }
 

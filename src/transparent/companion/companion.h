@@ -27,6 +27,7 @@
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/inputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
 #include "transparent/companion/windows.h"
@@ -125,6 +126,7 @@ typedef struct companion {
     cairn_relay *relay;
     cairn_streams *streams;
     cairn_journal *journal;
+    cairn_inputs *inputs;
     cairn_windows *windows;
     cairn_status collective; /* of the journal's last collective call */
     program program;

@@ -101,7 +101,14 @@ static cairn_sharing sharing_of(void *context, const char *path)
 
 static bool is_restored(void *context, const char *path)
 {
-    return cairn_journal_restores(((companion *)context)->journal, path);
+    const companion *const c = context;
+
+    return cairn_journal_restores(c->journal, path) || cairn_inputs_is_intact(c->inputs, path);
+}
+
+static void before_change(void *context, const char *path, bool exists)
+{
+    cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
 }
 
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
@@ -139,6 +146,9 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         status = cairn_streams_open(&c->streams, c->process, error);
     }
     if (status == CAIRN_OK) {
+        status = cairn_inputs_open(&c->inputs, c->process->dir, c->tools, error);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_windows_open(&c->windows, c->process, error);
     }
     if (status == CAIRN_OK && (c->hold.timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)) < 0) {
@@ -159,6 +169,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .warn = warn,
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
+        .before_change = before_change,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,
@@ -232,6 +243,7 @@ static void sync_if_finished(companion *c)
     cairn_error error;
 
     if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
+        (is_final && c->is_step && cairn_inputs_sync(c->inputs, &error) != CAIRN_OK) ||
         cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;
         fail(c, &error);

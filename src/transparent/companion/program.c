@@ -84,6 +84,7 @@ static cairn_tree_options options_of(companion *c)
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .is_step = c->is_step,
+                                .notes_reads = true,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
@@ -155,6 +156,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     if (status == CAIRN_OK) {
         cairn_relay_watch(c->relay, own->tree);
         fence_publish(c);
+        status = cairn_inputs_watch(c->inputs, own->tree, error);
     }
     return status;
 }
@@ -178,6 +180,7 @@ cairn_status program_end(companion *c, cairn_error *error)
     if (had_tree) {
         cairn_relay_watch(c->relay, NULL);
     }
+    cairn_inputs_unwatch(c->inputs);
     cairn_tree_free(c->program.tree);
     c->program.tree = NULL;
     c->program.memory = 0;

@@ -7,6 +7,7 @@
 #define CAIRN_IMAGE_CONTROL_H
 
 #include "transparent/image/ipc/table.h"
+#include "transparent/image/reads.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -183,6 +184,8 @@ typedef struct cairn_tree_control {
     _Atomic int32_t is_script_after_all; /* the refusal is that of a launcher */
     _Atomic int32_t starting_guests;     /* cairn_agent_note_guest_start */
     int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
+    int32_t notes_reads;                 /* the owner empties the slots that follow */
+    cairn_reads reads;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

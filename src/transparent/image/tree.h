@@ -55,6 +55,8 @@ typedef struct cairn_tree_options {
      * they are refused, and `is_step` chooses the message. */
     const char *script_dir;
     bool is_step;
+    /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
+    bool notes_reads;
 
     /* These are for a restore. */
     bool translates_ids; /* it gets no PID namespace, even if the host allows one */
@@ -138,6 +140,8 @@ const char *cairn_tree_refusal(const cairn_tree *tree);
 int cairn_tree_refusal_status(const cairn_tree *tree);
 /* Whether the program is refused because it has called a launcher, as only a job script may. */
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
+/* See image/reads.h. Any thread may use it until the tree is freed. */
+struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

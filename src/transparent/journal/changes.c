@@ -52,6 +52,15 @@ static bool may_note(jn_request *request, const char *path)
     return is_active(request);
 }
 
+static void announce(const jn_request *request, const char *path, bool exists)
+{
+    const cairn_journal_options *options = &request->journal->options;
+
+    if (options->before_change != NULL && path != NULL) {
+        options->before_change(options->context, path, exists);
+    }
+}
+
 /* In a script or a step, this precedes may_note. */
 static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
 {
@@ -166,8 +175,12 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     if (!claims_change(request, target, &change) || !may_note(request, target->path)) {
         return;
     }
+    const jn_known *named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
 
+    if ((change.flags & JN_UNTIMED) == 0) {
+        announce(request, target->path != NULL || named == NULL ? target->path : named->path, true);
+    }
     (void)jn_track(journal, target->path, JN_USAGE_CHANGES);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
@@ -341,6 +354,7 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
 
     if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
         may_note(request, place->path)) {
+        announce(request, place->path, false);
         running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
@@ -372,6 +386,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path)) {
+        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, true); /* that fails unless it is empty */
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
@@ -406,6 +421,8 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
     } else if (jn_succeeds(request, remember_if_long(request->journal, to)) &&
                claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
                may_note(request, from->path)) {
+        announce(request, from->path, true);
+        announce(request, to->path, to->state.mode != 0);
         (void)jn_track(request->journal, from->path,
                        (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
         (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
@@ -428,6 +445,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
+            announce(request, to->path, false);
             (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
             jn_count_names(request->journal, &state, true);
             if (state.links == 0) { /* it may have been mapped unseen */

@@ -46,6 +46,9 @@ typedef struct cairn_journal_options {
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);
+    /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
+     * and must not call the journal. */
+    void (*before_change)(void *context, const char *path, bool exists);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);
     void *context;

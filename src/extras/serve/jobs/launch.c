@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #define COMMAND_BYTES_MAX (4u << 20)
-#define RUN_ARGUMENTS     5 /* from "run" to the directory, in spawn */
+#define RUN_ARGUMENTS     6 /* from "run" to the directory, in spawn */
 #define KEEPER_FD         3 /* in the script */
 /* The low bits of a job's id are all set, unless they tell requests with an Idempotency-Key
  * apart. */
@@ -134,10 +134,20 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
     char exit_file[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     /* With --obey-stop, a request to stop counts even if it comes before `cairn run` has
-     * started. */
-    const char *const start[] = {
-        "sh", "-c",  launch_script, "sh",          marker,  serve_job_launch_file(exit_file, dir, RUNDIR_JOB_EXIT),
-        self, "run", "--quiet",     "--obey-stop", "--dir", dir};
+     * started. With --unless-done=0, a job resumes even if its input files have changed. */
+    const char *const start[] = {"sh",
+                                 "-c",
+                                 launch_script,
+                                 "sh",
+                                 marker,
+                                 serve_job_launch_file(exit_file, dir, RUNDIR_JOB_EXIT),
+                                 self,
+                                 "run",
+                                 "--quiet",
+                                 "--obey-stop",
+                                 "--unless-done=0",
+                                 "--dir",
+                                 dir};
     const char **argv = serve_alloc(r, sizeof start + (bytes + 1) * sizeof *argv);
     size_t count = CAIRN_COUNT_OF(start);
     pid_t shell = 0;

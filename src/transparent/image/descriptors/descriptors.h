@@ -54,7 +54,12 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,
                                     cairn_image_reader *unnamed, cairn_error *error);
 /* After that: describes the last difference of this kind that the program may notice, or is "". */
-enum { CAIRN_DESCRIPTORS_TERMINAL_NAME, CAIRN_DESCRIPTORS_DIRECTORY_POSITION, CAIRN_DESCRIPTORS_WARNINGS };
+enum {
+    CAIRN_DESCRIPTORS_TERMINAL_NAME,
+    CAIRN_DESCRIPTORS_DIRECTORY_POSITION,
+    CAIRN_DESCRIPTORS_KEPT_INPUT,
+    CAIRN_DESCRIPTORS_WARNINGS
+};
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);
 /* The recreated file of cairn_descriptors_find_unnamed, open to read and write, or -1. */
 int cairn_descriptors_unnamed(const cairn_descriptors *descriptors, uint32_t index);

@@ -100,7 +100,10 @@ void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object)
         object->named.check = FD_CHECK_NOTHING;
         return;
     }
-    const size_t bytes = object->named.check == FD_CHECK_DIGEST || size < TAIL_BYTES ? size : TAIL_BYTES;
+    if (object->named.check == FD_CHECK_DIGEST) { /* it is kept whole */
+        return;
+    }
+    const size_t bytes = size < TAIL_BYTES ? size : TAIL_BYTES;
     uint8_t *tail = bytes > 0 ? cairn_pack_extend(&object->content, bytes) : NULL;
     int fd = tail != NULL ? cairn_fd_open_entry(entry, O_RDONLY) : -1;
 
@@ -151,8 +154,7 @@ static bool has_only_grown(const fd_object *object)
     return has;
 }
 
-/* The process would have kept the file without its name. */
-static int open_nameless(const fd_object *object, int flags)
+int cairn_fd_open_kept(const fd_object *object, int flags)
 {
     int copy = memfd_create("cairn-removed", MFD_CLOEXEC);
     const int fd = copy >= 0 && cairn_write_all(copy, object->content.data, object->content.bytes)
@@ -190,5 +192,6 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     }
     const bool is_whole = is_input && object->content.bytes == object->named.size;
 
-    return is_whole || !cairn_fd_reads((uint32_t)flags) ? open_nameless(object, flags) : -1;
+    /* The process would have kept the file without its name. */
+    return is_whole || !cairn_fd_reads((uint32_t)flags) ? cairn_fd_open_kept(object, flags) : -1;
 }
