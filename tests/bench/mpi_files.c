@@ -1,6 +1,6 @@
 /* mpi_files [-n COUNT] OPERATION...: the time of small operations on files, in the working
- * directory. It must have the directory `old`, and for "rename-kept" and "read-kept" the files
- * old/kept-0 and so on. */
+ * directory. It must have the directory `old`, and for "rename-kept", "read-kept" and "read-again"
+ * the files old/kept-0 and so on. */
 #include "bench.h"
 
 #include <fcntl.h>
@@ -122,15 +122,24 @@ static double rename_old_files(int count)
     return rename_files("old/kept", "old/moved", count);
 }
 
+/* A file is closed again at once. Formatting its name is not timed. */
 static double open_files(const char *prefix, int count)
 {
+    char(*names)[NAME_BYTES] = calloc((size_t)count + 1, sizeof *names);
+
+    require(names != NULL, "calloc");
+    for (int i = 0; i < count; i++) {
+        (void)(prefix != NULL ? name_of(names[i], prefix, i) : strcpy(names[i], "/etc/passwd"));
+    }
     const double begun = bench_now();
-    char name[NAME_BYTES];
 
     for (int i = 0; i < count; i++) {
-        require(close(open(prefix != NULL ? name_of(name, prefix, i) : "/etc/passwd", O_RDONLY)) == 0, "open");
+        require(close(open(names[i], O_RDONLY)) == 0, names[i]);
     }
-    return bench_now() - begun;
+    const double seconds = bench_now() - begun;
+
+    free((void *)names);
+    return seconds;
 }
 
 static double read_old_files(int count)
@@ -168,19 +177,12 @@ static const struct {
     const char *name;
     double (*run)(int count);
     int count;
-} operations[] = {{"append", append, 50000},
-                  {"blocks", write_blocks, 10000},
-                  {"pipe", write_pipe, 50000},
-                  {"null", write_null, 100000},
-                  {"create-old", create_in_old, 2000},
-                  {"create-new", create_in_new, 2000},
-                  {"rename-old", rename_in_old, 2000},
-                  {"rename-new", rename_in_new, 2000},
-                  {"rename-kept", rename_old_files, 500},
-                  {"system", run_shell, 50},
-                  {"nothing", fail_at_once, 5000},
-                  {"read-kept", read_old_files, 500},
-                  {"read-system", read_system_file, 5000}};
+} operations[] = {
+    {"append", append, 50000},           {"blocks", write_blocks, 10000},        {"pipe", write_pipe, 50000},
+    {"null", write_null, 100000},        {"create-old", create_in_old, 2000},    {"create-new", create_in_new, 2000},
+    {"rename-old", rename_in_old, 2000}, {"rename-new", rename_in_new, 2000},    {"rename-kept", rename_old_files, 500},
+    {"system", run_shell, 50},           {"nothing", fail_at_once, 5000},        {"read-kept", read_old_files, 500},
+    {"read-again", read_old_files, 500}, {"read-system", read_system_file, 5000}};
 
 int main(int argc, char **argv)
 {

@@ -37,18 +37,17 @@ cairn_identity cairn_identity_of(const char *const *job, const cairn_program *pr
     return identity;
 }
 
-bool cairn_identity_is_submitted(const cairn_run_options *options)
+/* They give --unless-done 0, except in the first job of `cairn sbatch --resume`. */
+bool cairn_identity_is_resubmitted(const cairn_run_options *options)
 {
-    return options->script && options->obey_stop && !options->is_resume &&
-           cairn_rundir_has(options->dir, RUNDIR_SBATCH_SUBMISSION);
+    return (options->unless_done >= 0 && options->unless_done < 1) ||
+           (options->script && options->obey_stop && cairn_rundir_has(options->dir, RUNDIR_SBATCH_SUBMISSION));
 }
 
-/* Whether a program has repeated the command: Slurm, `cairn sbatch` or `cairn rehearse`. The server
- * and slurm/cairn.sh show it by --unless-done 0. */
+/* Whether a program has repeated the command, and not the user. CONFIG_PLAN is of a rehearsal. */
 static bool is_automatic(const cairn_run_options *options)
 {
-    return cairn_slurm_was_requeued() || cairn_identity_is_submitted(options) || cairn_config_is_set(CONFIG_PLAN) ||
-           (options->unless_done >= 0 && options->unless_done < 1);
+    return cairn_slurm_was_requeued() || cairn_identity_is_resubmitted(options) || cairn_config_is_set(CONFIG_PLAN);
 }
 
 bool cairn_identity_means_to_resume(const cairn_run_options *options)

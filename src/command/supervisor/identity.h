@@ -21,8 +21,8 @@ typedef struct cairn_identity {
 /* Reads the program and the input as they are now. */
 cairn_identity cairn_identity_of(const char *const *job, const cairn_program *program, const cairn_job_input *input);
 
-/* Whether the start is that of a job of `cairn sbatch`. */
-bool cairn_identity_is_submitted(const cairn_run_options *options);
+/* Whether the start continues a job of `cairn sbatch`, slurm/cairn.sh or the server. */
+bool cairn_identity_is_resubmitted(const cairn_run_options *options);
 /* Whether the start is meant to continue the run in DIR, even if input files have changed. */
 bool cairn_identity_means_to_resume(const cairn_run_options *options);
 

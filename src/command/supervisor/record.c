@@ -161,7 +161,7 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     cairn_diversion *const diversion = &run->console->diversion;
     const bool was_on = diversion->is_on;
 
-    diversion->is_on = options->quiet || options->step > 0 || (was_on && cairn_identity_is_submitted(options));
+    diversion->is_on = options->quiet || options->step > 0 || (was_on && cairn_identity_is_resubmitted(options));
     cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s", options->dir,
                         cairn_run_describe_start(run, point));
     diversion->is_on = was_on;

@@ -77,7 +77,7 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
     const char *const name = cairn_input_name_of(&inputs->notes, path);
 
     (void)pthread_mutex_lock(&inputs->lock);
-    if (!is_written(inputs, name)) {
+    if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
         insert(&inputs->written, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
         if (exists) {

@@ -1,10 +1,12 @@
 # shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
 # What the journal of a transparent run costs a program that works with files.
 
-# in_case cairn|plain RANKS COMMAND...: runs it in $work/case.
+# in_case cairn|plain RANKS COMMAND...: runs it in $work/case. The caller may set the array $mode
+# to further options of `cairn run`.
 in_case() {
     if [ "$1" = cairn ]; then
-        env -C "$work/case" "$cairn" run --quiet --transparent --dir "$dir" --interval off -n "$2" -- "${@:3}"
+        env -C "$work/case" "$cairn" run --quiet --transparent --dir "$dir" --interval off -n "$2" "${mode[@]}" \
+            -- "${@:3}"
     else
         env -C "$work/case" "${launch[@]}" -n "$2" "${@:3}"
     fi </dev/null >"$work/out" 2>"$work/err" && return
@@ -29,6 +31,25 @@ small_operations_round() {
         system pipe null append blocks
     grep '^SAMPLE' "$work/out"
     rm "$work/case/old/"{log,blocks}
+}
+
+# reading_round cairn|script|plain: the files are in the kernel's caches, where an open costs least.
+reading_round() {
+    local mode=()
+    [ "$1" != script ] || mode=(--script)
+    in_case "${1/script/cairn}" 1 "$build/bin/mpi_files" -n 2000 read-kept read-again read-system
+    grep '^SAMPLE' "$work/out"
+}
+
+reading_rows() {
+    new_case
+    mkdir "$work/case/old"
+    touch "$work/case/old/kept-"{0..1999}
+    measure reading_round cairn script plain
+    row 'open an input file for reading, for the first time' s '<=1.25' cairn:read-kept plain:read-kept
+    row 'open it again' s '<=1.25' cairn:read-again plain:read-again
+    row 'open a file of the system' s '<=1.25' cairn:read-system plain:read-system
+    row 'open an input file in a job script' s '<=1.25' script:read-kept plain:read-kept
 }
 
 # A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older
@@ -96,6 +117,7 @@ bench_files() {
     # shellcheck disable=SC2016 # Markdown
     row '`system("true")`' s '<=2' cairn:system plain:system
     row 'a call that the journal only lets pass' s none cairn:nothing plain:nothing
+    reading_rows
     if command -v icoFoam >/dev/null; then
         write_cavity
         measure cavity_round cairn plain

@@ -80,9 +80,9 @@ refuses 2 'give one DIR' "$cairn" resume "$dir" solver
 
 what="standard input"
 echo second >input
-refuses 2 "$work/input, the run's standard input, has changed" "$cairn" resume
-run "$cairn" resume --other-input
+run "$cairn" resume
 launches 'input second'
+expect_text "$err" 'warning: the standard input input has changed' "$what"
 rm input
 refuses 2 'standard input, cannot be read' "$cairn" resume
 # shellcheck disable=SC2016 # for the inner shell

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A run knows its standard input and its program, and a finished run is not replaced in silence.
+# A run with named state knows its standard input, its program and the files that its command names.
+# A finished run is not replaced in silence.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
@@ -103,4 +104,32 @@ expect_text "$dir/run.json" "\"previous\": $((10#$last))\$" "a plain mpirun"
 rm -r "$dir"
 with /dev/null --from-finished
 expect_code 66 "--from-finished without a finished run"
+
+echo "- a file that the command names is an input, unless it changes while the job runs"
+echo 1 | tee "$room"/{parameters,result} >/dev/null
+job=(env IN="$room/parameters" OUT="$room/result" "${job[@]}")
+begin_with "$room/one"
+echo 2 >"$room/result"
+stop "named files"
+echo 2 >"$room/parameters"
+with "$room/one"
+expect_code 2 "an edited argument"
+expect_text "$err" 'the input file .*/parameters has changed' "an edited argument"
+echo 1 >"$room/parameters"
+begin_with "$room/one"
+expect_text "$err" 'warning: the argument .*/result has changed, perhaps through the job' "the job's own file"
+expect_no_text "$err" 'input file' "the same contents"
+stop "the job's own file"
+
+echo "- the advice of a refusal works, also for standard input"
+echo 2 >"$room/parameters"
+echo "density 3" >"$room/one"
+with "$room/one"
+expect_code 2 "edited input"
+expect_text "$err" 'the standard input .*/one has changed' "edited input"
+touch "$room"/{hold,go}
+PATH=${cairn%/*}:$PATH run sh -c "$(sed -n 's/.*to continue that run: //p' "$err")"
+expect_code 0 "cairn resume"
+expect_text "$err" 'warning: the input file .*/parameters has changed' "cairn resume"
+expect_text "$err" 'restarted from snapshot' "cairn resume"
 report

@@ -132,7 +132,7 @@ static bool is_of_kernel(const char *path)
 }
 
 /* A DIR that holds the working directory has the user's files too. */
-static bool is_in_dir(const cairn_input_notes *notes, const char *path)
+bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path)
 {
     return cairn_path_is_within(notes->workdir, notes->dir) ? cairn_rundir_owns(notes->dir, path)
                                                             : cairn_path_is_within(path, notes->dir);
@@ -142,7 +142,7 @@ bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char b
                         cairn_input_note *note)
 {
     if (!clean(path, buffers[0]) || is_of_kernel(buffers[0]) || realpath(path, buffers[1]) == NULL ||
-        is_of_kernel(buffers[1]) || is_in_dir(notes, buffers[1])) {
+        is_of_kernel(buffers[1]) || cairn_input_is_in_dir(notes, buffers[1])) {
         return false;
     }
     note->target = cairn_input_name_of(notes, buffers[1]);

@@ -61,6 +61,8 @@ void cairn_input_notes_close(cairn_input_notes *notes);
 
 /* The name of an absolute path, which points into it. */
 const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path);
+/* Whether a real path is that of one of Cairn's files in DIR. */
+bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path);
 /* Finds the names of the file that the absolute `path` leads to. They point into the buffers.
  * Returns false if there is none, or if it is Cairn's own or the kernel's. */
 bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
