@@ -245,15 +245,18 @@ static void changed_files(void)
     bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
     make_file("small", "steps 200");
     set_time("small", 1000);
-    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/small has changed since the snapshot");
-    make_file("small", "steps 1000");
-    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "its size was 9 and is 10");
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_KEPT_INPUT], "/small, which the program has open, has") != NULL);
     MUST(unlink("small") == 0);
-    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/small, which the program had open on ");
-    MUST(mkfifo("small", 0600) == 0);
-    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "is now another type of file");
-    MUST(unlink("small") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_KEPT_INPUT], "cannot be opened again") != NULL);
     make_file("small", "steps 100");
+    make_file("large", "steps 1000");
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "its size was 2097152 and is 10");
+    MUST(unlink("large") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/large, which the program had open on ");
+    MUST(mkfifo("large", 0600) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "is now another type of file");
     make_large(1001);
     bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "its modification time differs");
     /* As after an undo: new inodes, and the old contents. */

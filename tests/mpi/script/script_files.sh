@@ -86,7 +86,7 @@ expect_end() {
 }
 
 expect_silence() {
-    [ ! -s "$err" ] || fail "$what: there are warnings"
+    ! grep -qv 'resuming the unfinished run' "$err" || fail "$what: there are warnings"
 }
 
 # await_claim PART MODE: that part has such a claim, or waits for it if MODE is in upper case.

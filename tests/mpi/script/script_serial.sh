@@ -84,22 +84,4 @@ reach 2 && take_snapshot
 open_gates && finish
 expect_code 0 "$what"
 expect_count "$err" 'statically linked' 1
-
-for change in 'echo "echo new" >job' 'echo "echo new" >new && mv new job' 'rm job'; do
-    afresh "the file of a stopped script: $change"
-    printf '#!/bin/bash\n#SBATCH -n 1\ngate 1\necho old\n' >"$work/job" && chmod +x "$work/job" && give "$work/job"
-    cp -p "$work/job" "$room/original"
-    begin_transparent -- ./job
-    reach 1 && stop_script
-    (cd "$work" && eval "$change")
-    open_gates
-    run_transparent -- ./job
-    expect_code 66 "$what"
-    expect_text "$err" "$work/job" "$what"
-done
-what="it resumes when the file is back"
-cp -p "$room/original" "$work/job"
-run "${as_user[@]}" "$cairn" resume "$dir"
-expect_code 0 "$what"
-expect_count "$out" '^old$' 1
 report

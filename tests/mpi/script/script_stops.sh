@@ -27,7 +27,7 @@ children=("$(supervisor_of 2)" "$(supervisor_of 3)")
 kill -TERM "$pid" && await "the stop" has_step_events 3 stop 1 && kill -TERM "${children[@]}" 2>/dev/null
 finish
 expect_code 85 "$what: SIGTERM"
-[ ! -s "$err" ] || fail "$what: the log has lines of Cairn's"
+! grep -qv 'resuming the unfinished run' "$err" || fail "$what: the log has other lines of Cairn's"
 expect_none_left "$what"
 [ -z "$(find "$(step_dir 2)"/transparent/*/mapped -type f -name '[0-9a-f]*' -links 1)" ] ||
     fail "$what: steps do not share their copies of libraries"

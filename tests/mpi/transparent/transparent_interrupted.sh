@@ -119,7 +119,7 @@ reach 2 && await_recoveries 1
 expect_completion
 
 afresh "a spare that cannot restore its rank"
-echo input >"$room/input" && chmod 644 "$room/input"
+truncate -s 2M "$room/input" && chmod 644 "$room/input"
 command=(-n 3 --spares 1 --interval off -- "${steps[@]}" "1@0:open=$room/input")
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot && reach 2

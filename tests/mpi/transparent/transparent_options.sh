@@ -82,13 +82,14 @@ contents | cmp -s - "$room/before" || fail "a refused command has changed DIR"
 
 echo "- it resumes although the program was replaced, and although it was removed"
 rm "$work/solver" && cp /bin/false "$work/solver"
-begin_transparent -n 2 --interval off -- "${job[@]}"
+refuses 'the input file solver has changed' -n 2 -- "${job[@]}"
+begin_transparent -n 2 --interval off --force -- "${job[@]}"
 await_text "$err" 'restarted from snapshot'
 expect_text "$err" 'solver has changed since this run began' "a replaced program"
 run "${as_user[@]}" "$cairn" stop "$dir"
 wait "$pid"
 rm "$work/solver" && touch "$work/1"
-run_transparent -n 2 -- "${job[@]}"
+run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 0 "a removed program"
 [ "$(cat "$out")" = beforeafter ] || show=$out fail "a removed program: wrong output"
 

@@ -54,7 +54,7 @@ refused() {
 }
 
 afresh "a file that somebody else has changed"
-echo input >"$room/input" && chmod 644 "$room/input"
+truncate -s 2M "$room/input" && chmod 644 "$room/input"
 command=(-n 2 --interval off -- "${steps[@]}" "all@0:open=$room/input")
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot
@@ -65,12 +65,12 @@ refused '^cairn: run: snapshot 1 cannot be resumed .*log\.1'
 diff -r "$room/before/work" "$work" || fail "$what: files were rolled back"
 cp -p "$room/log.1" "$work/log.1"
 
-what="an input file that has changed"
-echo other input >"$room/input"
+what="an open input file that has changed, and is too large for the image"
+mv "$room/input" "$room/original" && echo other input >"$room/input"
 refused "^cairn: run: snapshot 1 cannot be resumed .*$room/input"
 
 what="resumed after the refusals"
-echo input >"$room/input"
+mv "$room/original" "$room/input"
 begin_transparent "${command[@]}"
 expect_completion
 
