@@ -9,8 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LINE_BYTES 80
-#define NAME_BYTES 64
+#define LINE_BYTES     80
+#define NAME_BYTES     64
+#define OPENS_IN_BATCH 32
+#define BATCHES_MAX    256
 
 static char data[4096];
 
@@ -122,24 +124,26 @@ static double rename_old_files(int count)
     return rename_files("old/kept", "old/moved", count);
 }
 
-/* A file is closed again at once. Formatting its name is not timed. */
+/* A file is closed again at once. The median of short batches counts, since another process that
+ * gets the core for a moment would outweigh all opens. */
 static double open_files(const char *prefix, int count)
 {
-    char(*names)[NAME_BYTES] = calloc((size_t)count + 1, sizeof *names);
+    char names[OPENS_IN_BATCH][NAME_BYTES];
+    double seconds[BATCHES_MAX];
+    size_t batches = 0;
 
-    require(names != NULL, "calloc");
-    for (int i = 0; i < count; i++) {
-        (void)(prefix != NULL ? name_of(names[i], prefix, i) : strcpy(names[i], "/etc/passwd"));
+    for (int first = 0; first + OPENS_IN_BATCH <= count && batches < BATCHES_MAX; first += OPENS_IN_BATCH) {
+        for (int i = 0; prefix != NULL && i < OPENS_IN_BATCH; i++) {
+            (void)name_of(names[i], prefix, first + i);
+        }
+        const double begun = bench_now();
+
+        for (int i = 0; i < OPENS_IN_BATCH; i++) {
+            require(close(open(prefix != NULL ? names[i] : "/etc/passwd", O_RDONLY)) == 0, "open");
+        }
+        seconds[batches++] = bench_now() - begun;
     }
-    const double begun = bench_now();
-
-    for (int i = 0; i < count; i++) {
-        require(close(open(names[i], O_RDONLY)) == 0, names[i]);
-    }
-    const double seconds = bench_now() - begun;
-
-    free((void *)names);
-    return seconds;
+    return batches > 0 ? bench_quantile(seconds, batches, 0.5) / OPENS_IN_BATCH * count : 0;
 }
 
 static double read_old_files(int count)
