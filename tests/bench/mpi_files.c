@@ -1,6 +1,6 @@
 /* mpi_files [-n COUNT] OPERATION...: the time of small operations on files, in the working
- * directory. It must have the directory `old`, and for "rename-kept" and "read-kept" the files
- * old/kept-0 and so on. */
+ * directory. It must have the directory `old`, and for "rename-kept", "read-kept" and "read-again"
+ * the files old/kept-0 and so on. */
 #include "bench.h"
 
 #include <fcntl.h>
@@ -9,8 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LINE_BYTES 80
-#define NAME_BYTES 64
+#define LINE_BYTES     80
+#define NAME_BYTES     64
+#define OPENS_IN_BATCH 32
+#define BATCHES_MAX    256
 
 static char data[4096];
 
@@ -122,15 +124,26 @@ static double rename_old_files(int count)
     return rename_files("old/kept", "old/moved", count);
 }
 
+/* A file is closed again at once. The median of short batches counts, since another process that
+ * gets the core for a moment would outweigh all opens. */
 static double open_files(const char *prefix, int count)
 {
-    const double begun = bench_now();
-    char name[NAME_BYTES];
+    char names[OPENS_IN_BATCH][NAME_BYTES];
+    double seconds[BATCHES_MAX];
+    size_t batches = 0;
 
-    for (int i = 0; i < count; i++) {
-        require(close(open(prefix != NULL ? name_of(name, prefix, i) : "/etc/passwd", O_RDONLY)) == 0, "open");
+    for (int first = 0; first + OPENS_IN_BATCH <= count && batches < BATCHES_MAX; first += OPENS_IN_BATCH) {
+        for (int i = 0; prefix != NULL && i < OPENS_IN_BATCH; i++) {
+            (void)name_of(names[i], prefix, first + i);
+        }
+        const double begun = bench_now();
+
+        for (int i = 0; i < OPENS_IN_BATCH; i++) {
+            require(close(open(prefix != NULL ? names[i] : "/etc/passwd", O_RDONLY)) == 0, "open");
+        }
+        seconds[batches++] = bench_now() - begun;
     }
-    return bench_now() - begun;
+    return batches > 0 ? bench_quantile(seconds, batches, 0.5) / OPENS_IN_BATCH * count : 0;
 }
 
 static double read_old_files(int count)
@@ -168,19 +181,12 @@ static const struct {
     const char *name;
     double (*run)(int count);
     int count;
-} operations[] = {{"append", append, 50000},
-                  {"blocks", write_blocks, 10000},
-                  {"pipe", write_pipe, 50000},
-                  {"null", write_null, 100000},
-                  {"create-old", create_in_old, 2000},
-                  {"create-new", create_in_new, 2000},
-                  {"rename-old", rename_in_old, 2000},
-                  {"rename-new", rename_in_new, 2000},
-                  {"rename-kept", rename_old_files, 500},
-                  {"system", run_shell, 50},
-                  {"nothing", fail_at_once, 5000},
-                  {"read-kept", read_old_files, 500},
-                  {"read-system", read_system_file, 5000}};
+} operations[] = {
+    {"append", append, 50000},           {"blocks", write_blocks, 10000},        {"pipe", write_pipe, 50000},
+    {"null", write_null, 100000},        {"create-old", create_in_old, 2000},    {"create-new", create_in_new, 2000},
+    {"rename-old", rename_in_old, 2000}, {"rename-new", rename_in_new, 2000},    {"rename-kept", rename_old_files, 500},
+    {"system", run_shell, 50},           {"nothing", fail_at_once, 5000},        {"read-kept", read_old_files, 500},
+    {"read-again", read_old_files, 500}, {"read-system", read_system_file, 5000}};
 
 int main(int argc, char **argv)
 {
