@@ -1,22 +1,14 @@
-/* Appends standard input to the step's file. Like a launcher, it reads ahead of the program, but
- * only so far. After a rollback of the script the same bytes come again, and are compared. */
+/* Appends standard input to the step's copy (rundir/input/copy.h). Like a launcher, it reads ahead
+ * of the program, but only so far. After a rollback of the script the same bytes come again, and are
+ * compared. */
 #include "transparent/standin/standin.h"
 
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
-#include "foundation/os/file.h"
+#include "foundation/rundir/input/arrival.h"
+#include "foundation/rundir/input/copy.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
-#include <sys/uio.h>
 #include <unistd.h>
-
-#define AHEAD_BYTES   ((uint64_t)8 << 20)
-#define COMPARE_BYTES 16384
-#define GATHER_MS     1 /* for a writer to refill the pipe, so that one sync serves more bytes */
 
 static void fail_as_different(section *s)
 {
@@ -26,52 +18,57 @@ static void fail_as_different(section *s)
                      cairn_path_base(s->step));
 }
 
-static void store_end(input *in, section *s, bool has_result)
+/* Close the copy before the section ends, also after a failure. */
+static bool open_copy(cairn_input_copy *copy, section *s)
 {
-    char path[CAIRN_PATH_BYTES];
-
-    in->has_ended = true;
-    if (section_size(s, RUNDIR_STEP_INPUT) > (int64_t)in->offset) {
-        fail_as_different(s);
-        return;
-    }
-    if (has_result) { /* the file may lack the last bytes */
-        return;
-    }
-    int fd = open(section_path(s, RUNDIR_STEP_INPUT_END, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    if (fd < 0) {
-        (void)cairn_fail_errno(&s->error, errno, path, "create");
-    }
-    cairn_close(&fd);
+    cairn_input_copy_init(copy, s->step);
+    return s->error.status == CAIRN_OK && cairn_input_copy_refresh(copy, &s->error) == CAIRN_OK;
 }
 
-static bool is_empty(void)
+/* Once the step has a result, nothing is added to its copy, which may thus lack the last bytes. */
+static void store_end(input *in, section *s, cairn_input_copy *copy, bool has_result)
 {
-    struct pollfd event = {.fd = STDIN_FILENO, .events = POLLIN};
-    struct stat file;
-
-    if (fstat(STDIN_FILENO, &file) != 0) {
-        return true;
+    in->has_ended = true;
+    if (copy->bytes > in->offset) {
+        fail_as_different(s);
+    } else if (!has_result) {
+        (void)cairn_input_copy_end(copy, &s->error);
     }
-    return (S_ISCHR(file.st_mode) && file.st_rdev == makedev(1, 3)) ||
-           (S_ISFIFO(file.st_mode) && poll(&event, 1, 0) == 1 && event.revents == POLLHUP);
 }
 
 void input_begin(input *in, section *s)
 {
-    if (is_empty()) {
-        store_end(in, s, false);
+    cairn_input_copy copy;
+
+    if (!cairn_input_is_empty(STDIN_FILENO)) {
+        return;
     }
+    if (open_copy(&copy, s)) {
+        store_end(in, s, &copy, false);
+    }
+    cairn_input_copy_close(&copy);
 }
 
-void input_review(input *in, section *s)
+/* The step would wait for ever for a part of the copy that has been deleted. */
+void input_review(input *in, section *s, bool has_result)
 {
-    const int64_t wanted = in->has_ended ? -1 : section_size(s, RUNDIR_STEP_INPUT_WANTED);
-    const int64_t stored = in->has_ended ? -1 : section_size(s, RUNDIR_STEP_INPUT);
+    cairn_input_copy copy;
 
-    in->stored = stored > 0 ? (uint64_t)stored : 0;
-    in->limit = wanted >= 0 ? (uint64_t)wanted + AHEAD_BYTES : 0;
+    if (in->has_ended && (has_result || section_size(s, RUNDIR_STEP_INPUT_END) >= 0)) {
+        in->stored = in->limit = 0;
+        return;
+    }
+    if (open_copy(&copy, s) && !has_result && copy.bytes < in->offset) {
+        (void)cairn_fail(&s->error, CAIRN_E_CORRUPT, "%s, the copy of standard input, has lost its end", copy.path);
+    } else if (s->error.status == CAIRN_OK && in->has_ended) {
+        store_end(in, s, &copy, has_result);
+    }
+    const int64_t taken = cairn_input_copy_taken(&copy);
+
+    in->stored = copy.bytes;
+    in->limit = taken >= 0 ? (uint64_t)taken + CAIRN_INPUT_AHEAD_BYTES : 0;
     in->limit = in->limit > in->stored ? in->limit : in->stored;
+    cairn_input_copy_close(&copy);
 }
 
 bool input_is_wanted(const input *in)
@@ -79,98 +76,43 @@ bool input_is_wanted(const input *in)
     return !in->has_ended && in->offset < in->limit;
 }
 
-/* Another reader of a pipe may take the bytes that poll has seen, and read would then wait. */
-static ssize_t read_ready(void *data, size_t bytes, int timeout_ms)
+static void store(input *in, section *s, cairn_input_copy *copy, size_t bytes, bool has_result)
 {
-    struct stat file;
+    const cairn_status status = has_result
+                                    ? cairn_input_copy_compare(copy, in->buffer, bytes, in->offset, &s->error)
+                                    : cairn_input_copy_store(copy, in->buffer, bytes, in->offset, false, &s->error);
 
-    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, timeout_ms) <= 0) {
-        errno = EAGAIN;
-        return -1;
-    }
-    if (fstat(STDIN_FILENO, &file) == 0 && S_ISFIFO(file.st_mode) &&
-        (fcntl(STDIN_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
-        const ssize_t got = vmsplice(STDIN_FILENO, &(struct iovec){data, bytes}, 1, SPLICE_F_NONBLOCK);
-
-        if (got >= 0 || errno == EAGAIN) {
-            return got;
-        }
-    }
-    return read(STDIN_FILENO, data, bytes);
-}
-
-static void compare(const input *in, section *s, int fd, const char *path, size_t bytes)
-{
-    char old[COMPARE_BYTES];
-
-    for (size_t at = 0; at < bytes && s->error.status == CAIRN_OK; at += sizeof old) {
-        const size_t count = bytes - at < sizeof old ? bytes - at : sizeof old;
-
-        if (cairn_read_at(fd, old, count, in->offset + at, path, &s->error) == CAIRN_OK &&
-            memcmp(old, in->buffer + at, count) != 0) {
-            fail_as_different(s);
-        }
-    }
-}
-
-static void store(input *in, section *s, size_t bytes, bool has_result)
-{
-    char path[CAIRN_PATH_BYTES];
-    const int64_t beyond = section_size(s, RUNDIR_STEP_INPUT) - (int64_t)in->offset;
-    const size_t known = beyond <= 0 ? 0 : (uint64_t)beyond < bytes ? (size_t)beyond : bytes;
-    int fd = open(section_path(s, RUNDIR_STEP_INPUT, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-
-    if (fd < 0) {
-        (void)cairn_fail_errno(&s->error, errno, path, "open");
-    }
-    compare(in, s, fd, path, known);
-    if (known < bytes && section_size(s, RUNDIR_STEP_INPUT_END) >= 0) {
+    if (status == CAIRN_E_STATE) {
         fail_as_different(s);
     }
-    if (s->error.status == CAIRN_OK && !has_result &&
-        cairn_write_at(fd, in->buffer + known, bytes - known, in->offset + known, path, &s->error) == CAIRN_OK) {
-        const int failure = cairn_sync_descriptor(fd);
-
-        if (failure != 0) {
-            (void)cairn_fail_errno(&s->error, failure, path, "sync");
-        } else if (in->offset == 0) {
-            (void)cairn_sync_directory(s->step, &s->error);
-        }
-    }
     in->offset += bytes;
-    cairn_close(&fd);
 }
 
 bool input_pass(input *in, uint64_t number, bool has_result)
 {
     const uint64_t allowed = input_is_wanted(in) ? in->limit - in->offset : 0;
-    const size_t capacity = allowed < INPUT_BYTES ? (size_t)allowed : INPUT_BYTES;
-    size_t bytes = 0;
-    ssize_t got = 1;
+    const cairn_input_arrival arrival =
+        cairn_input_gather(STDIN_FILENO, in->buffer, allowed < INPUT_BYTES ? (size_t)allowed : INPUT_BYTES);
+    cairn_input_copy copy;
     section s;
 
-    while (bytes < capacity &&
-           (got = read_ready(in->buffer + bytes, capacity - bytes, bytes > 0 ? GATHER_MS : 0)) > 0) {
-        bytes += (size_t)got;
-    }
-    const int cause = got < 0 ? errno : 0;
-    const bool is_at_end = got == 0 || cause == EBADF || cause == EISDIR || cause == ECONNRESET;
-    const bool has_failed = got < 0 && !is_at_end && cause != EAGAIN && cause != EINTR;
-    if (bytes == 0 && !is_at_end && !has_failed) {
+    if (arrival.bytes == 0 && !arrival.is_at_end && arrival.failure == 0) {
         return false;
     }
     section_begin(&s, number);
-    if (has_failed) {
-        (void)cairn_fail_errno(&s.error, cause, "standard input", "read");
-    } else if (bytes > 0) {
-        store(in, &s, bytes, has_result);
+    if (arrival.failure != 0) {
+        (void)cairn_fail_errno(&s.error, arrival.failure, "standard input", "read");
     }
-    if (is_at_end && s.error.status == CAIRN_OK) {
-        store_end(in, &s, has_result);
+    if (open_copy(&copy, &s) && arrival.bytes > 0) {
+        store(in, &s, &copy, arrival.bytes, has_result);
+    }
+    if (arrival.is_at_end && s.error.status == CAIRN_OK) {
+        store_end(in, &s, &copy, has_result);
         if (s.error.status == CAIRN_OK) {
             (void)cairn_sync_directory(s.step, &s.error);
         }
     }
+    cairn_input_copy_close(&copy);
     section_end(&s);
     return true;
 }

@@ -34,8 +34,6 @@ killed "a file" "$file"
 expect_deaths 1 "$what"
 killed "a pipe" "$pipe"
 expect_deaths 1 "$what"
-killed "a pipe, and a spare" "$pipe" --spares 1
-expect_text "$err" "$in_place" "$what"
 if [ ${#raw[@]} -eq 0 ]; then # Open MPI 5 cannot spawn
     count=3 BARE=1 CAIRN_SPAWNS=4 killed "a spawned rank has the command line and the folder" "$file" --spares 0
     expect_text "$err" "$in_place" "$what"
@@ -73,14 +71,26 @@ expect_code 0 "closed input"
 # The command itself holds the pipe open.
 mkfifo fifo
 open='exec <>fifo; cat "$0" >&0; "$@" && read -r line && echo "left: $line"'
-what="a pipe that stays open"
+what="a pipe that stays open is read, but not consumed"
 echo "- $what"
-fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$tools/plain_ring" 1
+fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- head -n 2
 expect_code 0 "$what"
-expect_text "$err" 'rank 0 gets no standard input, because it is a pipe whose writer has not ended' "$what"
-expect_text "$out" '^left: one$' "$what"
-fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$jobs/heat" --size 10 --steps 1
-expect_code 0 "$what, and a job of Cairn's own"
-expect_no_text "$err" 'standard input' "$what, and a job of Cairn's own"
-expect_text "$out" '^left: one$' "$what, and a job of Cairn's own"
+[ "$(xargs <"$out")" = "one two left: one" ] || show=$out fail "$what: another output"
+rm -rf dir
+echo "7 seven" >input
+killed "a pipe that stays open, and a spare" "$open" --spares 1
+expect_text "$err" "$in_place" "$what"
+
+what="an endless writer, and a job that does not read"
+echo "- $what"
+fed 'seq inf | { "$@" && read -r line && echo "left: $line"; }' "$cairn" run --quiet -n 1 --dir "$room/dir" -- sleep 0.5
+expect_text "$out" '^left: 1$' "$what"
+[ "$(stat -c %s dir/standard-input/*/stdin)" -le $((1 << 20)) ] || fail "$what: more than a pipe was copied"
+
+what="a writer that begins after the job, with more than is read ahead"
+echo "- $what"
+fed '{ until [ -e begun ]; do sleep 0.05; done; seq 2000000; } | "$@"' "$cairn" run --quiet -n 1 --dir "$room/dir" -- \
+    sh -c ': >begun; cksum'
+expect_text "$out" "^$(seq 2000000 | cksum)\$" "$what"
+[ "$(find dir/standard-input -name stdin | wc -l)" -eq 1 ] || fail "$what: the copy of the earlier run is left"
 report

@@ -7,6 +7,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/input/copy.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -162,8 +163,16 @@ static cairn_status redirect_to_nothing(cairn_error *error)
     return is_done ? CAIRN_OK : cairn_fail_errno(error, errno, "/dev/null", "open");
 }
 
+static bool is_copy_complete(const char *dir, const cairn_run_record *record)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, cairn_input_copy_dir(path, dir, record->run), RUNDIR_STEP_INPUT_END, 0, NULL);
+    return access(path, F_OK) == 0;
+}
+
 cairn_status resume_input(const char *dir, const cairn_invocation *stored, const cairn_run_record *record,
-                          const cairn_run_options *options, cairn_error *error)
+                          cairn_run_options *options, cairn_error *error)
 {
     char empty[CAIRN_DIGEST_TEXT_BYTES];
     char copy[CAIRN_PATH_BYTES];
@@ -173,6 +182,10 @@ cairn_status resume_input(const char *dir, const cairn_invocation *stored, const
     /* Earlier releases recorded no checksum. */
     if (record->input[0] == '\0' || (may_differ && has_own_input())) {
         return CAIRN_OK;
+    }
+    if (strcmp(record->input, CAIRN_INPUT_IS_COPIED) == 0) {
+        options->repeats_input = true;
+        return is_copy_complete(dir, record) && !isatty(STDIN_FILENO) ? redirect_to_nothing(error) : CAIRN_OK;
     }
     cairn_digest_print(cairn_digest_of("", 0), empty);
     if (strcmp(record->input, empty) == 0) {

@@ -17,9 +17,9 @@ cairn_status resume_workdir(const char *dir, const cairn_invocation *stored, cha
 void resume_variables(const cairn_invocation *stored, cairn_strings *restored);
 /* Returns the run's program if PATH now leads to another file of that name, and otherwise NULL. */
 const char *resume_program(const cairn_invocation *stored);
-/* Replaces standard input with the run's. It stays only if it has data, and either the options ask
- * for other input or the run's cannot be had. */
+/* Replaces standard input with the run's. It stays if it can continue the run's, or if it has data
+ * and either the options ask for other input or the run's cannot be had. */
 cairn_status resume_input(const char *dir, const cairn_invocation *stored, const cairn_run_record *record,
-                          const cairn_run_options *options, cairn_error *error);
+                          cairn_run_options *options, cairn_error *error);
 
 #endif

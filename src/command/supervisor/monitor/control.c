@@ -60,9 +60,17 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
     return false;
 }
 
+static void add_unless_ignored(sigset_t *set, int signal)
+{
+    struct sigaction action;
+
+    if (sigaction(signal, NULL, &action) != 0 || action.sa_handler != SIG_IGN) {
+        (void)sigaddset(set, signal);
+    }
+}
+
 cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_error *error)
 {
-    struct sigaction hangup;
     sigset_t handled;
 
     (void)sigemptyset(&handled);
@@ -74,9 +82,8 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     if (control->options->step > 0 || control->options->script) {
         (void)sigaddset(&handled, control->options->script ? SIGRTMIN : CAIRN_STEP_FORCE);
     }
-    if (sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN) { /* unless under nohup */
-        (void)sigaddset(&handled, SIGHUP);
-    }
+    add_unless_ignored(&handled, SIGHUP); /* as under nohup */
+    add_unless_ignored(&handled, SIGTSTP);
     (void)signal(SIGPIPE, SIG_IGN);
     control->time_limit.read_seconds_left = cairn_allocation_seconds_left;
     /* Ranks that lose their launcher become children of the supervisor, which reaps them. */
@@ -162,6 +169,7 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
 {
     struct signalfd_siginfo info;
     bool is_new = false;
+    bool is_suspended = false;
 
     while (read(control->signals, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGUSR1) {
@@ -169,9 +177,15 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
             cairn_steps_snapshot(control->steps);
         } else if ((int)info.ssi_signo == SIGRTMIN) {
             cairn_steps_signal(control->steps, info.ssi_int & UINT8_MAX);
+        } else if (info.ssi_signo == SIGTSTP) {
+            is_suspended = true;
         } else if (info.ssi_signo != SIGCHLD) {
             is_new = take_stop_signal(control, &info, now) || is_new;
         }
+    }
+    if (is_suspended) { /* the grace period of a stop waits too */
+        control->shutdown.requested_at +=
+            cairn_suspend(&control->suspension, control->options->dir, control->steps, control->console);
     }
     return is_new;
 }

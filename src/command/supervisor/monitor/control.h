@@ -6,6 +6,7 @@
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
+#include "command/supervisor/monitor/stop/suspension.h"
 #include "command/supervisor/monitor/stop/time_limit.h"
 #include "command/supervisor/options.h"
 #include "command/supervisor/steps/set.h"
@@ -47,6 +48,7 @@ typedef struct cairn_monitor_control {
     bool snapshot_requested;
     cairn_shutdown shutdown;
     cairn_time_limit time_limit;
+    cairn_suspension suspension;
 } cairn_monitor_control;
 
 /* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */
@@ -61,7 +63,8 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 /* Keeps a stop for the start in the other mode, if one follows (cli/run/script.h). */
 void cairn_monitor_control_hand_over(const cairn_monitor_control *control);
 
-/* These three return true if a shutdown has just been requested. The caller then announces it. */
+/* These three return true if a shutdown has just been requested. The caller then announces it. The
+ * first one also suspends the job on SIGTSTP, and then returns only when that continues. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
 /* Checks DIR/stop. */
 bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);

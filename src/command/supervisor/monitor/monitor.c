@@ -17,6 +17,7 @@
 #include "command/supervisor/restart/crashes.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
+#include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/memory/available.h"
@@ -25,6 +26,7 @@
 #include "foundation/rundir/notices/memory_kill.h"
 
 #include <errno.h>
+#include <math.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,7 +64,7 @@ struct cairn_monitor {
     int ending_signal; /* by which the script ends this step; 0: none */
     double signalled_at;
     uint64_t memory_kills; /* on this host, before the launch */
-    bool output_has_failed, has_warned_of_watch, has_warned_of_locking;
+    bool output_has_failed, input_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
 
@@ -423,6 +425,23 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
     abort_launch(m, now);
 }
 
+/* The input is not the run's, or its copy is damaged or cannot be written. Rank 0 must not find the
+ * end of its input instead, so it is left waiting. */
+static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_STREAM_FDS], double now)
+{
+    cairn_input_stream *const stream = m->evidence.plan->input->stream;
+    cairn_error error;
+
+    if (!m->input_has_failed &&
+        cairn_input_stream_serve(stream, fds, m->control->shutdown.by_signal, &error) != CAIRN_OK) {
+        m->input_has_failed = true;
+        m->verdict = cairn_verdict_failed(
+            error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status), "%s", error.text);
+        m->verdict.is_of_output = true;
+        abort_launch(m, now);
+    }
+}
+
 static void pass_output(cairn_monitor *m, double now)
 {
     cairn_output *const output = m->evidence.plan->output;
@@ -460,6 +479,7 @@ static void reap_children(cairn_monitor *m)
         if (pid == m->launch->pid) {
             m->has_ended = true;
             m->evidence.wait_status = status;
+            m->control->suspension.launcher = 0;
             cairn_steps_set_script(m->control->steps, 0);
         } else if (pid == m->module_child) {
             m->module_child = 0;
@@ -467,18 +487,44 @@ static void reap_children(cairn_monitor *m)
     }
 }
 
-/* Waits for output or a signal, at most until the deadline, and handles it. */
+/* No timeout counts the time for which the job was suspended. */
+static void discount_suspension(cairn_monitor *m, double seconds)
+{
+    double *const times[] = {
+        &m->evidence.ranks.active_at, &m->evidence.started,        &m->failures.since, &m->hydra.over_since,
+        &m->stall.changed_at,         &m->startup.abnormal_end_at, &m->aborted_at,     &m->signalled_at};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(times); i++) {
+        *times[i] += *times[i] > 0 ? seconds : 0;
+    }
+}
+
+static void take_signals(cairn_monitor *m, double now)
+{
+    const double suspended = m->control->suspension.seconds;
+
+    if (cairn_monitor_control_read_signals(m->control, now)) {
+        announce_shutdown(m);
+    }
+    discount_suspension(m, m->control->suspension.seconds - suspended);
+    reap_children(m);
+}
+
+/* Waits for input, output or a signal, at most until the deadline, and handles it. */
 static void handle_events(cairn_monitor *m, double deadline)
 {
     cairn_output *const output = m->evidence.plan->output;
-    struct pollfd fds[4 + CAIRN_OUTPUT_STREAMS] = {{.fd = m->control->signals, .events = POLLIN},
-                                                   {.fd = m->launch->err, .events = POLLIN},
-                                                   {.fd = m->launch->out, .events = POLLIN},
-                                                   cairn_steps_poll(m->control->steps)};
+    struct pollfd fds[4 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
+                                                                      {.fd = m->launch->err, .events = POLLIN},
+                                                                      {.fd = m->launch->out, .events = POLLIN},
+                                                                      cairn_steps_poll(m->control->steps)};
+    struct pollfd *const input = &fds[4 + CAIRN_OUTPUT_STREAMS];
+    const double input_due =
+        cairn_input_stream_watch(m->input_has_failed ? NULL : m->evidence.plan->input->stream, input);
     cairn_error error;
 
     (void)cairn_output_watch(m->output_has_failed ? NULL : output, cairn_monotonic(), &fds[4]);
-    (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(deadline));
+    (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(fmin(deadline, input_due)));
     const double now = cairn_monotonic();
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);
@@ -487,11 +533,9 @@ static void handle_events(cairn_monitor *m, double deadline)
         fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {
-        if (cairn_monitor_control_read_signals(m->control, now)) {
-            announce_shutdown(m);
-        }
-        reap_children(m);
+        take_signals(m, now);
     }
+    pass_input(m, input, now);
     if (fds[3].revents != 0) {
         cairn_steps_serve(m->control->steps);
     }
@@ -534,6 +578,9 @@ static cairn_verdict final_verdict(cairn_monitor *monitor)
     if (refusal.outcome != CAIRN_OUTCOME_NONE) {
         return refusal;
     }
+    if (monitor->input_has_failed) {
+        return monitor->verdict;
+    }
     if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
         cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
 
@@ -572,6 +619,8 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     monitor->launch = launch;
     monitor->evidence.launcher = launch->pid;
     monitor->evidence.started = launch->started;
+    monitor->control->suspension.launcher = launch->pid;
+    monitor->control->suspension.is_local = monitor->evidence.plan->traits->is_local;
     cairn_steps_set_script(monitor->control->steps, launch->pid);
     while (!monitor->has_ended) {
         handle_events(monitor, next_tick);
@@ -595,6 +644,9 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     cairn_verdict verdict = final_verdict(monitor);
     if (monitor->ending_signal != 0 && verdict.outcome != CAIRN_OUTCOME_DONE) {
         verdict = cairn_step_verdict_on_signal(monitor->requests.dir, monitor->ending_signal);
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_DONE) {
+        cairn_input_stream_finish(monitor->evidence.plan->input->stream);
     }
     report_memory_kill(monitor, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
