@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <float.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <string.h>
 
 #define TIMEOUT_SECONDS 120
@@ -158,11 +159,15 @@ static int stop(const char *dir, double timeout, bool is_strict)
     }
     if (!cairn_rundir_is_held(dir, true, &holder)) {
         report_idle(dir);
-    } else if (timeout <= 0) {
-        printf("%s: stop requested (%s)\n", dir, holder.text);
-    } else {
+        return CAIRN_EXIT_OK;
+    }
+    if (holder.is_local && cairn_rundir_has(dir, RUNDIR_PAUSED)) {
+        (void)kill(holder.pid, SIGCONT);
+    }
+    if (timeout > 0) {
         return await_end(dir, timeout, is_strict);
     }
+    printf("%s: stop requested (%s)\n", dir, holder.text);
     return CAIRN_EXIT_OK;
 }
 

@@ -18,7 +18,8 @@
 #define OVERDUE_SECONDS 600.0 /* beyond two intervals: safe points may be rare, and a first snapshot slow */
 #define LEASE_SECONDS   3.0   /* more than a live holder takes to renew it */
 
-const char *const cairn_run_phase_names[] = {NULL, "starting", "computing", "recovering", "stopping", "silent"};
+const char *const cairn_run_phase_names[] = {NULL,       "starting", "computing", "recovering",
+                                             "stopping", "silent",   "paused"};
 
 static void add_note(cairn_run_status *s, const char *text)
 {
@@ -193,6 +194,7 @@ static void take_events(cairn_run_status *s, bool is_held)
     s->started = s->events.of[0].time;
     if (is_held && last->kind != RUN_EVENT_END) {
         s->phase = s->now - s->seen > SILENT_SECONDS ? RUN_PHASE_SILENT : s->phase;
+        s->phase = cairn_rundir_has(s->dir, RUNDIR_PAUSED) ? RUN_PHASE_PAUSED : s->phase;
     } else if (is_held) { /* a supervisor has not exited yet, or the next one has not recorded its start */
         s->phase = s->now - s->seen < LEASE_SECONDS ? RUN_PHASE_STOPPING : RUN_PHASE_STARTING;
     } else {

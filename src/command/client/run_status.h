@@ -7,7 +7,8 @@
  *
  *   dir, run?, command[], transparent
  *   state          "running", "stopped", "failed" or "finished"
- *   phase?         while running: "starting", "computing", "recovering", "stopping" or "silent"
+ *   phase?         while running: "starting", "computing", "recovering", "stopping", "silent" or
+ *                  "paused"
  *   reason?        why it has failed or stopped
  *   warning?       why work is not, or was not, saved
  *   note?          what could not be found out, and why
@@ -39,7 +40,8 @@ typedef enum cairn_run_phase {
     RUN_PHASE_COMPUTING,
     RUN_PHASE_RECOVERING,
     RUN_PHASE_STOPPING,
-    RUN_PHASE_SILENT /* DIR is locked, but the supervisor has written no heartbeat for a minute */
+    RUN_PHASE_SILENT, /* DIR is locked, but the supervisor has written no heartbeat for a minute */
+    RUN_PHASE_PAUSED  /* by Ctrl-Z */
 } cairn_run_phase;
 
 extern const char *const cairn_run_phase_names[]; /* NULL for RUN_PHASE_NONE */

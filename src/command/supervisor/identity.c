@@ -27,11 +27,7 @@ cairn_identity cairn_identity_of(const char *const *job, const cairn_program *pr
 
     digest_file(executable, 0, identity.program);
     cairn_close(&executable);
-    if (input->file >= 0) {
-        digest_file(input->file, input->offset, identity.input);
-    } else {
-        cairn_digest_print(cairn_digest_of("", 0), identity.input);
-    }
+    cairn_job_input_digest(input, identity.input);
     return identity;
 }
 
@@ -79,19 +75,6 @@ const char *cairn_identity_input_difference(const cairn_identity *identity, cons
     }
     return is_empty(identity->input) ? "it was started with standard input, and now has none"
                                      : "it was started with different standard input";
-}
-
-bool cairn_identity_is_input_kept(const cairn_run_record *record, const char *path)
-{
-    char digest[CAIRN_DIGEST_TEXT_BYTES] = "unreadable";
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0) {
-        return is_empty(record->input);
-    }
-    digest_file(fd, 0, digest);
-    cairn_close(&fd);
-    return strcmp(digest, record->input) == 0;
 }
 
 cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cairn_run_options *options,

@@ -27,8 +27,6 @@ void cairn_identity_print_other(const cairn_run_record *record, const char *dir,
 /* Describes how the input differs from the record's, or returns NULL. */
 const char *cairn_identity_input_difference(const cairn_identity *identity, const cairn_run_record *record);
 
-/* Whether the file has the record's input. A missing file is empty. */
-bool cairn_identity_is_input_kept(const cairn_run_record *record, const char *path);
 /* CAIRN_E_STATE: the options cannot resume the record's run, because of --transparent or -n. */
 cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cairn_run_options *options,
                                        cairn_error *error);

@@ -62,6 +62,8 @@ typedef struct cairn_run_options {
     bool start_over, other_input, from_finished, obey_stop;
     bool ignore_cpu_features;
     bool force;          /* resume although files have changed or are missing (restart/force.h) */
+    bool has_srun_steps; /* a script: its steps are launched by srun */
+    bool repeats_input;  /* `cairn resume`: the input is the copy that DIR has */
     bool keeps_finished; /* a finished run is never started again */
     const char *from;    /* --from PATH: a snapshot or a DIR, with which a new run begins */
     uint64_t back_to;    /* --from N: the run in DIR goes back to this snapshot; 0: it does not */

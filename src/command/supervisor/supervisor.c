@@ -2,6 +2,7 @@
 
 #include "command/supervisor/companion.h"
 #include "command/supervisor/costs.h"
+#include "command/supervisor/input/choice.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/lock.h"
 #include "command/supervisor/logind.h"
@@ -136,9 +137,8 @@ static int examine(supervisor *s)
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
         options->survive = false;
     }
-    if ((options->launcher->forwards_input || options->transparent) &&
-        cairn_job_input_capture(&s->input, &s->program, &s->console, &error) != CAIRN_OK) {
-        return fail(s, &error, CAIRN_EXIT_USAGE);
+    if (cairn_input_examine(&s->input, options, &s->console, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
     }
     return CONTINUE;
 }
@@ -242,12 +242,13 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    status = status == CAIRN_OK ? cairn_input_choose(&s->input, &s->run, &error) : status;
     if (status == CAIRN_OK) {
-        status = options->transparent || options->undo_files
-                     ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)
-                     : cairn_undo_files_check_absent(&s->run, &error);
+        status = options->transparent || options->undo_files ? cairn_transparent_prepare(&s->run, &s->output, &error)
+                                                             : cairn_undo_files_check_absent(&s->run, &error);
     }
     s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    s->control.suspension.is_impossible = options->launcher == &cairn_srun || options->has_srun_steps;
     status = status == CAIRN_OK ? prepare_steps(s, &error) : status;
     status = status == CAIRN_OK ? cairn_monitor_control_open(&s->control, &error) : status;
     if (status != CAIRN_OK) {
@@ -272,7 +273,7 @@ static int set_up(supervisor *s)
         cairn_logind_warn(options->local, &s->console);
     }
     if (options->in_place && !options->transparent) {
-        cairn_job_input_share(&s->input, &s->program, options->dir, &s->console);
+        cairn_job_input_share(&s->input, options->dir, &s->console);
     }
     if (options->launcher->is_hydra && !options->transparent &&
         cairn_job_input_publish(&s->input, options->dir, s->traits.is_local, &error) != CAIRN_OK) {
@@ -694,7 +695,7 @@ int cairn_supervise(const cairn_run_options *options)
                     .diversion = {.is_on = is_step || (options->script && !is_terminal),
                                   .step = options->step,
                                   .user = CAIRN_STEP_NOTICES}},
-        .input = {.file = -1},
+        .input = {.file = -1, .earlier = {.data = -1, .sums = -1}},
         .run = {.options = &s.options, .console = &s.console},
     };
 
@@ -731,6 +732,9 @@ int cairn_supervise(const cairn_run_options *options)
         cairn_force_end(options->dir);
     }
     cairn_job_input_release(&s.input);
+    if (s.lock.lease != NULL && !is_step) {
+        cairn_input_remove_earlier(options->dir);
+    }
     cairn_monitor_control_close(options->dir, s.lock.lease);
     if (is_step && exit_status == CAIRN_EXIT_OK) {
         cairn_step_discard_state(options->dir);

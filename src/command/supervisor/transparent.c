@@ -66,28 +66,6 @@ static cairn_status make_directories(const cairn_run *run, cairn_error *error)
     return status;
 }
 
-/* The record has the checksum of the input that the program reads. The copy must match it, and can
- * be made again only from the same input. */
-static cairn_status keep_input(const cairn_run *run, const cairn_identity *identity, const cairn_job_input *input,
-                               cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    if (cairn_identity_is_input_kept(run->record, path_of(path, run, RUNDIR_KEPT_INPUT))) {
-        return CAIRN_OK;
-    }
-    if (cairn_identity_input_difference(identity, run->record) != NULL) {
-        return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s, the copy of the run's standard input, is missing or damaged: resume the run with the "
-                          "input that it was started with",
-                          path);
-    }
-    const cairn_status status = cairn_job_input_keep(input, path, error);
-    return status != CAIRN_OK || cairn_identity_is_input_kept(run->record, path)
-               ? status
-               : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
-}
-
 /* A run that extends an earlier one, in the same DIR and working directory, takes over its journal and
  * its output. *inherits says whether it has. */
 static cairn_status inherit(const cairn_run *run, const char *working, bool *inherits, cairn_error *error)
@@ -129,15 +107,13 @@ static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cai
                                                          : status;
 }
 
-cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
-                                       const cairn_job_input *input, cairn_output **output, cairn_error *error)
+cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **output, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     bool inherits = false;
     cairn_status status =
         run->options->transparent ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
 
-    status = status == CAIRN_OK && run->options->transparent ? keep_input(run, identity, input, error) : status;
     if (status == CAIRN_OK && run->options->script) {
         status = cairn_session_begin(run->options->dir, run->record->run, error);
     }

@@ -1,5 +1,5 @@
 /* What the supervisor keeps for a run with --transparent or --undo-files: the run's directory under
- * RUNDIR_TRANSPARENT, the output, and for the first a copy of standard input. */
+ * RUNDIR_TRANSPARENT, and the output. */
 #ifndef CAIRN_SUPERVISOR_TRANSPARENT_H
 #define CAIRN_SUPERVISOR_TRANSPARENT_H
 
@@ -19,8 +19,7 @@ cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *er
 void cairn_undo_files_check_used(const cairn_run *run);
 
 /* Creates what is missing of the run's directory, and opens its output. */
-cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
-                                       const cairn_job_input *input, cairn_output **output, cairn_error *error);
+cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **output, cairn_error *error);
 /* Records in DIR whether a script is one on a guess. */
 cairn_status cairn_transparent_note_guess(const cairn_run_options *options, cairn_error *error);
 /* Removes the directories of earlier runs. Call it for any run, once its record is written. */

@@ -147,7 +147,7 @@ const serve_schema serve_schemas[] = {
            HAS("id", "string", "of the job"),
            HAS("state", "'starting|'stopping", "which of the two")),
     ALIAS("RunState", "as in `cairn status`", "'running|'stopped|'failed|'finished"),
-    ALIAS("RunPhase", "`silent`: no heartbeat for a minute", "'starting|'computing|'recovering|'stopping|'silent"),
+    ALIAS("RunPhase", "`silent`: no heartbeat for a minute", "'starting|'computing|'recovering|'stopping|'silent|'paused"),
     ALIAS("Recovery", "what was done about a failure", "'none|'relaunch|'in_place|'survived"),
     OBJECT("Summary", "what `cairn status --json` prints, without the server's paths; null: not known",
            HAS("dir", "string", "the run directory, from the parent of DIR"),

@@ -4,6 +4,17 @@
 
 #define MAX_SECONDS 1e15 /* far below the limit of time_t */
 
+double cairn_attended(void)
+{
+    static _Thread_local double read_at;
+    static _Thread_local double attended;
+    const double now = cairn_monotonic();
+
+    attended += now - read_at < CAIRN_GAP_SECONDS ? now - read_at : CAIRN_GAP_SECONDS;
+    read_at = now;
+    return attended;
+}
+
 struct timespec cairn_timespec(double seconds)
 {
     const double bounded = seconds > MAX_SECONDS ? MAX_SECONDS : seconds > 0 ? seconds : 0;

@@ -174,18 +174,9 @@ static void hide_output(void)
 /* mpirun has given standard input to the failed rank. */
 static void take_input(void)
 {
-    const char *name = cairn_config_text(CONFIG_INPUT);
-    struct stat own; /* a script before the program may have given it a file */
-
-    if (name == NULL || process->self != 0 || (fstat(STDIN_FILENO, &own) == 0 && S_ISREG(own.st_mode))) {
-        return;
-    }
-    const int input = cairn_input_reference_open(name);
-
-    if (input < 0 || dup2(input, STDIN_FILENO) < 0) {
+    if (process->self == 0 && !cairn_input_reference_adopt()) {
         refuse("its standard input cannot be read on this host");
     }
-    (void)close(input);
 }
 
 static void show_output(void)

@@ -25,7 +25,7 @@ void cairn_link_set_ended(cairn_link *link, uint32_t (*ended)(void *context), vo
 
 static cairn_status finish(cairn_link *link, MPI_Request *request, double seconds, const char *what, cairn_error *error)
 {
-    const double begun = cairn_monotonic();
+    const double begun = cairn_attended();
     const double longest = cairn_launched_is_crowded() ? CAIRN_CROWDED_SECONDS : PAUSE_SECONDS_MAX;
     double end = begun + seconds;
     uint32_t ended = UINT32_MAX;
@@ -38,20 +38,20 @@ static cairn_status finish(cairn_link *link, MPI_Request *request, double second
         if (done) {
             return CAIRN_OK;
         }
-        if (cairn_monotonic() > end && ended != UINT32_MAX) {
+        if (cairn_attended() > end && ended != UINT32_MAX) {
             return cairn_fail(error, CAIRN_E_PEER, "rank %u has ended: %s", ended, what);
         }
-        if (cairn_monotonic() > end) {
+        if (cairn_attended() > end) {
             return cairn_fail(error, CAIRN_E_TIMEOUT, "waited %.0f s for all ranks: %s", seconds, what);
         }
         if (link->ended != NULL && ended == UINT32_MAX && rounds % ENDED_ROUNDS == 0 &&
-            (ended = link->ended(link->ended_context)) != UINT32_MAX && cairn_monotonic() + ENDED_SECONDS < end) {
-            end = cairn_monotonic() + ENDED_SECONDS; /* it may have done its share before */
+            (ended = link->ended(link->ended_context)) != UINT32_MAX && cairn_attended() + ENDED_SECONDS < end) {
+            end = cairn_attended() + ENDED_SECONDS; /* it may have done its share before */
         }
         if (link->idle != NULL) {
             link->idle(link->idle_context);
         }
-        const double pause = PAUSE_SECONDS + ((cairn_monotonic() - begun) / PAUSE_SHARE);
+        const double pause = PAUSE_SECONDS + ((cairn_attended() - begun) / PAUSE_SHARE);
 
         cairn_sleep(pause < longest ? pause : longest);
     }

@@ -6,6 +6,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/input/reference.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -58,6 +59,9 @@ static cairn_status take_over(cairn_process *p)
     status = cairn_carry_process(p, 0);
     if (status == CAIRN_OK) {
         status = cairn_consensus_resume(p, LOCK_SECONDS, &p->error);
+    }
+    if (status == CAIRN_OK && p->self == 0) { /* libcairnmpi reports a failure, if the input matters */
+        (void)cairn_input_reference_adopt();
     }
     if (status == CAIRN_OK) {
         cairn_set_started(p);

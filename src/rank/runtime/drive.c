@@ -127,6 +127,17 @@ bool cairn_pause_shortly(cairn_process *p, waiting *w, uint32_t in_a_row)
     return true;
 }
 
+/* A wait comes by every few milliseconds, unless the job is suspended. That time does not count. */
+static double discount_suspension(waiting *w)
+{
+    const double now = cairn_monotonic();
+    const double gap = now - (w->checked_at > w->since ? w->checked_at : w->since);
+
+    w->deadline += gap > CAIRN_GAP_SECONDS ? gap - CAIRN_GAP_SECONDS : 0;
+    w->checked_at = now;
+    return now;
+}
+
 cairn_status cairn_pause(cairn_process *p, waiting *w)
 {
     runtime *own = runtime_of(p);
@@ -167,7 +178,7 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     if (w->since <= 0.0) {
         w->since = cairn_monotonic();
         w->deadline = w->since + p->deadline;
-    } else if ((w->passes & 15) == 0 && cairn_monotonic() > w->deadline && !p->hooks->excuses_wait(p)) {
+    } else if ((w->passes & 15) == 0 && discount_suspension(w) > w->deadline && !p->hooks->excuses_wait(p)) {
         return CAIRN_E_TIMEOUT;
     }
     if (is_busy) { /* the caller looks at what has come, before the core is given away */

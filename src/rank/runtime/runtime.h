@@ -263,6 +263,7 @@ typedef struct waiting {
     uint32_t passes;
     uint64_t progress;
     double deadline, since;
+    double checked_at; /* when the deadline was last checked; 0: never */
     /* For whom, if that may be for ever: else BLOCKED_NOT. */
     cairn_blocked_by by;
     uint32_t peer, stream;

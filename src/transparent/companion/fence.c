@@ -69,7 +69,7 @@ static bool open_keeper(const companion *c, cairn_pid_handle *keeper)
 
 cairn_status fence_await(const companion *c, cairn_error *error)
 {
-    const double deadline = cairn_monotonic() + WAIT_SECONDS;
+    const double deadline = cairn_attended() + WAIT_SECONDS;
     cairn_pid_handle keeper;
     bool has_ended = false;
 
@@ -77,7 +77,7 @@ cairn_status fence_await(const companion *c, cairn_error *error)
         return CAIRN_OK;
     }
     (void)cairn_pid_signal(&keeper, SIGCONT); /* it may be frozen, as its companion was */
-    while (!(has_ended = cairn_pid_has_ended(&keeper)) && cairn_monotonic() < deadline) {
+    while (!(has_ended = cairn_pid_has_ended(&keeper)) && cairn_attended() < deadline) {
         cairn_sleep(PAUSE_SECONDS);
     }
     const int pid = keeper.pid;

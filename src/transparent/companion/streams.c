@@ -38,7 +38,6 @@ struct cairn_streams {
     cairn_process *process;
     double notice_interval;
     cairn_errors_mode errors;
-    char step[CAIRN_PATH_BYTES];
     char logs[OUTLETS_MAX][CAIRN_PATH_BYTES]; /* of a script, or "" */
     cairn_tree_external externals[3];
     saved_state states[OUTLETS_MAX];
@@ -110,7 +109,7 @@ static void *serve(void *context)
             }
         }
         if (fds[1].revents != 0 || !isinf(input_due)) {
-            inlet_move(&s->inlet, s->chunk, &s->error);
+            inlet_move(&s->inlet, &s->error);
         }
     }
     (void)unlock(s, NULL);
@@ -192,13 +191,7 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
     s->outlet_count = layout.errors == CAIRN_ERRORS_APART ? 2 : 1;
     s->inlet.has_input =
         layout.input == CAIRN_INPUT_ALL || (layout.input == CAIRN_INPUT_ONE && rank == layout.input_rank);
-    if (is_step) {
-        (void)cairn_path_format(s->step, NULL, "%s", dir);
-        (void)cairn_rundir_child(s->inlet.path, dir, RUNDIR_STEP_INPUT, 0, NULL);
-        s->inlet.step = s->step;
-    } else {
-        (void)cairn_rundir_of_run(s->inlet.path, dir, run, RUNDIR_KEPT_INPUT, NULL);
-    }
+    inlet_find(&s->inlet, dir, run, is_step);
     return CAIRN_OK;
 }
 
@@ -241,7 +234,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     }
     s->process = process;
     s->notice_interval = cairn_output_notice_interval(cairn_count(process));
-    s->failed = s->wake = s->inlet.file = -1;
+    s->failed = s->wake = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
     s->inlet.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
         s->outlets[i] = (stream_outlet){.connection = {-1, -1}, .file.fd = -1};
@@ -286,7 +279,7 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
     const bool is_repeated = cairn_incarnation(s->process) > 0;
 
     (void)pthread_mutex_lock(&s->mutex);
-    inlet_begin(&s->inlet, s->states[0].input, s->chunk, &s->error);
+    inlet_begin(&s->inlet, s->states[0].input, &s->error);
     for (unsigned i = 0; i < s->outlet_count; i++) {
         outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, i == 0 && !cairn_config_flag(CONFIG_NO_TERMINAL),
                      &s->error);

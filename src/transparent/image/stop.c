@@ -273,11 +273,11 @@ static void make_pass(stop_round *round)
 /* Returns when no signalled thread is on its way, or after a short time. */
 static void await_threads(cairn_tree *tree)
 {
-    const double deadline = cairn_monotonic() + 0.002;
+    const double deadline = cairn_attended() + 0.002;
     size_t slot = 0;
     bool has_waited = false;
 
-    while (slot < tree->thread_count && cairn_monotonic() < deadline) {
+    while (slot < tree->thread_count && cairn_attended() < deadline) {
         const uint32_t seen = tree->control->to_owner;
         const uint64_t value = tree->control->slots[slot];
 
@@ -326,17 +326,17 @@ static cairn_status gather(stop_round *round, double seconds)
 
     for (int complete = 0; complete < 2;) {
         make_pass(round);
-        const bool awaits_guest = round->tree->control->starting_guests > 0 && cairn_monotonic() < round->guests_until;
+        const bool awaits_guest = round->tree->control->starting_guests > 0 && cairn_attended() < round->guests_until;
         if (deadline <= 0 || count_stopped(round->tree) > most_stopped || awaits_guest) {
             most_stopped = count_stopped(round->tree);
-            deadline = cairn_monotonic() + seconds;
+            deadline = cairn_attended() + seconds;
         }
         complete = round->is_complete ? complete + 1 : 0;
         const cairn_status status = round->status != CAIRN_OK ? round->status : check_alive(round->tree, round->error);
         if (status != CAIRN_OK) {
             return status;
         }
-        if (complete == 0 && cairn_monotonic() > deadline) {
+        if (complete == 0 && cairn_attended() > deadline) {
             return CAIRN_E_TIMEOUT;
         }
         if (complete == 0) {
@@ -348,7 +348,7 @@ static cairn_status gather(stop_round *round, double seconds)
 
 static cairn_status save(cairn_tree *tree, cairn_error *error)
 {
-    const double deadline = cairn_monotonic() + SAVE_SECONDS;
+    const double deadline = cairn_attended() + SAVE_SECONDS;
 
     tree->control->saving = tree->control->round;
     cairn_tree_wake(tree);
@@ -362,7 +362,7 @@ static cairn_status save(cairn_tree *tree, cairn_error *error)
         }
         cairn_tree_await(tree, seen);
         const pid_t pid = tree->processes[thread->process].pid;
-        if (seen == tree->control->to_owner && (cairn_proc_has_ended(pid) || cairn_monotonic() > deadline)) {
+        if (seen == tree->control->to_owner && (cairn_proc_has_ended(pid) || cairn_attended() > deadline)) {
             return cairn_tree_fail(error, CAIRN_E_AGAIN, pid, "has not finished saving its state");
         }
     }
@@ -463,7 +463,7 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
     char *given = cairn_proc_read(tree->parent, "status", NULL);
     const uint64_t seccomp = given != NULL ? seccomp_state(given) : UINT64_MAX;
     free(given);
-    const double guests_until = cairn_monotonic() + GUEST_SECONDS;
+    const double guests_until = cairn_attended() + GUEST_SECONDS;
     for (int i = 0; i < ROUNDS && status == CAIRN_E_TIMEOUT; i++) {
         const double seconds = FIRST_ROUND_SECONDS * (1 << i);
 

@@ -163,7 +163,7 @@ static void review(standin *self)
     if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
         self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
     }
-    input_review(&self->input, &s);
+    input_review(&self->input, &s, self->has_result);
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output_fetch(&self->outputs[i], &s, self->has_result);
     }

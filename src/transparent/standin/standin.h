@@ -101,7 +101,7 @@ typedef struct input {
 /* Before the request: ends input that is known to be empty. */
 void input_begin(input *in, section *s);
 /* Learns how much the step wants. */
-void input_review(input *in, section *s);
+void input_review(input *in, section *s, bool has_result);
 bool input_is_wanted(const input *in);
 /* Passes on what can be read without a wait. Returns whether there was anything. */
 bool input_pass(input *in, uint64_t number, bool has_result);

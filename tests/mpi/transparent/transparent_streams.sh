@@ -125,7 +125,7 @@ echo "- input keeps its position; a resumed run needs the same input or none"
 fresh
 seq -f %200g 6000 >"$room/input" # more than a pipe holds
 command=(-n 2 --spares 0 --interval off -- "$program" copy=1000 gate=1 copy=1000 gate=2 copy=9000)
-input=<(cat "$room/input") begin_transparent "${command[@]}"
+input=$room/input begin_transparent "${command[@]}"
 at_gate 1
 take_snapshot
 touch "$work/1"

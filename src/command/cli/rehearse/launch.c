@@ -115,7 +115,10 @@ static cairn_status execute(const rehearsal *r, trial *t, const cairn_strings *w
                                .env =
                                    CAIRN_ARGV(plan, renumber, cairn_config_name(CONFIG_FINAL_SNAPSHOT),
                                               cairn_config_name(CONFIG_FINAL_FROM), cairn_config_name(CONFIG_COPIES)),
-                               .fds = {{STDOUT_FILENO, output}, {STDERR_FILENO, errors}},
+                               .fds = {{STDOUT_FILENO, output},
+                                       {STDERR_FILENO, errors},
+                                       /* Nobody would see a prompt. */
+                                       {STDIN_FILENO, isatty(STDIN_FILENO) ? CAIRN_CHILD_NULL : STDIN_FILENO}},
                                .death_signal = SIGTERM};
 
     /* Each run reads a file from the same place. `cairn run` copies a pipe without consuming it. */

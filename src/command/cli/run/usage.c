@@ -220,11 +220,12 @@ const cairn_usage cairn_run_usage = {
              "arguments and input, that is resumed.\n"
              "A TIME is in seconds, or has the units d, h, m and s.\n"
              "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
-             "every launch, if that is a file or a pipe whose writer has ended (not with srun). The launcher's own "
+             "every launch; what arrives on a terminal or a pipe is copied to DIR for that. The launcher's own "
              "messages go to DIR/log/mpirun.log. With --transparent, standard output has each line once, and standard "
              "input keeps its position.\n"
              "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
-             "stop the run; a second SIGINT or SIGTERM kills the job. These requests reach the ranks through DIR, so a "
+             "stop the run; a second SIGINT or SIGTERM kills the job. Ctrl-Z pauses it. These requests reach the ranks "
+             "through DIR, so a "
              "program keeps its own signal handlers.",
     .statuses = statuses,
     .operands = USAGE_JOB,

@@ -136,7 +136,8 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
 {
     const bool is_hydra = plan->options->launcher->is_hydra;
     const int log = console->log != NULL ? fileno(console->log) : CAIRN_CHILD_NULL;
-    int input = plan->options->transparent || is_hydra ? -1 : cairn_job_input_open(plan->input);
+    const bool passes_input = !is_hydra && cairn_plan_has_launcher_input(plan);
+    int input = passes_input ? cairn_job_input_open(plan->input) : -1;
     int out = -1;
     int err = -1;
     cairn_status status;
@@ -146,7 +147,9 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     if (plan->traits->blocks_sigterm) {
         (void)sigaddset(&blocked, SIGTERM); /* mpirun unblocks it for the ranks */
     }
-    if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
+    if (passes_input && input < 0) {
+        status = cairn_fail_errno(error, errno, "standard input", "open");
+    } else if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
         const cairn_child launcher = {
             .argv = (const char *const *)command->arguments.items,
             /* With a path in argv[0], mpirun would put its directory first in the ranks' PATH. */

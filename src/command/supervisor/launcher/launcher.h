@@ -44,8 +44,6 @@ typedef struct cairn_launch_plan {
 
 typedef struct cairn_launcher {
     const char *name; /* of the executable, and for --launcher */
-    /* Its standard input goes to rank 0 alone. Otherwise it gets none. */
-    bool forwards_input;
     /* The tasks in Slurm's messages are the ranks, and not the launcher's daemons. */
     bool tasks_are_ranks;
     /* It passes SIGTERM on to the ranks and gives them time to exit. */
@@ -77,6 +75,12 @@ extern const cairn_launcher cairn_mpirun, cairn_hydra, cairn_srun;
 
 /* Sets the variables that do not depend on the launcher (environment.c). */
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
+
+/* Whether there is input for rank 0 that no companion gives it. */
+static inline bool cairn_plan_has_launcher_input(const cairn_launch_plan *plan)
+{
+    return !plan->options->transparent && (plan->input->file >= 0 || plan->input->stream != NULL);
+}
 
 /* The number of ranks that the launcher starts: the job's, the spares and the anchor. */
 static inline uint32_t cairn_plan_ranks(const cairn_launch_plan *plan)

@@ -121,6 +121,9 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     } else {
         cairn_command_add(command, CAIRN_ARGV("--export=ALL"));
     }
+    if (cairn_plan_has_launcher_input(plan)) { /* srun would give it to every task */
+        cairn_command_add(command, CAIRN_ARGV("--input=0"));
+    }
     cairn_command_add(command, CAIRN_ARGV("--kill-on-bad-exit=1", "--ntasks"));
     cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
     if (plan->options->layout != NULL) {

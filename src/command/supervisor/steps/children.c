@@ -186,6 +186,13 @@ void cairn_steps_snapshot(const cairn_steps *steps)
     }
 }
 
+void cairn_steps_suspend(const cairn_steps *steps, bool is_suspended)
+{
+    if (steps != NULL) {
+        signal_children(steps, is_suspended ? SIGTSTP : SIGCONT);
+    }
+}
+
 void cairn_steps_signal(const cairn_steps *steps, int signal)
 {
     char path[CAIRN_PATH_BYTES];

@@ -8,6 +8,8 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/input/check.h"
+#include "foundation/rundir/input/copy.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -106,11 +108,13 @@ static cairn_status run_with_input(const char *step, const cairn_step_request *r
                                    cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    cairn_input_copy copy;
 
+    cairn_input_copy_init(&copy, step);
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_BEGUN, 0, NULL);
     cairn_status status =
         unlink(path) == 0 ? cairn_sync_directory(step, error) : cairn_fail_errno(error, errno, path, "remove");
-    status = status == CAIRN_OK ? cairn_step_input_want(step, 0, error) : status;
+    status = status == CAIRN_OK ? cairn_input_copy_report_taken(&copy, 0, error) : status;
     while (status == CAIRN_OK && !has_file(step, RUNDIR_STEP_INPUT_END)) {
         const int ending = cairn_step_pass_signals(step, 0);
 
@@ -120,6 +124,7 @@ static cairn_status run_with_input(const char *step, const cairn_step_request *r
         }
         status = await_signal(SIGUSR2) > 0 ? CAIRN_E_STOPPED : CAIRN_OK;
     }
+    status = status == CAIRN_OK ? cairn_input_check_step(step, error) : status;
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_INPUT, 0, NULL);
     int input = open(path, O_RDONLY | O_CLOEXEC);
     if (status == CAIRN_OK && input < 0 && errno != ENOENT) {

@@ -70,8 +70,8 @@ void cairn_step_discard_state(const char *step)
 /* The output goes last, since it tells a later supervisor that something is left. */
 void cairn_step_discard_streams(const char *step)
 {
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_INPUT, RUNDIR_STEP_INPUT_END, RUNDIR_STEP_INPUT_WANTED,
-                                                 RUNDIR_STEP_ERRORS, RUNDIR_STEP_OUTPUT};
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_INPUT_SUMS,   RUNDIR_STEP_INPUT,  RUNDIR_STEP_INPUT_END,
+                                                 RUNDIR_STEP_INPUT_WANTED, RUNDIR_STEP_ERRORS, RUNDIR_STEP_OUTPUT};
     char path[CAIRN_PATH_BYTES];
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {

@@ -48,6 +48,8 @@ bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid);
 bool cairn_steps_are_running(const cairn_steps *steps);
 
 void cairn_steps_snapshot(const cairn_steps *steps);
+/* Suspends the steps that run, or continues them. */
+void cairn_steps_suspend(const cairn_steps *steps, bool is_suspended);
 /* Sends a signal to the programs of all steps that run. */
 void cairn_steps_signal(const cairn_steps *steps, int signal);
 /* No step starts any more, and those that run take a last snapshot, or with `is_forced` none. */

@@ -217,20 +217,6 @@ cairn_status cairn_step_signal_read(const char *step, uint64_t index, int *signa
     return CAIRN_OK;
 }
 
-cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_child(path, step, RUNDIR_STEP_INPUT_WANTED, 0, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    if (fd < 0) {
-        return cairn_fail_errno(error, errno, path, "create");
-    }
-    const cairn_status status = taken > 0 ? cairn_write_at(fd, "", 1, taken - 1, path, error) : CAIRN_OK;
-    cairn_close(&fd);
-    return status;
-}
-
 /* ---------------------------------------------------------------- the result */
 
 cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error)

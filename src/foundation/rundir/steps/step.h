@@ -58,10 +58,6 @@ cairn_status cairn_step_signal_write(const char *step, uint64_t index, int signa
 /* CAIRN_E_NOT_FOUND: there are not so many yet. */
 cairn_status cairn_step_signal_read(const char *step, uint64_t index, int *signal, cairn_error *error);
 
-/* The step reads standard input, and has taken that many bytes. Before the first call the stand-in
- * consumes none, and then it stays a few MiB ahead. */
-cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error *error);
-
 /* The result is the launcher's exit status. Before it is written, the step's files and output must
  * be complete and durable; afterwards the step is never run again. */
 cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error);

@@ -10,7 +10,7 @@
 static cairn_status drop_messages_of_start(cairn_process *p)
 {
     static const char what[] = "the messages that were sent before cairn_restore";
-    const double end = cairn_monotonic() + p->deadline;
+    const double end = cairn_attended() + p->deadline;
     uint64_t on_their_way = 1;
     cairn_status status = CAIRN_OK;
 
@@ -18,7 +18,7 @@ static cairn_status drop_messages_of_start(cairn_process *p)
         cairn_drive(p);
         on_their_way = cairn_channels_balance(p);
         status = cairn_link_sum(p->link, &on_their_way, p->deadline, what, &p->error);
-        if (status == CAIRN_OK && on_their_way != 0 && cairn_monotonic() > end) {
+        if (status == CAIRN_OK && on_their_way != 0 && cairn_attended() > end) {
             status = cairn_fail(&p->error, CAIRN_E_TIMEOUT, "waited %.3g s for %s", p->deadline, what);
         }
     }

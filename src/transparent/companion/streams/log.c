@@ -30,7 +30,7 @@ void log_find(char path[static CAIRN_PATH_BYTES], int fd)
 
 bool log_await(const cairn_output_file *file, uint64_t lines)
 {
-    const double deadline = cairn_monotonic() + TIMEOUT_SECONDS;
+    const double deadline = cairn_attended() + TIMEOUT_SECONDS;
 
     for (;;) {
         const cairn_output_reader reader = cairn_output_read_shown(file->directory, file->rank);
@@ -38,7 +38,7 @@ bool log_await(const cairn_output_file *file, uint64_t lines)
         if (cairn_output_lines(&reader.shown) >= lines) {
             return true;
         }
-        if (cairn_monotonic() > deadline) {
+        if (cairn_attended() > deadline) {
             return false;
         }
         cairn_sleep(POLL_SECONDS);

@@ -4,6 +4,7 @@
 #define CAIRN_COMPANION_STREAMS_PARTS_H
 
 #include "foundation/os/rank/mpi_family.h"
+#include "foundation/rundir/input/feed.h"
 #include "foundation/rundir/output.h"
 
 #include <stdatomic.h>
@@ -51,22 +52,18 @@ bool log_await(const cairn_output_file *file, uint64_t lines);
 /* --- inlet.c: from a file to the program --- */
 typedef struct stream_inlet {
     stream_connection connection;
-    char path[CAIRN_PATH_BYTES];
-    const char *step; /* the directory of the step, whose input may grow; or NULL */
-    bool has_input;   /* otherwise the rank reads /dev/null */
-    int file;
-    uint64_t fed, bytes;
-    bool is_complete;
-    uint64_t wanted;                /* what the stand-in was last told; UINT64_MAX: nothing */
-    double looked_at, look_seconds; /* for more input */
+    bool has_input; /* otherwise the rank reads /dev/null */
+    cairn_input_feed feed;
 } stream_inlet;
 
+/* Finds the input of the run in DIR, which may be a step's. Call it first. */
+void inlet_find(stream_inlet *in, const char *dir, const char *run, bool is_step);
 /* Makes a new connection, which begins at this offset. */
-void inlet_begin(stream_inlet *in, uint64_t from, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+void inlet_begin(stream_inlet *in, uint64_t from, cairn_error *error);
 /* When inlet_move is to look for more input, by cairn_monotonic; INFINITY: it waits for the
  * pipe. */
 double inlet_due(const stream_inlet *in);
-void inlet_move(stream_inlet *in, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
+void inlet_move(stream_inlet *in, cairn_error *error);
 /* The bytes that the program has read. */
 uint64_t inlet_position(const stream_inlet *in, cairn_error *error);
 void inlet_close(stream_inlet *in);

@@ -47,13 +47,13 @@ static bool ask_agent(cairn_tree *tree, size_t process, int32_t request)
 {
     cairn_tree_control *control = tree->control;
     const pid_t pid = tree->processes[process].pid;
-    const double deadline = cairn_monotonic() + LEND_SECONDS;
+    const double deadline = cairn_attended() + LEND_SECONDS;
 
     control->lent = request;
     control->lender = cairn_tree_inner(tree, tree->processes[process].live);
     cairn_tree_wake(tree);
     for (uint32_t seen = control->to_owner;
-         control->lender != 0 && cairn_monotonic() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {
+         control->lender != 0 && cairn_attended() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {
         cairn_tree_await(tree, seen);
     }
     return atomic_exchange(&control->lender, 0) == 0;

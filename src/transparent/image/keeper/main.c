@@ -7,6 +7,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/suspend.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/control.h"
 #include "transparent/image/introduce.h"
@@ -153,13 +154,14 @@ static void reap(cairn_tree_control *control)
  * Returns whether the program is suspended now. */
 static bool follow_owner(const cairn_tree_control *control, bool is_suspended)
 {
-    const pid_t program = control->namespace.is_active ? control->namespace.outer_program : control->program;
     cairn_proc_stat owner;
     const bool is_stopped =
         cairn_proc_read_stat(control->owner, control->owner, &owner) == CAIRN_OK && owner.state == 'T';
 
-    if (is_stopped != is_suspended && program > 0) {
-        (void)kill(-program, is_stopped ? SIGSTOP : SIGCONT);
+    if (is_stopped && !is_suspended) {
+        cairn_suspend_below(getpid(), CAIRN_KEEPER_NAME);
+    } else if (is_suspended && !is_stopped) {
+        cairn_continue_below(getpid());
     }
     return is_stopped;
 }

@@ -29,12 +29,12 @@ static bool send_orders(cairn_batch *batch)
 {
     struct msghdr message =
         CAIRN_PASS_MESSAGE(batch->orders, batch->order_count * sizeof *batch->orders, CAIRN_PASS_FDS(CAIRN_BATCH_FDS));
-    const double deadline = cairn_monotonic() + IN_FLIGHT_SECONDS;
+    const double deadline = cairn_attended() + IN_FLIGHT_SECONDS;
 
     cairn_pass_attach(&message, batch->fds, batch->fd_count);
     while (TEMP_FAILURE_RETRY(sendmsg(batch->socket, &message, MSG_NOSIGNAL)) < 0) {
         /* All ranks of a host share one limit on the descriptors that are on their way. */
-        if (errno != ETOOMANYREFS || cairn_monotonic() > deadline) {
+        if (errno != ETOOMANYREFS || cairn_attended() > deadline) {
             return fail(batch, "cannot reach " CAIRN_LOADER_NAME, errno);
         }
         cairn_sleep(0.001);

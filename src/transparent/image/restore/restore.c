@@ -183,7 +183,7 @@ static cairn_status await_agents(const cairn_image_restore *restore, cairn_error
 {
     const cairn_image *image = &restore->image;
     const cairn_tree_control *control = restore->tree->control;
-    const double deadline = cairn_monotonic() + AGENT_SECONDS;
+    const double deadline = cairn_attended() + AGENT_SECONDS;
     size_t expected = 0; /* one for each thread, and one for each process */
 
     for (const cairn_image_process *saved = image->processes; saved < image->processes + image->process_count;
@@ -191,7 +191,7 @@ static cairn_status await_agents(const cairn_image_restore *restore, cairn_error
         expected += is_zombie(saved) ? 0 : saved->thread_count + ((saved->flags & CAIRN_PROCESS_MAIN_EXITED) == 0);
     }
     for (uint32_t seen = control->to_owner; control->restored != expected; seen = control->to_owner) {
-        bool is_lost = cairn_monotonic() > deadline;
+        bool is_lost = cairn_attended() > deadline;
 
         cairn_tree_await(restore->tree, seen);
         for (size_t i = 0; seen == control->to_owner && i < image->process_count; i++) {

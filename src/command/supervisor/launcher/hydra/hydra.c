@@ -127,7 +127,6 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 
 const cairn_launcher cairn_hydra = {
     .name = "mpirun",
-    .forwards_input = true,
     .is_hydra = true,
     .one_per_host = "-ppn 1",
     .check = check,

@@ -184,7 +184,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
                   command);
 }
 
-static const cairn_launcher launcher = {.name = "mpirun", .forwards_input = true, .probe = probe, .build = build};
+static const cairn_launcher launcher = {.name = "mpirun", .probe = probe, .build = build};
 
 /* ---------------------------------------------------------------- without a launcher
  * A process of MPICH needs none to be a job of one rank. */
@@ -211,6 +211,7 @@ cairn_run_options cairn_script_options(const cairn_run_options *of_run)
 {
     cairn_run_options own = *of_run;
 
+    own.has_srun_steps = of_run->launcher == &cairn_srun;
     own.launcher = cairn_carrier.is_mpich ? &alone : &launcher;
     own.launcher_arguments = NULL;
     own.container = NULL;
