@@ -116,7 +116,7 @@ static cairn_status resume(const char *environment, const char *line)
     CU_ASSERT_EQUAL(cairn_make_directories("tasks", NULL), CAIRN_OK);
     CU_ASSERT_EQUAL(cairn_present_open(&t.present, root, NULL, &request.environment, NULL), CAIRN_OK);
     (void)cairn_present_find_lost(&t.present, root, false);
-    return cairn_call_parse(&t.call, &request, root, &error);
+    return cairn_call_parse(&t.call, &request, root, &t.workdir, &error);
 }
 
 static cairn_status parse(const char *environment, const char *line)

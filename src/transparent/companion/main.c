@@ -151,6 +151,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     const cairn_journal_options options = {
         .directory = journal,
         .unclaimed = unclaimed,
+        .run_dir = c->process->dir,
         .tools = c->tools,
         .rank = c->rank,
         .ranks = c->count,

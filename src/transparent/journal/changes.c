@@ -41,6 +41,7 @@ static bool may_note(jn_request *request, const char *path)
     if (path != NULL) {
         const size_t length = strlen(path);
 
+        jn_check_view(journal);
         (void)snprintf(request->subject, sizeof request->subject, "%s", path + length - jn_min(length, 200));
         jn_finish_calls(journal, false);
     }

@@ -47,7 +47,8 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     jn_temporary_open(journal);
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
-    status = jn_sharing_open(journal, error);
+    status = jn_workdir_open(journal, error);
+    status = status == CAIRN_OK ? jn_sharing_open(journal, error) : status;
     if (status != CAIRN_OK) {
         cairn_journal_close(journal);
         return status;
@@ -131,6 +132,7 @@ int cairn_journal_attach(void *journal)
 
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error)
 {
+    jn_check_view(journal);
     return journal->is_watching && atomic_load(&journal->is_halted)
                ? cairn_fail(error, journal->halt.status, "%s", journal->halt.text)
                : CAIRN_OK;
@@ -189,6 +191,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_catalog_free(&journal->temporary.catalog);
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);
+    cairn_workdir_free(&journal->workdir);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
     free(journal->held);

@@ -29,6 +29,7 @@ typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
     const char *tools;     /* the directory of cairn-tracer */
     const char *unclaimed; /* where an undo saves what may be foreign; NULL: `directory` */
+    const char *run_dir;   /* DIR, which says whether the run was moved; may be NULL */
     uint32_t rank, ranks;
     /* The DIR of a job script, or of the step with this number, which share their files
      * (claims/sharing.h). NULL for any other run. It is used only by cairn_journal_open. */
@@ -78,6 +79,11 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
  * the position. That holds for temporary files, and for those that some rank has mapped for
  * writing. */
 bool cairn_journal_restores(cairn_journal *journal, const char *path);
+
+/* A path of an earlier launch as the program sees it now. It differs if the run was moved, and is
+ * reached through a link. Returns `path` or `buffer`. Thread-safe. */
+const char *cairn_journal_present_path(const cairn_journal *journal, const char *path,
+                                       char buffer[static CAIRN_PATH_BYTES]);
 
 typedef enum cairn_part_change { CAIRN_PART_UNCHANGED, CAIRN_PART_APPENDED, CAIRN_PART_CHANGED } cairn_part_change;
 

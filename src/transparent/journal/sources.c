@@ -238,18 +238,13 @@ cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cai
     return position;
 }
 
-static bool write_pruned(const char *directory, uint64_t oldest)
+bool jn_set_pruning(const char *directory, uint64_t oldest)
 {
     char path[CAIRN_PATH_BYTES];
     char line[32];
     const int bytes = snprintf(line, sizeof line, "%" PRIu64 "\n", oldest);
 
     return cairn_replace_file(cairn_path_join(path, directory, "pruned"), line, (size_t)bytes, NULL) == CAIRN_OK;
-}
-
-void jn_forget_pruning(const char *directory, uint64_t attempt)
-{
-    (void)write_pruned(directory, attempt); /* and no further, as the older entries may no longer fit */
 }
 
 /* What fails here is tried again after the next snapshot. */
@@ -271,7 +266,7 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
             end = jn_max(end, listing.names[i].attempt + 1);
         }
     }
-    if (end > oldest && !write_pruned(journal->directory, end)) {
+    if (end > oldest && !jn_set_pruning(journal->directory, end)) {
         end = oldest;
     }
     if (listing.count > 0) {

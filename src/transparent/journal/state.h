@@ -1,5 +1,6 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
+ *   moved.c     the working directory of a run that was moved
  *   full.c      halts the journal when a full disk has cost the program a write
  *   running.c   the calls that have been resumed, until they are known to have returned
  *   tallies.c   lets the agents count writes that pass the filter
@@ -96,6 +97,10 @@ struct cairn_journal {
     cairn_journal_options options;
     char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES], unclaimed[CAIRN_PATH_BYTES];
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
+    cairn_workdir workdir;
+    jn_state view;   /* what is mounted at the old path of that; `mode` is 0 if nothing is */
+    bool is_copy;    /* the last undo was the first in a copy of the journal */
+    bool has_undone; /* in this process */
 
     pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */
     pthread_mutex_t lock;    /* for the rest */
@@ -157,6 +162,14 @@ typedef struct jn_request {
 
 bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
 void jn_free_named(jn_named_list *list);
+
+/* moved.c */
+cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error);
+/* Kills this process if the working directory has lost its old path. */
+void jn_check_view(const cairn_journal *journal);
+/* cairn_journal_present_path in place. */
+void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
+bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
 
 /* full.c: the caller holds `lock`. */
 void jn_check_short_write(cairn_journal *journal, const jn_known *file);
@@ -269,8 +282,8 @@ void jn_free_sources(jn_sources *sources);
 /* Removes the segments, or the logs, of these attempts in generations before `generation`. */
 void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts);
 
-/* Lets the journal reach back to this attempt again, after an undo that was forced. */
-void jn_forget_pruning(const char *directory, uint64_t attempt);
+/* Lets the journal reach back to this attempt, and no further. Returns false with errno set. */
+bool jn_set_pruning(const char *directory, uint64_t attempt);
 
 /* writers.c. `boot` is the cairn_place_host of this host. */
 cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_error *error);

@@ -14,6 +14,7 @@ typedef enum arrival {
 } arrival;
 
 static struct {
+    const cairn_journal *journal;
     cairn_journal_position position; /* of the last undo */
     uint64_t snapshot;
     cairn_file_state loaded;
@@ -35,6 +36,7 @@ void rollback_join(cairn_process *p, const cairn_journal *journal)
         p->self == COORDINATOR ? files_find_newest(p, journal, &number) : (cairn_journal_position){0};
     uint64_t values[] = {newest.attempt, newest.generation, number};
 
+    launch.journal = journal;
     worker_agree(values, CAIRN_COUNT_OF(values));
     launch.position = (cairn_journal_position){values[0], values[1]};
     output_open(p, launch.position.attempt != 0);
@@ -142,6 +144,21 @@ static void begin_with_other_files(cairn_process *p)
     _exit(CAIRN_EXIT_JOB_USAGE);
 }
 
+/* The run may have been moved, and have its old path only as a link. */
+static void use_present_paths(const cairn_process *p)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < launch.loaded.file_count; i++) {
+        char *const saved = launch.loaded.files[i].path;
+
+        if ((launch.loaded.files[i].path = strdup(cairn_journal_present_path(launch.journal, saved, buffer))) == NULL) {
+            files_end(p, CAIRN_EXIT_FAILURE, "rank %u: no memory for the list of open files", p->self);
+        }
+        free(saved);
+    }
+}
+
 void rollback_restored(cairn_process *p, const cairn_restored *restored)
 {
     const cairn_journal_position position = {launch.loaded.attempt, launch.loaded.generation};
@@ -156,6 +173,7 @@ void rollback_restored(cairn_process *p, const cairn_restored *restored)
         }
         return;
     }
+    use_present_paths(p);
     worker_agree(&lacks_steps, 1);
     launch.arrival = lacks_steps != 0 ? ARRIVES_ALONE : ARRIVES_TOGETHER;
     undo_setup(p, position, launch.arrival == ARRIVES_ALONE);

@@ -208,6 +208,7 @@ cairn_journal *worker_start(cairn_process *p)
     char unclaimed[CAIRN_PATH_BYTES];
     const cairn_journal_options options = {.directory = directory,
                                            .unclaimed = unclaimed,
+                                           .run_dir = p->dir,
                                            .tools = cairn_config_text(CONFIG_UNDO_FILES),
                                            .rank = p->self,
                                            .ranks = p->count,

@@ -57,6 +57,24 @@ const char *cairn_value_in(const cairn_strings *variables, const char *name)
 
 /* ---------------------------------------------------------------- files */
 
+/* The old path has another parent than the present one. */
+const char *cairn_call_outside(const cairn_call *call, const char *path, char buffer[CAIRN_PATH_BYTES])
+{
+    char above[CAIRN_PATH_BYTES];
+    const char *rest = path;
+
+    if (call->workdir->moves == 0 || (path[0] != '/' && !cairn_starts_with(path, "../"))) {
+        return path;
+    }
+    (void)cairn_path_format(above, NULL, "%s", path[0] == '/' ? path : call->directory);
+    while (cairn_take_text(&rest, "../")) {
+        (void)cairn_path_parent(above, above);
+    }
+    (void)cairn_path_format(buffer, NULL, "%s%s%s", above, rest != path ? "/" : "", rest != path ? rest : "");
+    (void)cairn_path_format(buffer, NULL, "%s", cairn_workdir_outside(call->workdir, buffer, above));
+    return buffer;
+}
+
 /* A lack of memory is reported at the end. */
 static const char *keep(cairn_call *call, const char *text, size_t length)
 {
@@ -68,6 +86,7 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
                               cairn_error *error)
 {
     char copy[CAIRN_PATH_BYTES];
+    char outside[CAIRN_PATH_BYTES];
     char *text = NULL;
     size_t bytes = 0;
     cairn_error cause;
@@ -80,9 +99,10 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
     cairn_status status = cairn_file_read(copy, FILE_BYTES_MAX, &text, &bytes, error);
 
     if (status == CAIRN_E_NOT_FOUND) {
-        status = cairn_file_read(path, FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
-                     ? cairn_replace_file(copy, text, bytes, error)
-                     : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
+        status =
+            cairn_file_read(cairn_call_outside(call, path, outside), FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
+                ? cairn_replace_file(copy, text, bytes, error)
+                : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
     }
     *contents = status == CAIRN_OK ? keep(call, text, bytes) : NULL;
     free(text);
@@ -386,9 +406,11 @@ static cairn_status complete_programs(cairn_call *call, cairn_error *error)
                : read_file(call, "--multi-prog", call->programs[0].items[0], &call->configuration, error);
 }
 
-cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step, cairn_error *error)
+cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
+                              const cairn_workdir *workdir, cairn_error *error)
 {
-    *call = (cairn_call){.dialect = cairn_dialect_of(request), .step = step};
+    *call = (cairn_call){
+        .dialect = cairn_dialect_of(request), .step = step, .workdir = workdir, .directory = request->workdir};
     cairn_status status = add_program(call, error);
 
     status = status == CAIRN_OK ? take_variables(call, &request->environment, OPTION_SURVEYED, error) : status;

@@ -3,6 +3,7 @@
 #define CAIRN_SUPERVISOR_TRANSLATION_CALL_H
 
 #include "command/supervisor/translation/dialect.h"
+#include "foundation/rundir/workdir/workdir.h"
 
 #define CAIRN_ANY_PROGRAM UINT32_MAX
 
@@ -24,14 +25,19 @@ typedef struct cairn_call {
     bool informs;              /* the launcher would start nothing */
 
     const char *step;
-    uint32_t files;      /* that have been read */
-    cairn_strings texts; /* to which all of this points */
+    const cairn_workdir *workdir;
+    const char *directory; /* from which the script has called */
+    uint32_t files;        /* that have been read */
+    cairn_strings texts;   /* to which all of this points */
 } cairn_call;
 
 /* The files that options name are copied to the step's directory, and a later call for the same
  * step reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
-                              cairn_error *error);
+                              const cairn_workdir *workdir, cairn_error *error);
+/* For a run that was moved: the path under which this process finds what the script means. Returns
+ * `path` or `buffer`. */
+const char *cairn_call_outside(const cairn_call *call, const char *path, char buffer[CAIRN_PATH_BYTES]);
 void cairn_call_free(cairn_call *call);
 
 /* The last option with this role, or NULL. */

@@ -149,6 +149,7 @@ static cairn_status add_given(const cairn_translation *t, const cairn_call_optio
 {
     /* Of the variables, only one that names hosts comes here. */
     const char *const name = option->name[0] == '-' ? option->name : t->call.dialect->is_hydra ? "-f" : "--nodelist";
+    char outside[CAIRN_PATH_BYTES];
     cairn_pack hosts = {0};
 
     if (option->file != NULL) {
@@ -159,6 +160,8 @@ static cairn_status add_given(const cairn_translation *t, const cairn_call_optio
         add_packed(t, name, &hosts, command);
     } else if (option->values[1] != NULL) {
         cairn_command_add(command, CAIRN_ARGV(name, option->values[0], option->values[1]));
+    } else if (option->values[0] != NULL && option->row->role == OPTION_SURVEYED) { /* such as -wdir */
+        add_option(t, name, cairn_call_outside(&t->call, option->values[0], outside), command);
     } else {
         add_option(t, name, option->values[0], command);
     }
@@ -268,9 +271,12 @@ static void add_reporter(const cairn_translation *t, uint32_t program, cairn_com
 {
     const cairn_dialect *const dialect = t->call.dialect;
     const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
+    char inside[CAIRN_PATH_BYTES];
 
-    cairn_command_add(command, CAIRN_ARGV(t->tool, "report", t->survey.directory, dialect->rank_variable,
-                                          dialect->size_variable, dialect->is_slurm ? "1" : "0"));
+    cairn_command_add(command, CAIRN_ARGV(t->view[0] != '\0' ? t->view : NULL, t->dir));
+    cairn_command_add(command,
+                      CAIRN_ARGV(t->tool, "report", cairn_workdir_into_view(&t->workdir, t->survey.directory, inside),
+                                 dialect->rank_variable, dialect->size_variable, dialect->is_slurm ? "1" : "0"));
     cairn_strings_add(&command->arguments, "%u", program);
     cairn_command_add(command, CAIRN_ARGV(t->call.programs[program].items[0]));
     cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : "/"));
@@ -279,11 +285,15 @@ static void add_reporter(const cairn_translation *t, uint32_t program, cairn_com
 static void add_itself(const cairn_translation *t, uint32_t program, cairn_command *command)
 {
     const char *const search = cairn_call_value(&t->call, OPTION_PATH, program);
+    char outside[CAIRN_PATH_BYTES];
 
     if (search != NULL) {
         add_option(t, t->call.dialect->is_hydra ? "-path" : "--path", search, command);
     }
-    cairn_command_add(command, (const char *const *)t->call.programs[program].items);
+    const char *const *const words = (const char *const *)t->call.programs[program].items;
+
+    cairn_command_add(command, CAIRN_ARGV(cairn_call_outside(&t->call, words[0], outside)));
+    cairn_command_add(command, words + 1);
 }
 
 cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,

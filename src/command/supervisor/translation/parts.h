@@ -3,6 +3,7 @@
  *   dialect_*.c    the options of each launcher
  *   dialect.c      finds a dialect, and its options
  *   call.c         parses the command line
+ *   moved.c        the paths of a script that was moved, outside its view
  *   present.c      the present allocation, and the names of earlier ones
  *   survey.c       runs the script's launcher, with cairn-task for each program
  *   count.c        how many ranks a request means when hosts are lost
@@ -26,6 +27,8 @@ struct cairn_translation {
     const char *step;
     char dir[CAIRN_PATH_BYTES];  /* the script's */
     char tool[CAIRN_PATH_BYTES]; /* cairn-task */
+    cairn_workdir workdir;       /* the script may know it under an old path */
+    char view[CAIRN_PATH_BYTES]; /* what precedes the tool then, or "" */
     int files;                   /* RUNDIR_TASKS, or -1 */
     cairn_call call;
     cairn_present present;
@@ -40,6 +43,12 @@ struct cairn_translation {
     cairn_strings job, texts;
     char hostfile[CAIRN_PATH_BYTES];
 };
+
+/* --- moved.c --- */
+/* Reads t->workdir, and sets t->view. */
+cairn_status translation_find_workdir(cairn_translation *t, cairn_error *error);
+/* The same as cairn_workdir_outside for a file of cairn_stream_options, which may be NULL. */
+const char *translation_pattern_outside(cairn_translation *t, const char *pattern);
 
 /* --- count.c --- */
 /* The ranks that a program would get on the whole allocation; 0: only its launcher can tell. */
@@ -68,7 +77,7 @@ cairn_status translation_add_patterns(cairn_translation *t, cairn_error *error);
 /* --- streams.c --- */
 /* Adds the fields for streams to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */
 cairn_status translation_add_streams(cairn_translation *t, cairn_error *error);
-void translation_set_streams(const cairn_translation *t, const cairn_step_task *first, cairn_run_options *options);
+void translation_set_streams(cairn_translation *t, const cairn_step_task *first, cairn_run_options *options);
 /* Whether the launcher of a task is Open MPI 4's. */
 bool translation_is_orte(const cairn_step_task *task);
 

@@ -87,6 +87,7 @@ static cairn_status add_files(const expander *e, cairn_option_role role, cairn_e
     const cairn_translation *const t = e->t;
     const cairn_call_option *const option = cairn_call_find(&t->call, role, CAIRN_ANY_PROGRAM);
     const cairn_task_field own = role == OPTION_OUTPUT ? TASK_OWN_OUTPUT : TASK_OWN_ERRORS;
+    char outside[CAIRN_PATH_BYTES];
 
     if (option == NULL) {
         return CAIRN_OK;
@@ -106,7 +107,8 @@ static cairn_status add_files(const expander *e, cairn_option_role role, cairn_e
             add_field(e, i, own, directory, pattern);
             const char *const path = cairn_task_get(&t->survey.tasks[i], own);
 
-            (void)!truncate(path != NULL ? path : "", 0); /* the task reports what is wrong with it */
+            /* The task reports what is wrong with the file. */
+            (void)!truncate(cairn_workdir_outside(&t->workdir, path != NULL ? path : "", outside), 0);
         }
     }
     return CAIRN_OK;

@@ -122,6 +122,7 @@ static bool appends(const cairn_call *call)
  * name silences the others. */
 static void add_own_files(cairn_translation *t, const char *name, cairn_task_field field)
 {
+    char outside[CAIRN_PATH_BYTES];
     uint32_t only = 0;
     const bool is_number = cairn_parse_u32(name, 0, UINT32_MAX, &only);
 
@@ -133,8 +134,9 @@ static void add_own_files(cairn_translation *t, const char *name, cairn_task_fie
         }
         cairn_pack_u8(&path, (uint8_t)field);
         expand(&t->survey.tasks[i], is_number ? "/dev/null" : name, false, false, &path);
+        /* The task reports what is wrong with the file. */
         if (!is_number && !appends(&t->call) && cairn_pack_string(&path) != NULL) {
-            (void)!truncate((const char *)path.data + 1, 0); /* the task reports what is wrong with it */
+            (void)!truncate(cairn_workdir_outside(&t->workdir, (const char *)path.data + 1, outside), 0);
         }
         cairn_strings_take(&t->survey.tasks[i], &path);
     }
@@ -283,13 +285,14 @@ cairn_status translation_add_streams(cairn_translation *t, cairn_error *error)
     return status == CAIRN_OK ? add_output(t, errors != NULL ? errors : output, true, error) : status;
 }
 
-void translation_set_streams(const cairn_translation *t, const cairn_step_task *first, cairn_run_options *options)
+void translation_set_streams(cairn_translation *t, const cairn_step_task *first, cairn_run_options *options)
 {
     const char *const input = cairn_call_value(&t->call, OPTION_INPUT, CAIRN_ANY_PROGRAM);
 
     options->streams = (cairn_stream_options){
         .label = {cairn_task_get(first, TASK_OUTPUT_LABEL), cairn_task_get(first, TASK_ERRORS_LABEL)},
-        .file = {cairn_task_get(first, TASK_OUTPUT), cairn_task_get(first, TASK_ERRORS)},
+        .file = {translation_pattern_outside(t, cairn_task_get(first, TASK_OUTPUT)),
+                 translation_pattern_outside(t, cairn_task_get(first, TASK_ERRORS))},
         .appends = appends(&t->call)};
     if (!parse_input(input != NULL ? input : t->call.dialect->is_slurm ? "all" : "0", &options->streams)) {
         options->streams.input = CAIRN_INPUT_NONE;

@@ -75,7 +75,7 @@ int translation_supply(cairn_translation *t, uint32_t step)
     }
     if (unlink(cairn_path_join(path, t->step, "force")) == 0) {
         cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
-                        "step %u: as `force` demands, temporary files may be missing or wrong", step);
+                        "step %u: as --force demands, temporary files may be missing or wrong", step);
     }
     return CAIRN_TRANSLATED;
 }

@@ -255,12 +255,14 @@ static cairn_status check_programs(const cairn_translation *t, const cairn_run_o
     cairn_console console = {.out = -1, .err = CAIRN_STEP_NOTICES};
     cairn_run_options own = *options;
     cairn_program program = {0};
+    char outside[CAIRN_PATH_BYTES];
     cairn_status status = cairn_companion_find(program.companion, error);
 
     for (uint32_t i = 0; status == CAIRN_OK && i < t->survey.count; i++) {
         const cairn_step_task *const task = &t->survey.tasks[i];
         const bool is_resolved = t->call.configuration == NULL && cairn_task_get(task, TASK_FOUND) != NULL;
-        const char *const path = cairn_task_get(task, is_resolved ? TASK_FOUND : TASK_ARGUMENT);
+        const char *const path =
+            cairn_workdir_outside(&t->workdir, cairn_task_get(task, is_resolved ? TASK_FOUND : TASK_ARGUMENT), outside);
         cairn_strings words = {0};
 
         if (strcmp(path, program.path) != 0) {
@@ -310,13 +312,15 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
         return cairn_fail_errno(error, errno, path, "cannot be created");
     }
     t->files = open(path, O_PATH | O_CLOEXEC);
-    cairn_status status = read_stored(t, table, error);
+    cairn_status status = translation_find_workdir(t, error);
 
+    status = status == CAIRN_OK ? read_stored(t, table, error) : status;
     /* The script may have removed the directory of a step that has begun. */
-    if (status == CAIRN_OK && chdir(t->request->workdir) != 0 && t->stored_count == 0) {
+    if (status == CAIRN_OK && chdir(cairn_workdir_outside(&t->workdir, t->request->workdir, path)) != 0 &&
+        t->stored_count == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", t->request->workdir, strerror(errno));
     }
-    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->step, error) : status;
+    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->step, &t->workdir, error) : status;
     if (status == CAIRN_OK && (t->counts = calloc(2 * (size_t)t->call.program_count, sizeof *t->counts)) == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
     }
@@ -448,5 +452,6 @@ void cairn_translation_free(cairn_translation *translation)
     cairn_strings_free(&t->texts);
     cairn_present_free(&t->present);
     cairn_call_free(&t->call);
+    cairn_workdir_free(&t->workdir);
     free(t);
 }

@@ -30,6 +30,9 @@ typedef struct cairn_translation cairn_translation;
  * written to descriptors 1 and 2. */
 int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
                     cairn_translation **translation);
+/* For a run that was moved: gives the request those present paths that no translation needs to keep.
+ * A command such as sbatch gets all, since what it starts does not have the script's view. */
+cairn_status cairn_translate_paths(const char *step, cairn_step_request *request, cairn_error *error);
 void cairn_translation_free(cairn_translation *translation);
 
 #endif

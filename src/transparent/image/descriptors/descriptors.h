@@ -49,6 +49,8 @@ bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t 
  * not one of `process_count` processes. */
 cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, uint64_t unnamed_bytes,
                                     size_t process_count, cairn_error *error);
+/* Files on the file system of this directory have come along with it, also to another host. */
+void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
  * has changed, or something else has locked it. The reader is at the section UNNAMED. */
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,

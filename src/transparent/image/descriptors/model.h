@@ -145,6 +145,7 @@ struct cairn_descriptors {
     uint32_t object_capacity, description_capacity, slot_capacity, watch_capacity, lock_capacity;
     size_t process_count, zombie_count;
     char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
+    uint64_t shared_device; /* cairn_descriptors_set_shared */
     cairn_pack head;        /* the section */
     uint64_t earlier_limit; /* see image/host/limit.h */
     cairn_error warnings[CAIRN_DESCRIPTORS_WARNINGS];

@@ -153,7 +153,7 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
                           changed, object->named.size, (uint64_t)about->st_size);
     }
     if (object->named.check == FD_CHECK_TIME) {
-        return modified_ns(about) == object->named.modified_ns
+        return cairn_fs_is_same_time(modified_ns(about), object->named.modified_ns)
                    ? CAIRN_OK
                    : cairn_fail(error, CAIRN_E_MISMATCH,
                                 "%s %s: its modification time differs; put the old file back, with its time",
@@ -203,7 +203,8 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
         return check_input(object, &about, fd, error);
     }
     /* The same inode means the same disk, under another host name. */
-    if (object->named.check == FD_CHECK_SCRATCH && about.st_ino != object->named.inode && is_other_host(model) &&
+    if (object->named.check == FD_CHECK_SCRATCH && about.st_ino != object->named.inode &&
+        about.st_dev != model->shared_device && is_other_host(model) &&
         cairn_fs_kind_of(cairn_fs_type_at(object->path)) == CAIRN_FS_LOCAL) {
         return refuse_scratch(model, object, error);
     }

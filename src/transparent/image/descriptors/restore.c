@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static cairn_status fail(const fd_object *object, const char *action, cairn_error *error)
@@ -99,6 +100,13 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
         object->fd = -1;
     }
     return adjust(object, description, error);
+}
+
+void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory)
+{
+    struct stat about;
+
+    descriptors->shared_device = stat(directory, &about) == 0 ? about.st_dev : 0;
 }
 
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,

@@ -9,6 +9,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/model.h"
 #include "transparent/image/host/caches.h"
@@ -348,6 +349,14 @@ static cairn_status make_executable(mapped_file *file, cairn_error *error)
     return copied ? CAIRN_OK : cairn_fail_errno(error, errno, file->path, "copy it into memory");
 }
 
+static bool is_as_saved(const mapped_file *file)
+{
+    struct stat about;
+
+    return fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
+           cairn_fs_is_same_time(cairn_file_identity_of(&about).modified_ns, file->identity.modified_ns);
+}
+
 /* file->fd is the file that has the path now, or -1. Afterwards it has the saved contents. */
 static cairn_status open_changed(const char *directory, mapped_file *file, cairn_digest digest, cairn_error *error)
 {
@@ -356,8 +365,7 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     cairn_digest found = {0};
 
     if (cairn_digest_equal(digest, NOT_COPIED)) {
-        return file->fd >= 0 && (cairn_file_identity_is_unwritten(&file->identity, file->fd) ||
-                                 cairn_mapped_files_is_restored(file->path))
+        return file->fd >= 0 && (is_as_saved(file) || cairn_mapped_files_is_restored(file->path))
                    ? CAIRN_OK
                    : cairn_fail(
                          error, CAIRN_E_MISMATCH,

@@ -53,6 +53,7 @@ static cairn_status check(cairn_image_restore *restore, uint64_t bytes, bool wit
                                     image->bytes[CAIRN_SECTION_DESCRIPTORS], image->bytes[CAIRN_SECTION_UNNAMED],
                                     restore->running_count, error);
     if (status == CAIRN_OK) {
+        cairn_descriptors_set_shared(restore->descriptors, restore->options->files);
         status = cairn_ipc_read(restore, error);
     }
     if (status == CAIRN_OK) {

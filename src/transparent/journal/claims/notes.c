@@ -62,7 +62,7 @@ static void warn_of_note(const jn_sharing *sharing, jn_note note, const char *pa
     } else {
         (void)snprintf(
             text, sizeof text,
-            "%s rolls back %.250s, as `force` demands; another part of the job has changed it too, and those "
+            "%s rolls back %.250s, as --force demands; another part of the job has changed it too, and those "
             "changes are lost",
             own, path);
     }
@@ -164,13 +164,15 @@ static cairn_part_change change_of(const jn_sharing *sharing, const char *path)
 cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path)
 {
     jn_sharing *sharing = journal->sharing;
+    char present[CAIRN_PATH_BYTES];
 
     if (sharing == NULL) {
         return CAIRN_PART_UNCHANGED;
     }
     (void)pthread_mutex_lock(&journal->lock);
     (void)read_changes(sharing);
-    const cairn_part_change change = change_of(sharing, path);
+    const cairn_part_change change = (cairn_part_change)jn_max(
+        change_of(sharing, path), change_of(sharing, cairn_journal_present_path(journal, path, present)));
     (void)pthread_mutex_unlock(&journal->lock);
     return change;
 }

@@ -109,6 +109,7 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     const cairn_status status = cairn_make_directories(sharing->own, error);
     const int failure = status == CAIRN_OK ? find_workdirs(sharing) : 0;
 
+    jn_use_present_path(journal, sharing->workdirs[1]);
     if (options->rank == 0) {
         replace_link(sharing->own, "journal", journal->directory);
         replace_link(journal->directory, "parts", sharing->claims);

@@ -142,12 +142,25 @@ static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
     return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !node->is_foreign;
 }
 
-/* Writes the steps that only a durable entry makes recognisable. */
-static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
+static void put_adoptions(jn_plan *plan)
 {
     for (size_t i = 0; i < plan->adoption_count; i++) {
         (void)put(plan, plan->adoptions[i], NULL, 0);
     }
+    plan->adoption_count = 0;
+}
+
+bool jn_plan_adopt(jn_plan *plan, const jn_log *log)
+{
+    plan->log = log;
+    put_adoptions(plan);
+    return commit(plan, true);
+}
+
+/* Writes the steps that only a durable entry makes recognisable. */
+static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
+{
+    put_adoptions(plan);
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 

@@ -77,6 +77,9 @@ enum {
     JN_BY_PATH = 1 << 30
 };
 
+/* With JN_ADOPTED: the new node is in a copy of the whole journal's files, and needs no `force`. */
+#define JN_COPIED JN_DIGEST
+
 typedef struct jn_range {
     uint64_t from, to;
 } jn_range;

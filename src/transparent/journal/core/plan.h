@@ -55,6 +55,7 @@ typedef struct jn_slot {
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     uint32_t first_item;       /* its oldest JN_SEEN or JN_NAME */
+    uint32_t last_item;        /* and its newest */
     uint32_t reserved;         /* its oldest JN_RESERVED that counts */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
@@ -101,9 +102,11 @@ typedef struct jn_node {
     jn_state state; /* `mode` is 0 if it was not found */
     uint32_t slot;  /* if 0, `path` */
     char *path;
-    uint32_t names;  /* changed slots and links of the journal that hold it */
-    bool is_adopted; /* `force` has taken another inode under its name for it */
-    bool may_be_new; /* its slot has a creation whose result is unknown */
+    uint32_t names;                    /* changed slots and links of the journal that hold it */
+    bool is_adopted;                   /* `force` has taken another inode under its name for it */
+    bool is_copy;                      /* a file of a copy is taken for it (moved.c) */
+    bool is_workdir, is_above_workdir; /* of a run that was moved */
+    bool may_be_new;                   /* its slot has a creation whose result is unknown */
     int64_t lost_until;
 
     /* What becomes of it. */
@@ -131,7 +134,11 @@ typedef struct jn_plan {
     const jn_files *files;
     uint64_t sample; /* as in the recorder's limits */
     uint64_t generation, attempt;
-    bool force; /* files that others have changed are rolled back too, or renamed if they are in the way */
+    bool force;   /* files that others have changed are rolled back too, or renamed if they are in the way */
+    bool is_copy; /* of the journal and the files, so their inode numbers mean nothing */
+    /* The paths that the working directory has had, if it was moved. It is found under the last. */
+    char *const *names;
+    size_t name_count;
     jn_source *sources;
     size_t source_count;
     void *context;
@@ -170,6 +177,8 @@ typedef struct jn_plan {
 /* These return false after they have set plan->fault. */
 bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place);
 bool jn_plan_check(jn_plan *plan);
+/* Makes the adoptions durable, and changes no file. Otherwise jn_plan_apply does that. */
+bool jn_plan_adopt(jn_plan *plan, const jn_log *log);
 bool jn_plan_apply(jn_plan *plan, const jn_log *log);
 /* Guards again the files that are open in the snapshot, as its old guards go with their
  * segments. */
@@ -187,6 +196,16 @@ bool jn_open_slots(jn_plan *plan);
 bool jn_list_open_slots(jn_plan *plan, uint32_t directory);
 /* Whether the job may have put this node into an open slot. */
 bool jn_fits_open_slot(const jn_plan *plan, jn_id id, const jn_state *state);
+/* Gives the node with the id `from` another, and notes that for the log. */
+bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
+/* When the roots have their paths: finds the nodes that are the working directory. */
+bool jn_find_workdir(jn_plan *plan);
+bool jn_is_in_copy(const jn_plan *plan, const jn_node *node);
+/* In a copy: give the id of what a slot, or a link of the journal, holds to the node that it is. */
+bool jn_recognise(jn_plan *plan, uint32_t slot, const jn_state *state);
+bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state);
+/* Gives a copy's time the fraction of a second that it has lost. */
+void jn_refine_time(const jn_plan *plan, jn_node *node);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);
 uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds);
 bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b);

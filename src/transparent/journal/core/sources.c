@@ -220,6 +220,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     jn_node *node = &plan->nodes[index];
 
     slot->first_item = slot->first_item != 0 ? slot->first_item : (uint32_t)(item - plan->items);
+    slot->last_item = (uint32_t)(item - plan->items);
     if (item->follows_loss) { /* as after the JN_NAME that is lost */
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
     }
@@ -321,7 +322,8 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
 
     node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
-    node->is_adopted |= (entry->flags & JN_ADOPTED) != 0;
+    node->is_adopted |= (entry->flags & (JN_ADOPTED | JN_COPIED)) == JN_ADOPTED;
+    node->is_copy |= (entry->flags & JN_COPIED) != 0;
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 

@@ -81,14 +81,8 @@ static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
         id.volume != node->id.volume || S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
         return true;
     }
-    jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
-
-    if (alias == NULL) {
-        return jn_no_memory(plan);
-    }
-    *alias = (jn_entry){.kind = JN_ALIAS, .flags = JN_ADOPTED, .node = node->id, .parent = id};
     node->is_adopted = true;
-    return jn_swap_ids(plan, node->id, id);
+    return jn_add_adoption(plan, node->id, id, 0);
 }
 
 static bool enqueue(jn_plan *plan, uint32_t node)
@@ -164,7 +158,10 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     jn_slot *slot = &plan->slots[at];
     jn_state state = {0};
 
-    if (!look(plan, jn_slot_path(plan, at), &state)) {
+    if (!slot->is_changed && slot->seen != 0 && plan->nodes[slot->seen].is_workdir) {
+        return true;
+    }
+    if (!look(plan, jn_slot_path(plan, at), &state) || !jn_recognise(plan, at, &state)) {
         return false;
     }
     const jn_node *parent = &plan->nodes[slot->parent];
@@ -240,7 +237,8 @@ static bool locate_kept(jn_plan *plan, const jn_item *item)
         name[i] = "0123456789abcdef"[(item->entry.node.inode >> (60 - (4 * i))) & 15];
     }
     node->is_kept = true;
-    if (!look(plan, jn_join(directory, name), &state) || !adopt(plan, item->node, &state)) {
+    if (!look(plan, jn_join(directory, name), &state) ||
+        !(jn_is_in_copy(plan, node) ? jn_recognise_kept : adopt)(plan, item->node, &state)) {
         return false;
     }
     if (S_ISREG(state.mode) && state.inode == node->id.inode) {
@@ -267,7 +265,6 @@ static bool locate_root(jn_plan *plan, uint32_t index)
             return false;
         }
         node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
-        return node->state.mode == 0 || enqueue(plan, index);
     }
     return true;
 }
@@ -278,6 +275,10 @@ static bool locate(jn_plan *plan)
 
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         ok = locate_root(plan, i);
+    }
+    ok = ok && jn_find_workdir(plan);
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = plan->nodes[i].state.mode == 0 || enqueue(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         ok = jn_list_open_slots(plan, plan->order[i]);
@@ -411,6 +412,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     bool is_whole = true;
 
     node->lost_until = jn_later(node->lost_until, plan->lost_until);
+    if (node->is_copy) {
+        jn_refine_time(plan, node);
+    }
     if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
         return false;
     }
@@ -433,6 +437,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (why == NULL && is_unexplained &&
         (first_time > node->lost_until || (node->is_unrecorded && is_regular && first_time < plan->unrecorded_from))) {
         why = "was created or replaced by something other than the job";
+    }
+    if (why == NULL && node->is_assumed && jn_is_in_copy(plan, node)) { /* the user may have edited it */
+        why = "is no exact copy of what the job left";
     }
     if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
         node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */

@@ -76,6 +76,19 @@ static int read_path(const char *link, bool is_directory, char **path)
     return failure;
 }
 
+/* The working directory of a run that was moved has several paths, of which entries have one. */
+static int use_present_name(const jn_disk *disk, char **path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    if (disk == NULL || disk->workdir == NULL || cairn_workdir_inside(disk->workdir, *path, buffer) == *path) {
+        return 0;
+    }
+    free(*path);
+    *path = jn_copy(buffer);
+    return *path == NULL ? ENOMEM : 0;
+}
+
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
 {
     int failure = jn_look_through(link, false, &place->state);
@@ -85,6 +98,7 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
         jn_state named = {0};
 
         failure = read_path(link, S_ISDIR(place->state.mode), &place->path);
+        failure = failure != 0 ? failure : use_present_name(files->context, &place->path);
         if (failure == 0 && place->path[0] == '/' && files->look(files->context, place->path, false, &named) == 0 &&
             named.mode != 0 && named.device == place->state.device && named.inode == place->state.inode) {
             return 0;

@@ -3,6 +3,7 @@
 #define CAIRN_JOURNAL_STORE_DISK_H
 
 #include "foundation/os/host/filesystem.h"
+#include "foundation/rundir/workdir/workdir.h"
 #include "transparent/journal/core/sets.h"
 
 #define JN_PROC "/proc"
@@ -23,7 +24,8 @@ typedef struct jn_directory {
 
 typedef struct jn_disk {
     jn_files files;
-    uint64_t shared_device; /* of the journal's directory, which all hosts reach */
+    uint64_t shared_device;       /* of the journal's directory, which all hosts reach */
+    const cairn_workdir *workdir; /* if the run was moved, and else NULL */
     /* The file that was read or written last. */
     char *path;
     int fd;

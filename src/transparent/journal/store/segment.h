@@ -12,6 +12,7 @@
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original
+ *   identity       tells a copy of the directory, also at the same path (undo/copied.c)
  *   force          made by the user: the next undo does not stop for anything
  *
  * The index is a second directory, whose name is the first one's with "-index". It gets an empty

@@ -30,7 +30,7 @@ static void leave_text(const char *step, const char *text)
     cairn_close(&fd);
 }
 
-/* Only `force` causes any. The launcher's output is not shown, so the supervisor warns of that. */
+/* Only --force causes any. The launcher's output is not shown, so the supervisor warns of that. */
 static void warn(void *context, const char *text)
 {
     (void)context, (void)text;
@@ -69,7 +69,7 @@ int main(int argc, char **argv)
         (void)fputs("cairn: cairn-supplier is started for the steps of a job script\n", stderr);
         return CAIRN_EXIT_USAGE;
     }
-    const cairn_journal_options options = {.directory = step, .tools = "/", .rank = 1, .warn = warn};
+    const cairn_journal_options options = {.directory = step, .run_dir = step, .tools = "/", .rank = 1, .warn = warn};
     cairn_status status = cairn_journal_open(&journal, &options, &error);
 
     if (status == CAIRN_OK) { /* as no part, for which all committed lists count */

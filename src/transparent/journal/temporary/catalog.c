@@ -90,9 +90,11 @@ cairn_status jn_temporary_read(const char *directory, jn_name name, jn_each each
 static cairn_status track_again(void *context, const jn_entry *entry, const char *payload, uint64_t place,
                                 cairn_error *error)
 {
+    char present[CAIRN_PATH_BYTES];
+
     (void)place, (void)error;
     if (entry->kind == JN_TEMPORARY && entry->mode != 0) {
-        (void)jn_track(context, payload, JN_USAGE_CHANGES);
+        (void)jn_track(context, cairn_journal_present_path(context, payload, present), JN_USAGE_CHANGES);
     }
     return entry->kind == JN_TEMPORARY ? CAIRN_OK : CAIRN_E_STOPPED;
 }
@@ -126,15 +128,19 @@ static cairn_status add(void *context, const jn_entry *entry, const char *payloa
     if (entry->kind != JN_TEMPORARY) {
         return CAIRN_E_STOPPED;
     }
-    char *path = calloc(1, (size_t)entry->payload_bytes + 1);
+    char buffer[CAIRN_PATH_BYTES];
+    const char *present = cairn_journal_present_path(r->journal, payload, buffer);
+    const size_t rest = entry->payload_bytes - strlen(payload); /* the NUL, and a link's target */
+    char *path = calloc(1, strlen(present) + rest + 1);
 
     if (path == NULL || !CAIRN_RESERVE(catalog->items, catalog->capacity, catalog->count + 1)) {
         free(path);
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
     }
+    memcpy(path + strlen(present), payload + strlen(payload), rest);
     catalog->items[catalog->count++] =
         (jn_copied){.entry = *entry,
-                    .path = memcpy(path, payload, entry->payload_bytes),
+                    .path = memcpy(path, present, strlen(present)),
                     .rank = r->rank,
                     .index = r->index++,
                     .origin = (entry->flags & JN_PRIVATE) != 0 ? r->old_hosts[r->rank] : 0};

@@ -55,9 +55,8 @@ static bool is_alike(const jn_copied *item, const struct statx *about)
     if (S_ISLNK(about->stx_mode)) {
         return readlink(item->path, target, sizeof target - 1) > 0 && strcmp(target, target_of(item)) == 0;
     }
-    return !S_ISREG(about->stx_mode) ||
-           (about->stx_size == item->entry.size &&
-            (about->stx_mtime.tv_sec * INT64_C(1000000000)) + about->stx_mtime.tv_nsec == item->entry.mtime);
+    return !S_ISREG(about->stx_mode) || (about->stx_size == item->entry.size &&
+                                         cairn_fs_is_same_time(JN_NS(about->stx_mtime), (uint64_t)item->entry.mtime));
 }
 
 /* The undo cannot follow all links of a file, and a store through a mapping need not change its
@@ -75,10 +74,12 @@ static finding examine(supply *s, const jn_copied *item)
     }
     const bool is_same = key == item->entry.digest;
 
-    if (is_same && !(s->was_away && item->origin != 0) && (is_omitted || (item->entry.flags & JN_LINKED) == 0)) {
+    if (is_same && !(s->was_away && item->origin != 0) &&
+        (is_omitted || ((item->entry.flags & JN_LINKED) == 0 && !s->journal->is_copy))) {
         return RIGHT;
     }
-    if (!is_omitted && (is_same || is_owned(s, key))) {
+    if (!is_omitted &&
+        (is_same || is_owned(s, key) || (s->journal->is_copy && jn_is_in_workdir(s->journal, item->path)))) {
         return STALE;
     }
     return is_alike(item, &about) ? RIGHT : FOREIGN;
@@ -90,10 +91,9 @@ static cairn_status object(const supply *s, const char *what, const char *conseq
     char text[sizeof(cairn_error) + 200];
 
     if (!s->force) {
-        return cairn_fail(s->error, CAIRN_E_BUSY, "%s, or create %s/force to resume all the same", what,
-                          s->journal->directory);
+        return cairn_fail(s->error, CAIRN_E_BUSY, "%s, or add --force to resume all the same", what);
     }
-    (void)snprintf(text, sizeof text, "%s; as `force` demands, %s", what, consequence);
+    (void)snprintf(text, sizeof text, "%s; as --force demands, %s", what, consequence);
     s->journal->options.warn(s->journal->options.context, text);
     return CAIRN_OK;
 }
@@ -192,7 +192,9 @@ static int make_way(supply *s, const jn_copied *item, finding found, bool is_twi
     if (S_ISDIR(state.mode)) {
         sweep(s, item->path);
     }
-    *is_there = !is_twin && !S_ISLNK(state.mode) && (state.mode & S_IFMT) == (item->entry.mode & S_IFMT);
+    /* The original of a copy must not take the file for its own any more. */
+    *is_there = !is_twin && !S_ISLNK(state.mode) && (state.mode & S_IFMT) == (item->entry.mode & S_IFMT) &&
+                !(s->journal->is_copy && S_ISREG(state.mode));
     return *is_there ? 0 : files->remove(files->context, item->path);
 }
 
@@ -342,9 +344,11 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
 bool cairn_journal_restores(cairn_journal *journal, const char *path)
 {
     const jn_catalog *catalog = &journal->temporary.catalog;
+    char present[CAIRN_PATH_BYTES];
     struct statx about;
     uint64_t key;
 
+    path = cairn_journal_present_path(journal, path, present);
     if (journal->temporary.scratch.is_on) {
         return jn_scratch_restores(journal, path);
     }

@@ -1,7 +1,5 @@
 /* Reads the sources of an undo, and has the core check them against the files. */
 #include "foundation/base/fail.h"
-#include "foundation/os/durable.h"
-#include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
@@ -36,28 +34,6 @@ static bool has_copy(void *context, const char *path)
 static bool is_superseded(void *context, const char *path)
 {
     return jn_scratch_is_superseded(((const jn_undo *)context)->journal, path);
-}
-
-/* A copy of the journal describes the files of the original, whose run may still need them. */
-static cairn_status check_origin(jn_undo *u)
-{
-    const char *directory = u->journal->directory;
-    char path[CAIRN_PATH_BYTES];
-    char origin[CAIRN_PATH_BYTES];
-    struct stat there;
-    struct stat here;
-    bool has_entries = false;
-
-    (void)cairn_file_read_start(cairn_path_join(path, directory, "origin"), origin, sizeof origin);
-    for (size_t i = 0; i < u->sources.count; i++) {
-        has_entries |= u->sources.uses[i] == JN_USE_ALL;
-    }
-    if (has_entries && stat(origin, &there) == 0 && stat(directory, &here) == 0 &&
-        (there.st_ino != here.st_ino || there.st_dev != here.st_dev)) {
-        return cairn_fail(u->error, CAIRN_E_MISMATCH,
-                          "this journal is a copy of %.200s, and describes the files of that run", origin);
-    }
-    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
 }
 
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
@@ -132,7 +108,6 @@ static cairn_status load(jn_undo *u)
     cairn_status status = jn_find_sources(&u->sources, u->boots, u->ranks, u->error);
 
     find_failed_storage(u);
-    status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
     status = status == CAIRN_OK && u->rank == 0 ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
     status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
     u->plan.sources = u->sources.items;
@@ -156,6 +131,9 @@ static cairn_status check(jn_undo *u)
                            .generation = u->sources.generation,
                            .attempt = u->sources.position.attempt,
                            .force = u->force,
+                           .is_copy = u->is_copy,
+                           .names = journal->workdir.names.items,
+                           .name_count = journal->workdir.moves > 0 ? journal->workdir.names.count : 0,
                            .context = u,
                            .read_payload = read_payload,
                            .reach = reach,
@@ -170,11 +148,10 @@ static cairn_status check(jn_undo *u)
     if (is_unusable && !u->force) {
         (void)snprintf(text, sizeof text, "%s", u->error->text);
         return cairn_fail(u->error, status,
-                          "%.280s. No file was touched. Create %s/force to resume with the files as they are", text,
-                          journal->directory);
+                          "%.400s. No file was touched. Add --force to resume with the files as they are", text);
     }
     if (is_unusable) {
-        jn_warn(u, u->error->text, "the program's files stay as they are, as `force` demands");
+        jn_warn(u, u->error->text, "the program's files stay as they are, as --force demands");
         jn_plan_free(&u->plan);
         u->plan = blank;
         u->needs_others = u->has_remote = false;
@@ -187,6 +164,9 @@ static cairn_status check(jn_undo *u)
     const bool is_possible = jn_plan_check(&u->plan);
 
     jn_trust_caches(&journal->disk);
+    if (u->rank == 0 && u->plan.fault.error == 0 && jn_check_copy(u) != CAIRN_OK) {
+        return CAIRN_E_MISMATCH;
+    }
     if (!is_possible) {
         return jn_explain(u);
     }

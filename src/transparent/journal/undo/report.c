@@ -39,11 +39,14 @@ cairn_status jn_explain(const jn_undo *u)
         return u->error->status = fault->error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
     }
     if (fault->is_gone) {
-        return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. Move that directory back", text);
+        return cairn_fail(u->error, CAIRN_E_MISMATCH,
+                          "%s. No file was touched. Move that directory back, or add --force to resume without what "
+                          "it held",
+                          text);
     }
-    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or create %s/force to resume %s", text,
-                      fault->source != 0 ? "Run on that host" : "Take that change back", u->journal->directory,
-                      u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies"
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume %s", text,
+                      fault->source != 0 ? "Run on that host" : "Take that change back",
+                      u->plan.lost.count > 0 ? "without what is lost, which does no harm to a log or an exact copy"
                                              : "all the same, as is right if the storage has lost writes");
 }
 
@@ -105,7 +108,8 @@ void jn_warn_of_plan(const jn_undo *u)
     }
     if (u->plan.lost.count > 0) {
         describe(u, &u->plan.lost, text, sizeof text);
-        jn_warn(u, text, "not even `force` can roll that back, so the program's results may be wrong");
+        jn_warn(u, text,
+                "not even --force can roll that back, so the program's results may be wrong if it needs that file");
     }
     if (u->plan.assumed.count > 0) {
         describe(u, &u->plan.assumed, text, sizeof text);

@@ -24,15 +24,17 @@ static cairn_status apply(jn_undo *u)
     cairn_status status = jn_save_unclaimed(u);
 
     status = status == CAIRN_OK ? jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED)) : status;
+    status = status == CAIRN_OK && u->must_identify ? jn_write_identity(u) : status;
     if (status != CAIRN_OK) {
         return status;
     }
     const bool ok = u->plan.node_count == 0 ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
+    status = ok && u->force ? jn_make_deleted(u) : status;
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);
-    return ok ? CAIRN_OK : jn_explain(u);
+    return ok ? status : jn_explain(u);
 }
 
 static cairn_status fence(jn_undo *u, uint64_t *generation)
@@ -78,7 +80,7 @@ static cairn_status finish(jn_undo *u)
     }
     if (status == CAIRN_OK && u->force) {
         (void)unlink(cairn_path_join(path, directory, "force"));
-        jn_forget_pruning(directory, attempt);
+        (void)jn_set_pruning(directory, attempt); /* the older entries may no longer fit */
     }
     if (status == CAIRN_OK && u->is_discarded) { /* a damaged or missing log would stop every later undo */
         jn_remove_sources(directory, true, u->sources.generation, (jn_range){0, UINT64_MAX});
@@ -149,12 +151,10 @@ static void flush_remote_files(const jn_named_list *files)
 
 static cairn_status run(jn_undo *u)
 {
-    enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, HAS_TEMPORARY, VALUES };
-    char path[CAIRN_PATH_BYTES];
+    enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_TEMPORARY, VALUES };
     uint64_t values[VALUES] = {0};
 
     if (u->rank == 0) {
-        u->force = access(cairn_path_join(path, u->journal->directory, "force"), F_OK) == 0;
         u->status = fence(u, &values[GENERATION]);
         u->status = u->status == CAIRN_OK ? begin(u, values[GENERATION]) : u->status;
         u->status = u->status == CAIRN_OK ? jn_check_undo(u) : u->status;
@@ -165,12 +165,14 @@ static cairn_status run(jn_undo *u)
             u->status = u->status == CAIRN_OK ? finish(u) : u->status;
         }
         values[FORCE] = u->force;
+        values[IS_COPY] = u->is_copy;
         values[HAS_TEMPORARY] = u->journal->temporary.catalog.count > 0;
     }
     cairn_status status = jn_agree(u, values, VALUES);
 
     if (status == CAIRN_OK && u->rank != 0) {
         u->force = values[FORCE] != 0;
+        u->journal->is_copy = values[IS_COPY] != 0;
         u->status = begin(u, values[GENERATION]);
     }
     if (status == CAIRN_OK && (values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0)) {
@@ -183,6 +185,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
 {
     const cairn_journal_options *options = &journal->options;
     uint64_t *values = calloc((3 * (size_t)options->ranks) + 1, sizeof *values);
+    char path[CAIRN_PATH_BYTES];
     cairn_error own;
     jn_undo u = {.journal = journal,
                  .rank = options->rank,
@@ -203,6 +206,11 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     u.mounts[u.rank] = cairn_fs_mount_id(journal->directory);
     u.hosts[u.rank] = journal->disk.files.host;
     u.boots[u.rank] = cairn_place_host();
+    if (u.rank == 0) {
+        u.force = access(cairn_path_join(path, journal->directory, "force"), F_OK) == 0;
+        u.status = jn_check_identity(&u);
+    }
+    journal->is_copy = u.is_copy;
     cairn_status status = jn_agree(&u, values, (3 * (size_t)u.ranks) + 1);
 
     (void)pthread_mutex_lock(&journal->syncing);
@@ -210,6 +218,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_before(&u) : status;
     status = status == CAIRN_OK ? run(&u) : status;
     status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_after(&u) : status;
+    journal->has_undone = true;
     jn_trust_caches(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);

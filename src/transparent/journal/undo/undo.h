@@ -3,8 +3,10 @@
  *   view.c       describes restored files, and compares a host's view with that
  *   report.c     words the refusals and warnings
  *   hosts.c      agreements of the ranks
+ *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
+ *   deleted.c    makes anew the open files that `force` has given up
  *   scratch.c    the temporary files of a job script
  *   run.c        the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
@@ -17,7 +19,8 @@ typedef struct jn_undo {
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
     bool force;
-    bool is_discarded; /* `force` has passed over a damaged journal */
+    bool is_discarded;           /* `force` has passed over a damaged journal */
+    bool is_copy, must_identify; /* copied.c */
     bool needs_others;
     bool has_remote; /* files on a network file system */
     jn_table mapped; /* files that a program on an absent host may still have mapped */
@@ -51,6 +54,15 @@ cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */
 cairn_status jn_compare_views(jn_undo *u, bool is_leader);
+
+/* copied.c: for rank 0. The first precedes the plan, and the second follows its check. */
+cairn_status jn_check_identity(jn_undo *u);
+cairn_status jn_check_copy(const jn_undo *u);
+/* If u->must_identify: precedes the first change of a file. */
+cairn_status jn_write_identity(jn_undo *u);
+
+/* deleted.c: follows jn_plan_apply. */
+cairn_status jn_make_deleted(jn_undo *u);
 
 /* check.c: touches none of the program's files. */
 cairn_status jn_check_undo(jn_undo *u);

@@ -91,5 +91,6 @@ bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about)
     if (S_ISLNK(about->stx_mode)) {
         return readlink(item->path, target, sizeof target - 1) > 0 && strcmp(target, jn_item_target(item)) == 0;
     }
-    return !S_ISREG(about->stx_mode) || (about->stx_size == item->size && JN_NS(about->stx_mtime) == item->mtime);
+    return !S_ISREG(about->stx_mode) ||
+           (about->stx_size == item->size && cairn_fs_is_same_time(JN_NS(about->stx_mtime), item->mtime));
 }

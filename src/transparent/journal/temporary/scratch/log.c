@@ -135,8 +135,9 @@ static const char *take_string(cairn_unpack *in)
     return in->bad ? "" : text;
 }
 
-static cairn_status read_items(const char *path, jn_scratch_items *set, cairn_error *error)
+static cairn_status read_items(const jn_scratch_log *log, const char *path, jn_scratch_items *set, cairn_error *error)
 {
+    char present[CAIRN_PATH_BYTES];
     char *data = NULL;
     size_t bytes = 0;
     cairn_status status = cairn_file_read(path, SIZE_MAX, &data, &bytes, error);
@@ -156,7 +157,7 @@ static cairn_status read_items(const char *path, jn_scratch_items *set, cairn_er
         for (size_t i = 0; i < CAIRN_COUNT_OF(item.words); i++) {
             item.words[i] = cairn_unpack_u64(&in);
         }
-        const char *name = take_string(&in);
+        const char *name = cairn_journal_present_path(log->journal, take_string(&in), present);
         const char *target = take_string(&in);
 
         in.bad = in.bad || name[0] != '/';
@@ -258,13 +259,13 @@ cairn_status jn_log_read_list(const jn_scratch_log *log, jn_list_name name, jn_s
 {
     char path[CAIRN_PATH_BYTES];
 
-    return read_items(list_path(path, log, name), set, error);
+    return read_items(log, list_path(path, log, name), set, error);
 }
 
 static cairn_status read_base(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    const cairn_status status = read_items(cairn_path_join(path, log->directory, "base"), set, error);
+    const cairn_status status = read_items(log, cairn_path_join(path, log->directory, "base"), set, error);
 
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }

@@ -59,7 +59,9 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
     jn_scratch_log log = {0};
+    char present[CAIRN_PATH_BYTES];
 
+    path = cairn_journal_present_path(journal, path, present);
     if (!scratch->has_view && jn_log_exists(scratch, scratch->place) &&
         jn_log_open(&log, journal, scratch->place, NULL) == CAIRN_OK) {
         (void)jn_log_read(&log, false, &scratch->view, NULL);

@@ -55,7 +55,8 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, 
 
         memcpy(&key, data + at, sizeof key);
         ok = jn_table_set(keys, key, 0, 1) &&
-             (parents == NULL || parent[0] != '/' || jn_items_put(parents, &(jn_scratch_item){0}, parent, ""));
+             (parents == NULL || parent[0] != '/' ||
+              jn_items_put(parents, &(jn_scratch_item){0}, cairn_journal_present_path(journal, parent, path), ""));
         at += sizeof key + strlen(parent) + 1;
     }
     free(data);

@@ -200,6 +200,8 @@ static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
         }
     }
     free(data);
+    jn_use_present_path(journal, temporary->work);
+    jn_use_present_path(journal, temporary->variable);
     return status;
 }
 

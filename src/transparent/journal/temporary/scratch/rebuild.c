@@ -43,10 +43,9 @@ cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_e
     (void)vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
     if (!force) {
-        return cairn_fail(error, CAIRN_E_BUSY, "%s, or create %s/force to resume all the same", what,
-                          journal->directory);
+        return cairn_fail(error, CAIRN_E_BUSY, "%s, or add --force to resume all the same", what);
     }
-    (void)snprintf(text, sizeof text, "%s; as `force` demands, the run continues, but its results may be wrong", what);
+    (void)snprintf(text, sizeof text, "%s; as --force demands, the run continues, but its results may be wrong", what);
     journal->options.warn(journal->options.context, text);
     return CAIRN_OK;
 }
@@ -202,6 +201,24 @@ static cairn_status create(rebuilding *r, const jn_scratch_item *item)
                                      strerror(failure));
 }
 
+/* The temporary files in a copy of the working directory are the run's, though it has not made them. */
+static cairn_status own_copies(rebuilding *r)
+{
+    struct statx about;
+    uint64_t key = 0;
+
+    for (const jn_scratch_item *item = r->set->items; item < r->set->items + r->set->count; item++) {
+        if (item->mode != 0 && jn_is_in_workdir(r->journal, item->path) &&
+            jn_identify(r->journal, item->path, &about, &key) == 0 && key != item->key) {
+            jn_scratch_own(r->journal, item->path);
+            if (!jn_table_set(&r->made, key, 0, 1)) {
+                return jn_scratch_no_memory(r->error);
+            }
+        }
+    }
+    return CAIRN_OK;
+}
+
 /* The run's nodes in `parents` that the set lacks are removed too. */
 static cairn_status apply(rebuilding *r, const jn_scratch_items *parents)
 {
@@ -210,6 +227,7 @@ static cairn_status apply(rebuilding *r, const jn_scratch_items *parents)
     struct statx about;
     uint64_t key = 0;
 
+    status = status == CAIRN_OK && r->journal->is_copy ? own_copies(r) : status;
     for (size_t i = 0; status == CAIRN_OK && i < r->set->count; i++) {
         status = check(r, &items[i]);
     }

@@ -1,0 +1,277 @@
+/* Finds the nodes of a history in a working directory that was moved or copied.
+ *
+ * The working directory itself is known by its names. In a copy no inode number means anything, and
+ * one may well be that of another node. So each slot is taken to hold what its last entry has left
+ * in it, and the check then compares that file as it would the original. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/plan.h"
+
+#include <errno.h>
+
+#define NS_PER_S  1000000000
+#define NEARBY    8 /* items between the two JN_NAME entries of a rename, for each source */
+#define NO_INODES (UINT64_MAX - UINT32_MAX)
+
+bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags)
+{
+    jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
+
+    if (alias == NULL) {
+        return jn_no_memory(plan);
+    }
+    *alias = (jn_entry){.kind = JN_ALIAS, .flags = JN_ADOPTED | flags, .node = from, .parent = to};
+    return jn_swap_ids(plan, from, to);
+}
+
+static uint32_t holder_of(const jn_plan *plan, jn_id id)
+{
+    return jn_table_get(&plan->by_id, id.volume, id.inode);
+}
+
+static bool is_found(const jn_plan *plan, uint32_t index)
+{
+    return index != 0 && plan->nodes[index].state.mode != 0;
+}
+
+static bool take_for(jn_plan *plan, uint32_t index, jn_id id)
+{
+    plan->nodes[index].is_copy = true;
+    return jn_add_adoption(plan, plan->nodes[index].id, id, JN_COPIED);
+}
+
+/* The node that has this id by chance gets one that no file has. */
+static bool free_id(jn_plan *plan, jn_id id)
+{
+    return holder_of(plan, id) == 0 ||
+           jn_add_adoption(plan, id, (jn_id){id.volume, NO_INODES + plan->item_count + plan->adoption_count},
+                           JN_COPIED);
+}
+
+bool jn_is_in_copy(const jn_plan *plan, const jn_node *node)
+{
+    return plan->is_copy && (jn_volume_flags(plan, node) & (JN_PRIVATE | JN_BY_PATH)) == 0;
+}
+
+/* ---------------------------------------------------------------- the working directory */
+
+static bool is_above(const char *path, const char *name)
+{
+    return strncmp(path, name, strlen(path)) == 0 && name[strlen(path)] == '/';
+}
+
+static bool anchor(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+
+    free(node->path);
+    node->path = jn_copy(plan->names[plan->name_count - 1]);
+    const int failure =
+        node->path == NULL ? ENOMEM : plan->files->look(plan->files->context, node->path, true, &node->state);
+
+    if (failure != 0) {
+        return jn_fail(plan, failure, "examine", jn_copy(plan->names[plan->name_count - 1]));
+    }
+    node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
+    const jn_id id = jn_id_of(node->id, &node->state);
+
+    return node->state.mode == 0 || !jn_is_in_copy(plan, node) || is_found(plan, holder_of(plan, id)) ||
+           take_for(plan, index, id);
+}
+
+bool jn_find_workdir(jn_plan *plan)
+{
+    bool ok = true;
+
+    for (uint32_t i = 1; ok && plan->name_count > 0 && i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+
+        if (jn_type(node->id) != S_IFDIR || plan->slots[node->hint].is_changed) {
+            continue;
+        }
+        char *path = jn_node_path(plan, i);
+
+        ok = path != NULL || jn_no_memory(plan);
+        for (size_t k = 0; ok && k < plan->name_count; k++) {
+            node->is_workdir |= strcmp(path, plan->names[k]) == 0;
+            node->is_above_workdir |= is_above(path, plan->names[k]);
+        }
+        free(path);
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        ok = !node->is_workdir || node->root_item == 0 ||
+             plan->reach(plan->context, &plan->items[node->root_item].entry) != JN_HERE || anchor(plan, i);
+    }
+    return ok;
+}
+
+/* ---------------------------------------------------------------- what a slot holds */
+
+/* The entry for the other name of a rename, or 0 for a link. */
+static uint32_t departure_of(const jn_plan *plan, uint32_t arrival)
+{
+    const jn_item *item = &plan->items[arrival];
+
+    for (uint32_t at = arrival + 1; at <= plan->item_count && at - arrival <= NEARBY * plan->source_count; at++) {
+        const jn_item *next = &plan->items[at];
+
+        if (next->source == item->source && next->entry.kind == JN_NAME) {
+            return next->entry.node.inode == item->entry.digest && next->entry.digest == 0 ? at : 0;
+        }
+    }
+    return 0;
+}
+
+/* A rename has not happened if nothing has come since, and its source is still there. */
+static bool has_failed(const jn_plan *plan, uint32_t arrival)
+{
+    const uint32_t departure = departure_of(plan, arrival);
+    const uint32_t slot = plan->items[departure].slot;
+    char *path = departure != 0 && plan->slots[slot].last_item == departure ? jn_slot_path(plan, slot) : NULL;
+    jn_state state = {0};
+    const bool has =
+        path != NULL && plan->files->look(plan->files->context, path, true, &state) == 0 && state.mode != 0;
+
+    free(path);
+    return has;
+}
+
+/* The node that a rename or link has brought. Its entry has only the inode. */
+static uint32_t arrival_of(const jn_plan *plan, uint32_t arrival, jn_id id)
+{
+    const jn_item *item = &plan->items[arrival];
+    const uint32_t departure = departure_of(plan, arrival);
+
+    if (departure != 0) {
+        return plan->items[departure].node;
+    }
+    for (uint32_t at = arrival; at-- > 1;) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        if (entry->node.inode == item->entry.digest && entry->node.volume == id.volume) {
+            return plan->items[at].node;
+        }
+    }
+    return holder_of(plan, (jn_id){id.volume, item->entry.digest});
+}
+
+/* For a slot that is not empty. So if its last call was to empty it, that call has failed. */
+static uint32_t expected_in(const jn_plan *plan, const jn_slot *slot, jn_id id)
+{
+    const jn_item *last = &plan->items[slot->last_item];
+
+    if (!slot->is_changed || slot->last_item == 0) {
+        return slot->seen;
+    }
+    if (last->entry.kind == JN_NAME && last->entry.digest != 0 && !has_failed(plan, slot->last_item)) {
+        return arrival_of(plan, slot->last_item, id);
+    }
+    return last->node;
+}
+
+/* ---------------------------------------------------------------- hard links that were lost */
+
+static bool has_same_contents(jn_plan *plan, uint32_t index, uint32_t at, const jn_state *state)
+{
+    const jn_files *files = plan->files;
+    char *const paths[] = {jn_node_path(plan, index), jn_slot_path(plan, at)};
+    bool is_same = paths[0] != NULL && paths[1] != NULL && plan->nodes[index].state.size == state->size;
+
+    plan->payload_item = 0;
+    for (uint64_t offset = 0; is_same && offset < state->size; offset += plan->sample) {
+        size_t got[2] = {0};
+
+        is_same = files->read(files->context, paths[0], offset, plan->buffer, plan->sample, &got[0]) == 0 &&
+                  files->read(files->context, paths[1], offset, plan->payload, plan->sample, &got[1]) == 0 &&
+                  got[0] == got[1] && memcmp(plan->buffer, plan->payload, got[0]) == 0;
+    }
+    free(paths[0]);
+    free(paths[1]);
+    return is_same;
+}
+
+/* Returns a node for a file that the undo may remove, since another one stands for it; or 0. */
+static uint32_t add_duplicate(jn_plan *plan, jn_id id)
+{
+    const uint32_t index = jn_node_of(plan, id);
+
+    if (index != 0) {
+        plan->nodes[index].is_born = plan->nodes[index].may_be_new = true;
+    }
+    return index;
+}
+
+/* Two names of one node have become two files. The one under a name of the snapshot is kept. */
+static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
+{
+    const jn_node first = plan->nodes[index];
+
+    if (plan->slots[at].is_changed) {
+        return add_duplicate(plan, id) != 0;
+    }
+    if (!plan->slots[first.slot].is_changed) {
+        plan->nodes[index].is_split |= first.is_modified;
+        return true;
+    }
+    const uint32_t duplicate = take_for(plan, index, id) ? add_duplicate(plan, first.id) : 0;
+
+    if (duplicate != 0) {
+        plan->nodes[duplicate].state = first.state;
+        plan->nodes[duplicate].slot = first.slot;
+        plan->nodes[duplicate].names = first.names;
+        plan->slots[first.slot].occupant = duplicate;
+        plan->nodes[index].state = (jn_state){0};
+        plan->nodes[index].names = 0;
+    }
+    return duplicate != 0;
+}
+
+/* ---------------------------------------------------------------- recognising */
+
+bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const jn_id id = jn_id_of(plan->nodes[slot->parent].id, state);
+    const uint32_t holder = holder_of(plan, id);
+
+    if (state->mode == 0 || S_ISSOCK(state->mode) || jn_is_by_path(plan, &plan->nodes[slot->parent])) {
+        return true;
+    }
+    const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].is_above_workdir && holder == 0;
+
+    if (!(is_on_way || jn_is_in_copy(plan, &plan->nodes[slot->parent])) ||
+        (is_found(plan, holder) && plan->nodes[holder].state.inode == state->inode)) {
+        return true;
+    }
+    const uint32_t index = expected_in(plan, slot, id);
+    const bool is_alike = index != 0 && plan->nodes[index].id.volume == id.volume;
+
+    if (is_alike && !is_found(plan, index)) {
+        return take_for(plan, index, id);
+    }
+    return free_id(plan, id) && (!is_alike || !S_ISREG(state->mode) || !has_same_contents(plan, index, at, state) ||
+                                 take_duplicate(plan, index, at, id));
+}
+
+bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)
+{
+    const jn_id id = jn_id_of(plan->nodes[index].id, state);
+
+    return !S_ISREG(state->mode) || is_found(plan, index) || is_found(plan, holder_of(plan, id)) ||
+           take_for(plan, index, id);
+}
+
+/* Plain tar, and some file systems, keep only whole seconds. */
+void jn_refine_time(const jn_plan *plan, jn_node *node)
+{
+    const int64_t found = node->state.mtime;
+
+    for (uint32_t at = node->first_item; at != 0 && found % NS_PER_S == 0; at = plan->items[at].next) {
+        const int64_t recorded = plan->items[at].entry.mtime;
+
+        if (recorded / NS_PER_S == found / NS_PER_S) {
+            node->state.mtime = jn_later(node->state.mtime, recorded);
+        }
+    }
+}

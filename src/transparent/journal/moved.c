@@ -1,0 +1,54 @@
+/* The journal of a run whose working directory was moved or copied (docs/internals/moving.md). */
+#include "foundation/base/fail.h"
+#include "foundation/os/notify.h"
+#include "transparent/journal/state.h"
+
+#include <signal.h>
+
+cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
+{
+    const char *const dir = journal->options.run_dir;
+    const cairn_status status = dir != NULL ? cairn_workdir_read(dir, &journal->workdir, error) : CAIRN_OK;
+
+    if (status == CAIRN_OK && journal->workdir.moves > 0) {
+        journal->disk.workdir = &journal->workdir;
+        if (strcmp(cairn_workdir_name(&journal->workdir), journal->workdir.place) != 0) {
+            (void)jn_look(cairn_workdir_name(&journal->workdir), &journal->view);
+        }
+    }
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}
+
+/* The kernel takes the mount away if its directory is removed outside the view, and lets it follow a
+ * rename. The old path may then lead to another case, and that to DIR does too. So the rank can only
+ * die, and its successor gets a new view. */
+void jn_check_view(const cairn_journal *journal)
+{
+    const char *const name = cairn_workdir_name(&journal->workdir);
+    jn_state state;
+
+    if (journal->view.mode != 0 && jn_look(name, &state) == 0 &&
+        (state.mode == 0 || state.device != journal->view.device || state.inode != journal->view.inode)) {
+        cairn_notify(CAIRN_NOTE, "%s, the run's old path, was removed or renamed, so rank %u has to roll back", name,
+                     journal->options.rank);
+        (void)raise(SIGKILL);
+    }
+}
+
+const char *cairn_journal_present_path(const cairn_journal *journal, const char *path,
+                                       char buffer[static CAIRN_PATH_BYTES])
+{
+    return cairn_workdir_inside(&journal->workdir, path, buffer);
+}
+
+void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES])
+{
+    char present[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(path, NULL, "%s", cairn_journal_present_path(journal, path, present));
+}
+
+bool jn_is_in_workdir(const cairn_journal *journal, const char *path)
+{
+    return journal->workdir.names.count > 0 && cairn_path_is_within(path, cairn_workdir_name(&journal->workdir));
+}

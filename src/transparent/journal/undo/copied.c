@@ -1,0 +1,183 @@
+/* Whether the journal is a copy, and what that shares with the original. The file `identity` has
+ * the cairn_directory_id of the journal's directory, and a digest of the working directory's name. */
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#define IDENTITY_BYTES 80
+
+static uint64_t digest_of(const cairn_journal *journal, const char *name)
+{
+    return name[0] != '\0' ? journal->disk.files.digest(name, strlen(name)) : 0;
+}
+
+/* Refuses, or with `force` warns. */
+static cairn_status object(const jn_undo *u, const char *what, const char *cure, const char *consequence)
+{
+    if (u->force) {
+        jn_warn(u, what, consequence);
+        return CAIRN_OK;
+    }
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume all the same",
+                      what, cure);
+}
+
+/* A copy of DIR alone has the files of the original, whose run may still need them. */
+static cairn_status check_origin(const jn_undo *u)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    char origin[CAIRN_PATH_BYTES];
+    char text[sizeof u->error->text];
+    struct stat there;
+    struct stat here;
+
+    (void)cairn_file_read_start(cairn_path_join(path, directory, "origin"), origin, sizeof origin);
+    (void)snprintf(text, sizeof text, "this journal is a copy of %.200s, and describes the files of that run", origin);
+    if (u->journal->workdir.original[0] == '\0' && stat(origin, &there) == 0 && stat(directory, &here) == 0 &&
+        (there.st_ino != here.st_ino || there.st_dev != here.st_dev) &&
+        object(u, text, "Copy the working directory with its DIR", "both runs write the same files") != CAIRN_OK) {
+        return CAIRN_E_MISMATCH;
+    }
+    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
+}
+
+cairn_status jn_check_identity(jn_undo *u)
+{
+    const cairn_workdir *workdir = &u->journal->workdir;
+    char path[CAIRN_PATH_BYTES];
+    char text[IDENTITY_BYTES];
+    const char *at = text;
+    cairn_directory_id id = {0};
+    uint64_t name = 0;
+    const bool has_file =
+        cairn_file_read_line(cairn_path_join(path, u->journal->directory, "identity"), text, sizeof text);
+    const bool is_known = has_file && cairn_take_hex(&at, &id.inode) && cairn_take_text(&at, " ") &&
+                          cairn_take_hex(&at, &id.born_ns) && cairn_take_text(&at, " ") && cairn_take_hex(&at, &name);
+    bool has_name = !is_known || name == 0;
+
+    /* An earlier release has left no identity. */
+    u->is_copy = is_known ? !cairn_directory_id_equal(id, cairn_directory_id_of(u->journal->directory))
+                          : has_file || workdir->copy != 0;
+    u->must_identify = !is_known || u->is_copy || name != digest_of(u->journal, cairn_workdir_name(workdir));
+    for (size_t i = 0; i < workdir->names.count; i++) {
+        has_name |= name == digest_of(u->journal, workdir->names.items[i]);
+    }
+    if (!has_name && object(u, "the run has had another working directory than DIR/workdir tells", "Restore that file",
+                            "the programs may write to the old one") != CAIRN_OK) {
+        return CAIRN_E_MISMATCH;
+    }
+    return check_origin(u);
+}
+
+/* From here on the next undo finds the nodes by their new ids. Older entries get no aliases. */
+cairn_status jn_write_identity(jn_undo *u)
+{
+    const cairn_journal *journal = u->journal;
+    const cairn_directory_id id = cairn_directory_id_of(journal->directory);
+    char path[CAIRN_PATH_BYTES];
+    char text[IDENTITY_BYTES];
+    const int bytes = snprintf(text, sizeof text, "%" PRIx64 " %" PRIx64 " %" PRIx64 "\n", id.inode, id.born_ns,
+                               digest_of(journal, cairn_workdir_name(&journal->workdir)));
+
+    if (u->is_copy && !jn_plan_adopt(&u->plan, &u->log->log)) {
+        return jn_explain(u);
+    }
+    if (u->is_copy && u->sources.position.attempt > 0 &&
+        !jn_set_pruning(journal->directory, u->sources.position.attempt)) {
+        return jn_log_failure(u, errno);
+    }
+    return cairn_replace_file(cairn_path_join(path, journal->directory, "identity"), text, (size_t)bytes, u->error);
+}
+
+/* ---------------------------------------------------------------- files outside */
+
+/* The first file outside the working directory that the undo works on, to be freed; or NULL. Each
+ * run has its own copy of a temporary file. */
+static char *find_outside(const jn_undo *u)
+{
+    const jn_plan *plan = &u->plan;
+
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        char *path = S_ISREG(node->state.mode) && node->slot != 0 &&
+                             (node->has_size || node->is_guarded || plan->slots[node->slot].is_changed)
+                         ? jn_node_path(plan, i)
+                         : NULL;
+
+        if (path != NULL && !jn_is_in_workdir(u->journal, path) && !jn_is_temporary(u->journal, path)) {
+            return path;
+        }
+        free(path);
+    }
+    return NULL;
+}
+
+static const char *find_temporary(cairn_journal *journal)
+{
+    const jn_temporary *temporary = &journal->temporary;
+
+    for (size_t i = 0; i < temporary->catalog.count; i++) {
+        const jn_copied *item = &temporary->catalog.items[i];
+
+        if (item->is_chosen && !jn_is_in_workdir(journal, item->path)) {
+            return item->path;
+        }
+    }
+    if (temporary->scratch.is_on) {
+        (void)jn_scratch_find(journal, "/"); /* loads the view */
+    }
+    for (size_t i = 0; i < temporary->scratch.view.count; i++) {
+        const jn_scratch_item *item = &temporary->scratch.view.items[i];
+
+        if (item->mode != 0 && !jn_is_in_workdir(journal, item->path)) {
+            return item->path;
+        }
+    }
+    return NULL;
+}
+
+static bool has_interrupted_undo(const jn_plan *plan)
+{
+    bool has = false;
+
+    for (uint32_t at = 1; at <= plan->item_count && !has; at++) {
+        has = plan->items[at].entry.kind == JN_NAME && plan->sources[plan->items[at].source].is_undo;
+    }
+    return has;
+}
+
+cairn_status jn_check_copy(const jn_undo *u)
+{
+    const cairn_workdir *workdir = &u->journal->workdir;
+    const bool has_twin = u->journal->options.step == 0 && !u->journal->has_undone &&
+                          workdir->twin_launch == (uint64_t)cairn_config_number(CONFIG_LAUNCH, 0) + 1;
+    const char *temporary = has_twin ? find_temporary(u->journal) : NULL;
+    char *outside = has_twin || (u->is_copy && workdir->original[0] != '\0') ? find_outside(u) : NULL;
+    char text[sizeof u->error->text];
+    cairn_status status = CAIRN_OK;
+
+    if (temporary != NULL) {
+        (void)snprintf(text, sizeof text,
+                       "another copy of this run is running on this host, and both need the temporary file %.200s",
+                       temporary);
+        status = object(u, text, "Resume when that has ended, or on another host", "their results may be wrong");
+    }
+    if (status == CAIRN_OK && outside != NULL) {
+        (void)snprintf(text, sizeof text,
+                       "%.200s is outside the working directory, so another copy of this run writes it too", outside);
+        status = object(u, text, "Remove the other copy's DIR", "what the other has written to it may be lost");
+    }
+    free(outside);
+    return status == CAIRN_OK && u->is_copy && has_interrupted_undo(&u->plan)
+               ? object(u, "the run was copied in the middle of a rollback",
+                        "Resume and stop the original before you copy it", "its files may be taken for one another")
+               : status;
+}
