@@ -97,6 +97,12 @@ target_link_libraries(cairn_task PRIVATE cairn_serial)
 target_link_options(cairn_task PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_task cairn-task)
 
+file(GLOB view_files CONFIGURE_DEPENDS transparent/view/*.c)
+add_executable(cairn_view ${view_files})
+target_link_libraries(cairn_view PRIVATE cairn_serial)
+target_link_options(cairn_view PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_view cairn-view)
+
 add_executable(cairn_supplier transparent/journal/supplier/main.c)
 target_link_libraries(cairn_supplier PRIVATE cairn_serial)
 target_link_options(cairn_supplier PRIVATE LINKER:--as-needed)

@@ -45,6 +45,8 @@ typedef struct cairn_run_options {
     const char *program;                 /* its path, instead of a search for job[0] */
     cairn_invocation *invocation;        /* is completed, and stored in DIR */
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
+    const char *workdir;                 /* the path that --workdir has named */
+    const char *view;                    /* the tool that precedes each rank of a moved run (restart/move.h) */
     uint32_t ranks;                      /* without spares */
     bool has_rank_per_core;              /* nothing has chosen their number */
     cairn_preload_mode preload;

@@ -11,6 +11,7 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/force.h"
+#include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/policy.h"
 #include "command/supervisor/site.h"
 #include "command/supervisor/steps/child.h"
@@ -49,6 +50,7 @@ typedef struct supervisor {
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
     cairn_run run;
+    cairn_move move;
     cairn_monitor_control control;
     cairn_progress_display progress;
     cairn_costs costs;
@@ -242,6 +244,7 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
     if (status == CAIRN_OK) {
         status = options->transparent || options->undo_files
                      ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)
@@ -730,6 +733,7 @@ int cairn_supervise(const cairn_run_options *options)
     if (s.is_forced) {
         cairn_force_end(options->dir);
     }
+    cairn_move_end(&s.move);
     cairn_job_input_release(&s.input);
     cairn_monitor_control_close(options->dir, s.lock.lease);
     if (is_step && exit_status == CAIRN_EXIT_OK) {

@@ -2,11 +2,13 @@
 
 #include "command/cli/run/remember.h"
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/restart/move.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -28,26 +30,24 @@ static bool is_same_file(const char *path, const char *other)
 cairn_status resume_workdir(const char *dir, const cairn_invocation *stored, char workdir[CAIRN_PATH_BYTES],
                             cairn_error *error)
 {
-    const char *const old = stored->workdir;
+    cairn_workdir last;
+    char beside[CAIRN_PATH_BYTES];
+    char quoted[2][CAIRN_PATH_BYTES];
 
-    (void)cairn_path_format(workdir, NULL, "%s", old);
-    if (!cairn_path_is_within(stored->dir, old) || cairn_path_is_within(dir, old) || is_same_file(dir, stored->dir) ||
-        is_same_file(".", old)) {
-        return CAIRN_OK;
+    if (cairn_workdir_read(dir, &last, NULL) != CAIRN_OK) { /* the supervisor reports damage */
+        cairn_move_recall(&last, stored);
     }
-    if (access(old, F_OK) == 0) {
-        return cairn_fail(error, CAIRN_E_STATE,
-                          "the run was moved or copied out of its working directory %s: say where it is to run with "
-                          "--workdir",
-                          old);
-    }
-    /* The working directory is gone. If DIR has kept its place in it, both have moved together. */
-    const char *const place = stored->dir + strlen(old);
-    const size_t length = strlen(dir);
-    if (length > strlen(place) && strcmp(dir + length - strlen(place), place) == 0) {
-        (void)cairn_path_format(workdir, NULL, "%.*s", (int)(length - strlen(place)), dir);
-    }
-    return CAIRN_OK;
+    const bool is_certain = cairn_move_follow(&last, dir, workdir, beside);
+
+    cairn_workdir_free(&last);
+    (void)cairn_shell_quote(quoted[0], sizeof quoted[0], beside);
+    (void)cairn_shell_quote(quoted[1], sizeof quoted[1], workdir);
+    return is_certain
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_STATE,
+                            "the run was moved or copied out of its working directory: say where it is to run "
+                            "with --workdir %s%s%s",
+                            beside[0] != '\0' ? quoted[0] : "", beside[0] != '\0' ? ", or --workdir " : "", quoted[1]);
 }
 
 /* ---------------------------------------------------------------- variables */

@@ -28,7 +28,8 @@ typedef struct resumption {
     char workdir[CAIRN_PATH_BYTES], hostfile[CAIRN_PATH_BYTES];
     cairn_run_record *record;
     cairn_invocation stored;
-    bool is_complete;       /* DIR has more than the arguments in run.json */
+    bool is_complete; /* DIR has more than the arguments in run.json */
+    bool is_workdir_given;
     cairn_strings restored; /* variables, for the announcement */
     cairn_allocation allocation;
 } resumption;
@@ -367,6 +368,7 @@ static int merge_options(resumption *r)
     }
     cairn_run_options *const options = &r->settings.run;
     options->dir = r->dir;
+    options->workdir = r->is_workdir_given ? r->workdir : NULL;
     options->job = r->job != NULL ? r->job : (const char *const *)r->stored.job.items;
     options->ranks = options->ranks > 0 ? options->ranks : default_ranks(r);
     options->keeps_finished = !begins_elsewhere(r);
@@ -429,6 +431,7 @@ static int choose_workdir(resumption *r)
     const char *const given = r->settings.workdir;
     cairn_error error;
 
+    r->is_workdir_given = given != NULL;
     if (given != NULL || !r->is_complete) {
         return realpath(given != NULL ? given : ".", r->workdir) != NULL
                    ? RUN_CONTINUE

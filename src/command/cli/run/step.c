@@ -179,8 +179,10 @@ int cairn_cli_run_step(int argc, char **argv)
         options->dir = step;
         options->step = (uint32_t)number;
         inherit(&settings);
-        status = cairn_step_request_read(step, &request, &error) == CAIRN_OK ? supervise(options, &request)
-                                                                             : fail(options, &error);
+        status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
+                         cairn_translate_paths(step, &request, &error) == CAIRN_OK
+                     ? supervise(options, &request)
+                     : fail(options, &error);
     }
     cairn_step_request_free(&request);
     cairn_strings_free(&settings.given);

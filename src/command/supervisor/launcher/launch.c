@@ -20,6 +20,9 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
 {
     const cairn_run_options *const options = plan->options;
 
+    if (options->view != NULL) {
+        cairn_command_add(command, CAIRN_ARGV(options->view, options->dir));
+    }
     if (options->container != NULL) {
         char **const words = cairn_shell_split_leniently(options->container);
 

@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/run_request.h"
+#include "foundation/rundir/workdir/workdir.h"
 
 #include <signal.h>
 #include <string.h>
@@ -31,15 +32,25 @@ static search search_for(cairn_run_key run, bool ranks_only)
     return (search){.all = cairn_proc_all(), .run = run, .ranks_only = ranks_only, .found = {.fd = -1}};
 }
 
-/* A copy of DIR has the same id as the original. A DIR that was moved is no longer at its old path. */
+/* A copy of DIR has the same id as the original. A DIR that was moved is no longer at its old path,
+ * except in the view of its own processes. */
 static bool uses_other_dir(pid_t pid, const char *dir)
 {
     char other[CAIRN_PATH_BYTES];
+    char in_view[CAIRN_PATH_BYTES];
     struct stat own;
     struct stat its;
 
-    return dir != NULL && cairn_proc_getenv(pid, cairn_config_name(CONFIG_DIR), other, sizeof other) &&
-           strcmp(other, dir) != 0 && stat(dir, &own) == 0 && stat(other, &its) == 0 &&
+    if (dir == NULL || !cairn_proc_getenv(pid, cairn_config_name(CONFIG_DIR), other, sizeof other)) {
+        return false;
+    }
+    const cairn_directory_id ids[] = {cairn_directory_id_of(dir),
+                                      cairn_directory_id_of(cairn_proc_path(in_view, pid, "root%s", other))};
+
+    if (ids[0].inode != 0 && ids[1].inode != 0) {
+        return !cairn_directory_id_equal(ids[0], ids[1]);
+    }
+    return strcmp(other, dir) != 0 && stat(dir, &own) == 0 && stat(other, &its) == 0 &&
            (own.st_dev != its.st_dev || own.st_ino != its.st_ino);
 }
 

@@ -40,6 +40,12 @@ double cairn_fs_cache_seconds(const char *path);
 bool cairn_fs_outwait_stale_name(const char *path, int *waits);
 /* open(2) with O_CREAT and O_CLOEXEC that does so. */
 int cairn_fs_create(const char *path, int flags, mode_t mode);
+/* Whether a file's time is the recorded one, or what a copy that keeps only whole seconds, as by
+ * plain tar, has made of it. Both are in nanoseconds. */
+static inline bool cairn_fs_is_same_time(uint64_t found, uint64_t recorded)
+{
+    return found == recorded || found == recorded - (recorded % 1000000000);
+}
 /* Whether the client of a directory's file system makes up inode numbers, which then differ between
  * hosts and mounts. */
 bool cairn_fs_invents_inodes(const char *directory);
