@@ -5,6 +5,7 @@
 #include "foundation/base/json.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/checked/text.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -18,6 +19,7 @@
 #define RECORD_FORMAT      1
 #define TRANSPARENT_FORMAT 2
 #define RECORD_BYTES_MAX   ((off_t)64 << 20)
+#define UNCHECKED_MEMBER   "finished" /* finish_in_place sets it; no flipped bit leaves it valid */
 
 static cairn_lock *dir_lock;
 
@@ -184,6 +186,7 @@ cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cair
         status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     } else {
         status = take_record(root, path, record, error);
+        status = status == CAIRN_OK ? cairn_json_check(root, UNCHECKED_MEMBER, path, error) : status;
     }
     if (status == CAIRN_OK) {
         *out = record;
@@ -226,7 +229,7 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     }
     good = good && root != NULL && put_history(root, record) && put_digest(root, "input", record->input) &&
            put_digest(root, "program", record->program);
-    text = good ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    text = good ? cairn_json_dump_checked(root, UNCHECKED_MEMBER) : NULL;
     status =
         text != NULL ? cairn_make_directories(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     if (text != NULL && status == CAIRN_OK) {

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/steps/awaited.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/standin.h"
 
@@ -23,6 +24,8 @@
 
 typedef struct standin {
     uint64_t number; /* of the step */
+    int mark;
+    cairn_awaited_step marked;
     broadcast broadcast;
     input input;
     output outputs[2];
@@ -121,7 +124,7 @@ static void create_step(standin *self)
 
     section_begin(&s, 0);
     if (cairn_step_create(s.dir, &self->number, &s.error) == CAIRN_OK) {
-        (void)cairn_step_mark(self->number, &s.error);
+        (void)cairn_mark_create(self->number, &self->mark, &s.error);
     }
     section_end(&s);
 }
@@ -154,6 +157,29 @@ static void publish(standin *self, cairn_step_request *request)
 
 /* ---------------------------------------------------------------- the wait */
 
+/* Tells the next snapshot of the script what this stand-in will need of the step. */
+static void update_mark(standin *self, section *s)
+{
+    const cairn_awaited_step now = {
+        .number = self->number, .is_requested = 1, .offsets = {self->outputs[0].offset, self->outputs[1].offset}};
+
+    if (s->error.status == CAIRN_OK && memcmp(&now, &self->marked, sizeof now) != 0) {
+        self->marked = now;
+        (void)cairn_mark_update(self->mark, &now, &s->error);
+    }
+}
+
+/* No supervisor would start the step without it. */
+static void check_request(section *s)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (section_size(s, RUNDIR_STEP_REQUEST) < 0 && s->error.status == CAIRN_OK) {
+        (void)cairn_fail(&s->error, CAIRN_E_CORRUPT, "%s is missing. Restore it from a copy, or use --start-over",
+                         section_path(s, RUNDIR_STEP_REQUEST, path));
+    }
+}
+
 /* The result is read first, so that the sizes which follow it are final. */
 static void review(standin *self)
 {
@@ -162,11 +188,14 @@ static void review(standin *self)
     section_begin(&s, self->number);
     if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
         self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
+    } else if (!self->has_result) {
+        check_request(&s);
     }
     input_review(&self->input, &s);
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output_fetch(&self->outputs[i], &s, self->has_result);
     }
+    update_mark(self, &s);
     section_end(&s);
 }
 

@@ -116,8 +116,8 @@ void cairn_steps_discard_shared(const char *dir)
 
 static bool is_cairns(const char *name)
 {
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_COPIES, RUNDIR_CLAIMS, RUNDIR_SCRIPT_UNSAVED,
-                                                 RUNDIR_ALLOCATION, RUNDIR_LOST_HOSTS};
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_COPIES, RUNDIR_CLAIMS,     RUNDIR_SCRIPT_UNSAVED,
+                                                 RUNDIR_ALLOCATION,  RUNDIR_LOST_HOSTS, RUNDIR_INVENTORY};
     bool found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {

@@ -1,5 +1,6 @@
 #include "command/supervisor/steps/parts.h"
 
+#include "command/supervisor/check/check.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/standin.h"
@@ -278,6 +279,7 @@ void cairn_steps_close(cairn_steps *steps)
 {
     if (steps != NULL) {
         discard_streams_if_finished(steps);
+        cairn_inventory_write(steps->options->dir);
         cairn_close(&steps->events);
         cairn_close(&steps->inotify);
         cairn_close(&steps->notices[0]);

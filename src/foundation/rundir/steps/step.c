@@ -5,6 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/checked/text.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
 
@@ -13,15 +14,13 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MARK_PREFIX   "cairn-step-"
 #define RESULT_PREFIX "cairn-result "
 #define RESULT_FORMAT 1
-#define RESULT_BYTES  64
+#define LINES_BYTES   64
 
 #define MEMBER(type, field) CAIRN_MEMBER(cairn_step_request, type, field)
 
@@ -57,6 +56,11 @@ static uint64_t first_unused(const char *dir)
         *(exists(dir, middle) ? &used : &unused) = middle;
     }
     return unused;
+}
+
+uint64_t cairn_step_count(const char *dir)
+{
+    return first_unused(dir) - 1;
 }
 
 cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *error)
@@ -177,40 +181,36 @@ cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_e
 
 /* ---------------------------------------------------------------- while it runs */
 
-cairn_status cairn_step_mark(uint64_t number, cairn_error *error)
+static cairn_status write_checked(const char *path, char text[static LINES_BYTES], cairn_error *error)
 {
-    char name[CAIRN_RUNDIR_NAME_BYTES];
+    const size_t bytes = strlen(text);
 
-    (void)snprintf(name, sizeof name, MARK_PREFIX "%" PRIu64, number);
-    return memfd_create(name, MFD_CLOEXEC) >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, name, "create a memfd");
-}
-
-bool cairn_step_mark_match(const char *link, uint64_t *number)
-{
-    return cairn_take_text(&link, "/memfd:" MARK_PREFIX) && cairn_take_u64(&link, number);
+    return cairn_replace_file(path, text, bytes + cairn_checksum_line(text, bytes, text + bytes), error);
 }
 
 cairn_status cairn_step_signal_write(const char *step, uint64_t index, int signal, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char line[16];
-    const int length = snprintf(line, sizeof line, "%d\n", signal);
+    char line[LINES_BYTES];
 
+    (void)snprintf(line, sizeof line, "%d\n", signal);
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_SIGNAL, index, NULL);
-    return cairn_replace_file(path, line, (size_t)length, error);
+    return write_checked(path, line, error);
 }
 
 cairn_status cairn_step_signal_read(const char *step, uint64_t index, int *signal, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char line[16];
+    char line[LINES_BYTES];
+    const char *at = line;
     uint32_t value = 0;
 
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_SIGNAL, index, NULL);
-    if (!cairn_file_read_line(path, line, sizeof line)) {
+    if (cairn_file_read_start(path, line, sizeof line) < 0) {
         return cairn_fail_errno(error, errno, path, "read");
     }
-    if (!cairn_parse_u32(line, 1, NSIG - 1, &value)) {
+    if (!cairn_take_u32(&at, &value) || value == 0 || value >= NSIG || !cairn_take_text(&at, "\n") ||
+        !cairn_checksum_line_holds(line, at)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not the number of a signal", path);
     }
     *signal = (int)value;
@@ -236,17 +236,17 @@ cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error
 cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char line[RESULT_BYTES];
-    const int length = snprintf(line, sizeof line, RESULT_PREFIX "%d status %d\n", RESULT_FORMAT, status & UINT8_MAX);
+    char line[LINES_BYTES];
 
+    (void)snprintf(line, sizeof line, RESULT_PREFIX "%d status %d\n", RESULT_FORMAT, status & UINT8_MAX);
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_RESULT, 0, NULL);
-    return cairn_replace_file(path, line, (size_t)length, error);
+    return write_checked(path, line, error);
 }
 
 cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char line[RESULT_BYTES];
+    char line[LINES_BYTES];
     const char *at = line;
     uint32_t format = 0;
     uint32_t value = 0;
@@ -259,7 +259,8 @@ cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *
         return CAIRN_E_VERSION;
     }
     if (!cairn_take_text(&at, RESULT_PREFIX) || !cairn_take_u32(&at, &format) || !cairn_take_text(&at, " status ") ||
-        !cairn_take_u32(&at, &value) || value > UINT8_MAX || *at != '\n') {
+        !cairn_take_u32(&at, &value) || value > UINT8_MAX || !cairn_take_text(&at, "\n") ||
+        !cairn_checksum_line_holds(line, at)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not the result of a step", path);
     }
     *status = (int)value;

@@ -25,8 +25,10 @@ typedef struct cairn_step_request {
 } cairn_step_request;
 
 /* Creates the directory of a new step, which nothing looks at before it has a request. Numbers
- * begin at 1 and have no gaps, so a directory may be emptied, but is never removed. */
+ * begin at 1 and have no gaps, so a directory may be emptied, but is never removed. A resume
+ * replaces one that something else has removed (supervisor/check/steps.c). */
 cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *error);
+uint64_t cairn_step_count(const char *dir);
 /* Whether `step` is the directory of a step, and then its script's DIR and its number. */
 bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);
 
@@ -48,11 +50,6 @@ cairn_launcher_family cairn_step_request_family(const cairn_step_request *reques
 /* Gives this process the request's working directory, umask and limits. */
 cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error);
 
-/* Marks this process as the step's stand-in, by a descriptor that restores keep. */
-cairn_status cairn_step_mark(uint64_t number, cairn_error *error);
-/* Whether a link in /proc/PID/fd is such a mark, and then of which step. */
-bool cairn_step_mark_match(const char *link, uint64_t *number);
-
 /* The script's signals to the launcher. `index` counts from 1. A signal is durable. */
 cairn_status cairn_step_signal_write(const char *step, uint64_t index, int signal, cairn_error *error);
 /* CAIRN_E_NOT_FOUND: there are not so many yet. */
@@ -65,7 +62,7 @@ cairn_status cairn_step_input_want(const char *step, uint64_t taken, cairn_error
 /* The result is the launcher's exit status. Before it is written, the step's files and output must
  * be complete and durable; afterwards the step is never run again. */
 cairn_status cairn_step_result_write(const char *step, int status, cairn_error *error);
-/* CAIRN_E_NOT_FOUND: the step has not ended. */
+/* CAIRN_E_NOT_FOUND: the step has not ended. CAIRN_E_CORRUPT: it has, but its status is lost. */
 cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *error);
 
 #endif

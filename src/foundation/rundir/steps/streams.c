@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/checked/text.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -38,7 +39,8 @@ cairn_status cairn_stream_layout_read(const char *directory, cairn_stream_layout
     }
     if (!take_field(&at, LAYOUT_PREFIX, LAYOUT_FORMAT, &format) ||
         !take_field(&at, "\nerrors ", CAIRN_ERRORS_APART, &errors) ||
-        !take_field(&at, "\ninput ", CAIRN_INPUT_NONE, &input) || !take_field(&at, " ", UINT32_MAX, &rank)) {
+        !take_field(&at, "\ninput ", CAIRN_INPUT_NONE, &input) || !take_field(&at, " ", UINT32_MAX, &rank) ||
+        !cairn_take_text(&at, "\n") || !cairn_checksum_line_holds(text, at)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", path);
     }
     *layout = (cairn_stream_layout){
@@ -50,9 +52,9 @@ cairn_status cairn_stream_layout_write(const char *directory, const cairn_stream
 {
     char path[CAIRN_PATH_BYTES];
     char text[LAYOUT_BYTES];
-    const int length = snprintf(text, sizeof text, LAYOUT_PREFIX "%d\nerrors %d\ninput %d %u\n", LAYOUT_FORMAT,
-                                (int)layout->errors, (int)layout->input, layout->input_rank);
+    const size_t bytes = (size_t)snprintf(text, sizeof text, LAYOUT_PREFIX "%d\nerrors %d\ninput %d %u\n",
+                                          LAYOUT_FORMAT, (int)layout->errors, (int)layout->input, layout->input_rank);
 
     (void)cairn_rundir_child(path, directory, RUNDIR_STREAMS, 0, NULL);
-    return cairn_replace_file(path, text, (size_t)length, error);
+    return cairn_replace_file(path, text, bytes + cairn_checksum_line(text, bytes, text + bytes), error);
 }

@@ -1,5 +1,6 @@
 #include "foundation/rundir/steps/task.h"
 
+#include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -8,10 +9,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #define FORMAT         1
 #define HEADER_BYTES   8
 #define OFFSET_BYTES   UINT64_C(8)
+#define CHECKSUM_BYTES UINT64_C(8)
 #define TASK_BYTES_MAX (UINT64_C(1) << 28)
 
 void cairn_task_add(cairn_step_task *task, cairn_task_field field, const char *format, ...)
@@ -59,6 +62,7 @@ const char *cairn_task_getenv(const cairn_step_task *task, const char *name)
 
 void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t count)
 {
+    cairn_pack checksums = {0};
     uint64_t offset = HEADER_BYTES + (OFFSET_BYTES * (count + UINT64_C(1)));
 
     cairn_pack_u32(pack, FORMAT);
@@ -72,10 +76,16 @@ void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t c
     }
     cairn_pack_u64(pack, offset);
     for (uint32_t i = 0; i < count; i++) {
+        const size_t start = pack->bytes;
+
         for (size_t k = 0; k < tasks[i].count; k++) {
             cairn_pack_bytes(pack, tasks[i].items[k], strlen(tasks[i].items[k]) + 1);
         }
+        cairn_pack_u64(&checksums, pack->failed ? 0 : cairn_digest_of(pack->data + start, pack->bytes - start).low);
     }
+    cairn_pack_bytes(pack, checksums.data, checksums.bytes);
+    pack->failed = pack->failed || checksums.failed;
+    free(checksums.data);
 }
 
 cairn_status cairn_tasks_write(const char *path, const cairn_step_task *tasks, uint32_t count, cairn_error *error)
@@ -107,6 +117,32 @@ static bool locate(int fd, uint32_t index, uint32_t *count, uint64_t *start, uin
     return index < *count && *bytes < TASK_BYTES_MAX;
 }
 
+static bool read_word(int fd, uint64_t offset, uint64_t *word)
+{
+    uint8_t data[sizeof *word];
+
+    if (cairn_pread_all(fd, data, sizeof data, offset) != (ssize_t)sizeof data) {
+        return false;
+    }
+    *word = cairn_unpack_u64(&(cairn_unpack){.data = data, .bytes = sizeof data});
+    return true;
+}
+
+/* The file of an earlier release ends with its last task. */
+static bool is_intact(int fd, uint32_t index, uint32_t count, const char *text, uint64_t bytes)
+{
+    struct stat file;
+    uint64_t end = 0;
+    uint64_t checksum = 0;
+
+    if (fstat(fd, &file) != 0 || !read_word(fd, HEADER_BYTES + (OFFSET_BYTES * count), &end)) {
+        return false;
+    }
+    return (uint64_t)file.st_size == end ||
+           ((uint64_t)file.st_size == end + (CHECKSUM_BYTES * count) &&
+            read_word(fd, end + (CHECKSUM_BYTES * index), &checksum) && checksum == cairn_digest_of(text, bytes).low);
+}
+
 cairn_status cairn_task_read(const char *path, uint32_t index, cairn_step_task *task, uint32_t *count,
                              cairn_error *error)
 {
@@ -120,11 +156,14 @@ cairn_status cairn_task_read(const char *path, uint32_t index, cairn_step_task *
     }
     const bool is_located = locate(fd, index, &all, &start, &bytes);
     char *const text = is_located ? calloc(bytes + 1, 1) : NULL;
-    const cairn_status status = text != NULL ? cairn_read_at(fd, text, bytes, start, path, error)
-                                : is_located
-                                    ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path)
-                                    : cairn_fail(error, CAIRN_E_CORRUPT, "%s: is damaged, or of a later release", path);
+    cairn_status status = text != NULL ? cairn_read_at(fd, text, bytes, start, path, error)
+                          : is_located
+                              ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path)
+                              : cairn_fail(error, CAIRN_E_CORRUPT, "%s: is damaged, or of a later release", path);
 
+    if (text != NULL && status == CAIRN_OK && !is_intact(fd, index, all, text, bytes)) {
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: checksum does not match", path);
+    }
     for (size_t at = 0; text != NULL && status == CAIRN_OK && at < bytes; at += strlen(text + at) + 1) {
         cairn_strings_add(task, "%s", text + at);
     }

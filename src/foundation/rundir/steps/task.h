@@ -2,8 +2,8 @@
  * environment, and with which program. RUNDIR_TASK_TABLE has those of a step.
  *
  * A task is a list of strings, each a field's letter and its value. A file of tasks has the
- * format's number (u32), their count (u32), the offsets of all tasks and of the end (u64), and then
- * the strings, each with a NUL. So a rank reads only its own. */
+ * format's number (u32), their count (u32), the offsets of all tasks and of the end (u64), the
+ * strings, each with a NUL, and the checksum of each task (u64). So a rank reads only its own. */
 #ifndef CAIRN_RUNDIR_STEPS_TASK_H
 #define CAIRN_RUNDIR_STEPS_TASK_H
 

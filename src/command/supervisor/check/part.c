@@ -1,0 +1,137 @@
+/* What every run needs for a resume, and so also a job script and each of its steps. */
+#include "command/supervisor/check/parts.h"
+
+#include "command/supervisor/restart/files.h"
+#include "foundation/base/array.h"
+#include "foundation/rundir/output.h"
+#include "foundation/rundir/steps/streams.h"
+
+#if CAIRN_HAVE_TRANSPARENT
+#include "transparent/journal/undo/dry_run.h"
+#endif
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NAME_BYTES 32
+
+static const char *name_of(char name[NAME_BYTES], const checked_part *part)
+{
+    (void)snprintf(name, NAME_BYTES, "step %" PRIu64, part->point.step);
+    return part->point.step > 0 ? name : part->script != NULL ? "the script" : "the run";
+}
+
+/* Returns whether the snapshot of the part's point is the one whose files roll back. */
+static bool check_choice(cairn_check *check, checked_part *part)
+{
+    cairn_resume_point *const point = &part->point;
+    const bool is_branch = part->record->from != NULL;
+    char path[CAIRN_PATH_BYTES];
+    char name[NAME_BYTES];
+
+    if (part->why.status == CAIRN_E_VERSION) {
+        check_refuse_file(check, point->step, &part->why);
+        return false;
+    }
+    if (point->snapshot >= part->floor && (point->snapshot > 0 || (part->passed_over == 0 && !is_branch))) {
+        if (part->passed_over > 0) {
+            cairn_check_warn(check, "%s falls back from snapshot %" PRIu64 " to %" PRIu64 ": %s", name_of(name, part),
+                             part->passed_over, point->snapshot, part->why.text);
+        }
+        return !point->may_be_local && point->undecided == 0;
+    }
+    if (point->undecided > 0 && point->undecided >= part->floor) {
+        point->snapshot = point->undecided;
+    } else if (part->passed_over > 0 && !point->may_be_local) {
+        cairn_check_refuse(check, CAIRN_E_CORRUPT,
+                           "%s has no snapshot that can be used%s: %s. Restore it from a copy, or discard the run with "
+                           "--start-over",
+                           name_of(name, part), point->snapshot > 0 ? ", since it cannot go back further" : "",
+                           part->why.text);
+    } else if (!point->may_be_local) {
+        (void)cairn_rundir_path(path, part->dir, RUNDIR_SNAPSHOTS, NULL);
+        cairn_check_refuse(check, CAIRN_E_CORRUPT,
+                           "%s needs snapshot %" PRIu64 " or a newer one, which %s lacks. Restore it from a copy, or "
+                           "discard the run with --start-over",
+                           name_of(name, part), is_branch ? part->record->from_snapshot : part->floor, path);
+    }
+    return false;
+}
+
+#if CAIRN_HAVE_TRANSPARENT
+static void warn(void *check, const char *text)
+{
+    cairn_check_warn(check, "%s", text);
+}
+
+static void check_files(cairn_check *check, const checked_part *part)
+{
+    char journal[CAIRN_PATH_BYTES];
+    char script_journal[CAIRN_PATH_BYTES];
+    char name[NAME_BYTES];
+    cairn_dry_run run = {
+        .directory = journal, .ranks = 1, .step = (uint32_t)part->point.step, .warn = warn, .context = check};
+    cairn_error error = {0};
+
+    if (part->point.snapshot > 0) {
+        run.position = (cairn_journal_position){.attempt = part->attempt, .generation = part->generation};
+        run.ranks = part->ranks;
+    }
+    (void)cairn_rundir_of_run(journal, part->dir, part->record->run, RUNDIR_JOURNAL, NULL);
+    if (part->script != NULL) {
+        (void)cairn_rundir_of_run(script_journal, part->script->dir, part->script->record->run, RUNDIR_JOURNAL, NULL);
+        run.script_dir = part->script->dir;
+        run.script_journal = script_journal;
+    }
+    if (part->point.snapshot > 0 && !part->has_position) {
+        return;
+    }
+    const cairn_status status = cairn_journal_dry_run(&run, &error);
+
+    if (status != CAIRN_OK) {
+        cairn_check_refuse(check, status, "the files of %s cannot be rolled back: %s. To discard the run: --start-over",
+                           name_of(name, part), error.text);
+    }
+}
+#endif
+
+static void check_output(cairn_check *check, const checked_part *part)
+{
+    char output[CAIRN_PATH_BYTES];
+    cairn_stream_layout layout;
+    cairn_error error;
+
+    (void)cairn_rundir_of_run(output, part->dir, part->record->run, RUNDIR_OUTPUT, NULL);
+    cairn_status status = cairn_format_check_directory(output, CAIRN_OUTPUT_FORMAT, &error);
+
+    /* A new layout would not fit the images, and would empty the files of `srun --output`. */
+    if (status == CAIRN_OK && part->script != NULL && part->record->launches > 0) {
+        status = cairn_stream_layout_read(output, &layout, &error);
+    }
+    if (status != CAIRN_OK) {
+        check_refuse_file(check, part->point.step, &error);
+    }
+}
+
+cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error)
+{
+    const bool is_stopped = check->condition == CAIRN_RUN_STOPPED && part->record != NULL;
+    const cairn_status status =
+        check_reads_all(check) || part->script == part ? check_choose_snapshot(check, part, error) : CAIRN_OK;
+
+    if (status != CAIRN_OK || !is_stopped) {
+        return status;
+    }
+    check_consensus(check, part);
+    check_output(check, part);
+    if (check_reads_all(check) && check_choice(check, part) && cairn_files_have_journal(part->dir, part->record)) {
+#if CAIRN_HAVE_TRANSPARENT
+        check_files(check, part);
+#endif
+    }
+    if (!CAIRN_RESERVE(check->points, check->point_capacity, check->point_count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory to check it", part->dir);
+    }
+    check->points[check->point_count++] = part->point;
+    return CAIRN_OK;
+}

@@ -1,0 +1,62 @@
+/* What the files behind check.h share. */
+#ifndef CAIRN_SUPERVISOR_CHECK_PARTS_H
+#define CAIRN_SUPERVISOR_CHECK_PARTS_H
+
+#include "command/supervisor/check/check.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/awaited.h"
+
+/* A file that is created, or lengthened, with bytes that nothing will read. */
+typedef struct cairn_repair {
+    char *path;
+    uint64_t size;
+} cairn_repair;
+
+/* A run, a job script or a step. */
+typedef struct checked_part {
+    const char *dir;
+    const cairn_run_record *record;    /* NULL: it has none */
+    const struct checked_part *script; /* itself for a script; NULL in any other run */
+    cairn_resume_point point;
+
+    uint64_t floor;
+    uint64_t passed_over; /* the newest snapshot that cannot be used, if `point` has an older one */
+    cairn_error why;      /* of that */
+    uint32_t ranks;       /* of the snapshot of `point` */
+    bool has_position;    /* it has one in a journal, with these two words */
+    uint64_t attempt, generation;
+    bool knows_awaited; /* it is a script's, and says which steps it needs */
+    cairn_awaited awaited;
+} checked_part;
+
+static inline bool check_reads_all(const cairn_check *check)
+{
+    return check->report != NULL;
+}
+
+/* --- findings.c --- */
+/* Refuses for a file that is missing or damaged, or that cannot be read. `step` may be 0. */
+void check_refuse_file(cairn_check *check, uint64_t step, const cairn_error *cause);
+/* The same if the file does not exist. Returns whether it does. */
+bool check_require(cairn_check *check, uint64_t step, const char *path);
+void check_add_repair(cairn_check *check, const char *path, uint64_t size);
+
+/* --- snapshots.c --- */
+/* Sets the part's fields from `point` on. Without check->report it reads only the snapshot that is
+ * chosen, and is only for a script. Free part->awaited.steps afterwards. */
+cairn_status check_choose_snapshot(const cairn_check *check, checked_part *part, cairn_error *error);
+
+/* --- consensus.c --- */
+void check_consensus(cairn_check *check, const checked_part *part);
+
+/* --- part.c --- */
+cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error);
+
+/* --- inventory.c --- */
+/* Returns whether there is an inventory, with which it has compared the files. */
+bool check_inventory(cairn_check *check, const checked_part *script);
+
+/* --- steps.c --- */
+cairn_status check_steps(cairn_check *check, const checked_part *script, cairn_error *error);
+
+#endif

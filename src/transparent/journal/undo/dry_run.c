@@ -1,0 +1,185 @@
+#include "transparent/journal/undo/dry_run.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/paths.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- the temporary files of a script */
+
+static int skip_resize(void *context, const char *path, uint64_t size)
+{
+    (void)context, (void)path, (void)size;
+    return 0;
+}
+
+static int skip_write(void *context, const char *path, uint64_t offset, const void *data, size_t bytes)
+{
+    (void)context, (void)path, (void)offset, (void)data, (void)bytes;
+    return 0;
+}
+
+/* A copy is extracted only if the host no longer has the file. */
+static cairn_status check_copy(const jn_scratch_log *log, const jn_scratch_item *item, cairn_error *error)
+{
+    cairn_journal *const journal = log->journal;
+    cairn_error cause;
+
+    if (!S_ISREG(item->mode) || (item->flags & JN_ITEM_OMITTED) != 0 ||
+        jn_pack_extract(log, item, &cause) == CAIRN_OK) {
+        return CAIRN_OK;
+    }
+    if (!jn_pack_matches(journal, item)) {
+        return cairn_fail(error, cause.status, "%s", cause.text);
+    }
+    char text[sizeof cause.text + 100];
+
+    (void)snprintf(text, sizeof text, "%s; the run can be resumed only while that file is in its place", cause.text);
+    journal->options.warn(journal->options.context, text);
+    return CAIRN_OK;
+}
+
+static cairn_status check_place(cairn_journal *journal, uint64_t place, cairn_error *error)
+{
+    jn_scratch_items set = {0};
+    jn_scratch_log log = {0};
+    cairn_status status = jn_log_open(&log, journal, place, error);
+
+    status = status == CAIRN_OK ? jn_log_read(&log, false, &set, error) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < set.count; i++) {
+        status = check_copy(&log, &set.items[i], error);
+    }
+    jn_log_close(&log);
+    jn_items_free(&set);
+    return status;
+}
+
+static cairn_status check_places(cairn_journal *journal, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    CAIRN_DIR_EACH(entry, journal->temporary.scratch.root) {
+        const char *at = entry.name;
+        uint64_t place = 0;
+
+        if (status == CAIRN_OK && cairn_take_hex(&at, &place) && *at == '\0') {
+            status = check_place(journal, place, error);
+        }
+    }
+    return status;
+}
+
+/* As in a new session, in which this host is the script's. */
+static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run)
+{
+    jn_temporary *const temporary = &journal->temporary;
+    jn_scratch *const scratch = &temporary->scratch;
+    char path[CAIRN_PATH_BYTES];
+    char *origin = NULL;
+    size_t bytes = 0;
+
+    scratch->is_on = scratch->is_dry = scratch->is_stale = true;
+    scratch->part = run->step;
+    scratch->place = JN_SCRIPT_PLACE;
+    scratch->attempt = run->position.attempt;
+    (void)cairn_path_absolute(scratch->dir, run->script_dir, NULL);
+    (void)cairn_path_join(scratch->root, run->script_journal, "scratch");
+    if (cairn_file_read(cairn_path_join(path, scratch->root, "origin"), SIZE_MAX, &origin, &bytes, NULL) == CAIRN_OK &&
+        strlen(origin) < bytes) {
+        (void)cairn_path_format(temporary->work, NULL, "%s", origin);
+        (void)cairn_path_format(temporary->variable, NULL, "%s", origin + strlen(origin) + 1);
+    }
+    free(origin);
+
+    jn_board_init(sharing);
+    (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
+    (void)jn_part_notes(sharing->own, sharing, run->step);
+    sharing->restored = run->position.attempt;
+    (void)jn_sharing_has_news(sharing); /* which reads the notes */
+    journal->sharing = sharing;
+}
+
+/* ---------------------------------------------------------------- the check */
+
+static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t boot = cairn_place_host();
+    uint64_t mount = cairn_fs_mount_id(journal->directory);
+    jn_undo u = {.journal = journal,
+                 .ranks = 1,
+                 .hosts = &journal->disk.files.host,
+                 .boots = &boot,
+                 .mounts = &mount,
+                 .force = access(cairn_path_join(path, journal->directory, "force"), F_OK) == 0,
+                 .is_dry = true,
+                 .sources = {.directory = journal->directory, .position = run->position, .generation = UINT32_MAX},
+                 .error = error};
+    const cairn_status status = jn_check_undo(&u);
+
+    jn_plan_free(&u.plan);
+    jn_free_sources(&u.sources);
+    free(u.mapped.cells);
+    return status == CAIRN_OK && run->script_dir != NULL && run->step == 0 ? check_places(journal, error) : status;
+}
+
+static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run,
+                                   cairn_error *error)
+{
+    jn_temporary *const temporary = &journal->temporary;
+    struct stat about;
+
+    if (realpath(run->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0) {
+        return errno == ENOENT && run->position.attempt == 0
+                   ? CAIRN_OK
+                   : cairn_fail_errno(error, errno, run->directory, "open the journal");
+    }
+    journal->options = (cairn_journal_options){.ranks = run->ranks, .warn = run->warn, .context = run->context};
+    jn_disk_init(&journal->disk, about.st_dev);
+    journal->disk.files.resize = skip_resize;
+    journal->disk.files.write = skip_write;
+    jn_temporary_open(journal);
+    temporary->position = run->position;
+    if (run->script_dir != NULL) {
+        join_script(journal, sharing, run);
+    }
+    for (uint32_t rank = 0; temporary->hosts != NULL && rank < run->ranks; rank++) {
+        temporary->hosts[rank] = journal->disk.files.host;
+    }
+    const cairn_status status = check(journal, run, error);
+
+    jn_disk_forget(&journal->disk);
+    jn_catalog_free(&temporary->catalog);
+    jn_scratch_forget(&temporary->scratch);
+    free(sharing->changed.cells);
+    return status;
+}
+
+cairn_status cairn_journal_dry_run(const cairn_dry_run *run, cairn_error *error)
+{
+    cairn_journal *const journal = calloc(1, sizeof *journal);
+    jn_sharing *const sharing = calloc(1, sizeof *sharing);
+    uint64_t *const hosts = calloc(run->ranks, sizeof *hosts);
+    char *const data = malloc(JN_PAYLOAD_BYTES);
+    cairn_status status = CAIRN_OK;
+
+    if (journal == NULL || sharing == NULL || hosts == NULL || data == NULL) {
+        status = cairn_fail_errno(error, ENOMEM, run->directory, "read");
+    } else {
+        journal->data = data;
+        journal->temporary.hosts = run->script_dir == NULL ? hosts : NULL; /* a script has no catalog */
+        status = open_and_check(journal, sharing, run, error);
+    }
+    free(data);
+    free(hosts);
+    free(sharing);
+    free(journal);
+    return status;
+}

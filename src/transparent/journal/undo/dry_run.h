@@ -1,0 +1,22 @@
+/* Finds out whether an undo would succeed, by its own check, and changes nothing. It sees the
+ * shared files and those of this host. The job must not be running. */
+#ifndef CAIRN_JOURNAL_UNDO_DRY_RUN_H
+#define CAIRN_JOURNAL_UNDO_DRY_RUN_H
+
+#include "transparent/journal/journal.h"
+
+typedef struct cairn_dry_run {
+    const char *directory; /* of the journal */
+    cairn_journal_position position;
+    uint32_t ranks;
+    /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
+    const char *script_dir, *script_journal;
+    uint32_t step;
+    void (*warn)(void *context, const char *text);
+    void *context;
+} cairn_dry_run;
+
+/* Fails as cairn_journal_undo would, with the same text. */
+cairn_status cairn_journal_dry_run(const cairn_dry_run *run, cairn_error *error);
+
+#endif
