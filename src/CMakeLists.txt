@@ -114,8 +114,6 @@ target_compile_definitions(cairn_command_supervisor PRIVATE CAIRN_LIBEXEC="${lib
 set_source_files_properties(command/supervisor/translation/carrier.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_OPEN_MPI_MAJOR=${cairn_openmpi_major})
 cairn_module(command/cli USES ${hdf5} ${jansson})
-set_source_files_properties(command/cli/snapshots/verify.c PROPERTIES COMPILE_DEFINITIONS
-                            CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
 set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_FRONTS="${cairn_fronts_text}")
 add_executable(cairn_command command/main.c)

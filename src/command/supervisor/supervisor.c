@@ -1,5 +1,6 @@
 #include "command/supervisor/supervisor.h"
 
+#include "command/supervisor/check/check.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/costs.h"
 #include "command/supervisor/launcher/preload.h"
@@ -242,6 +243,7 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    status = status == CAIRN_OK ? cairn_check_before_resume(&s->run, &error) : status;
     if (status == CAIRN_OK) {
         status = options->transparent || options->undo_files
                      ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)

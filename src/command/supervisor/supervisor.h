@@ -2,6 +2,7 @@
  * launches it again, so that the ranks resume from their newest snapshot.
  *
  *   supervisor.c   the setup and the launch loop, with the policy for restarts
+ *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
  *   monitor/       watches one launch, and gives a verdict on it
  *   steps/       runs the steps of a job script, each by a supervisor of its own

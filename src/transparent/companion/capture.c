@@ -5,6 +5,7 @@
 
 #include "foundation/base/pack.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/awaited.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -279,5 +280,6 @@ cairn_status capture_protect(companion *c)
     if (status == CAIRN_OK && c->is_step) {
         status = cairn_protect_array(c->process, "signals", CAIRN_U64, 1, &(uint64_t){1}, &c->signals_delivered, NULL);
     }
+    status = status == CAIRN_OK && c->is_script ? awaited_protect(c) : status;
     return status == CAIRN_OK ? cairn_protect_captured(c->process, "image", &capturer, c) : status;
 }

@@ -134,7 +134,7 @@ rm -rf "$dir"
 echo "- another launch has begun in DIR meanwhile, as when this one's host had been cut off: it ends, and writes nothing more there"
 CAIRN_DIR=$dir CAIRN_INTERVAL=0.3 begin mpirun "${raw[@]}" --oversubscribe -n 2 "${job[@]}"
 until_true 30 has_committed "$dir" || fail "superseded: no snapshot"
-sed -i 's/"launches": *1/"launches": 2/' "$dir/run.json"
+sed -i 's/"launches": *1/"launches": 2/; /"checksum":/d' "$dir/run.json"
 finish
 [ "$code" -ne 0 ] || fail "superseded: it came to its end"
 expect_text "$err" 'rank [01]: launch 0 of .* was superseded by a later one: this process exits' "superseded"

@@ -5,6 +5,7 @@
 #include "command/cli/run/carrier.h"
 #include "command/cli/run/context.h"
 #include "command/cli/run/remember.h"
+#include "command/supervisor/check/check.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/monitor/control.h"
 #include "command/supervisor/record.h"
@@ -118,7 +119,7 @@ static int load(resumption *r)
 {
     cairn_pack job = {0};
     cairn_error error;
-    cairn_status status = cairn_run_record_read(r->dir, &r->record, &error);
+    cairn_status status = cairn_check_record(r->dir, &r->record, &error);
 
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOT_FOUND ? report(CAIRN_EXIT_FAILURE, "%s holds no run", r->quoted_dir)

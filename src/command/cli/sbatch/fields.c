@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/fields.h"
 
+#include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -10,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -104,6 +106,29 @@ cairn_status fields_parse(const char *text, const char *prefix, const char *path
                        : cairn_format_check(path, format, FORMAT, error);
 }
 
+static uint64_t checksum_of(const cairn_strings *fields)
+{
+    uint64_t words[2] = {0};
+
+    for (size_t i = 0; i < fields->count; i++) {
+        words[1] = cairn_digest_of(fields->items[i], strlen(fields->items[i])).low;
+        words[0] = cairn_digest_of(words, sizeof words).low;
+    }
+    return words[0];
+}
+
+/* The files of earlier releases have none. */
+static cairn_status take_checksum(cairn_strings *fields, const char *path, cairn_error *error)
+{
+    const bool has_one = fields_get(fields, "checksum") != NULL;
+    const uint64_t stored = fields_number(fields, "checksum");
+
+    cairn_strings_remove(fields, "checksum");
+    return !has_one || stored == checksum_of(fields)
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_CORRUPT, "%s: checksum does not match", path);
+}
+
 cairn_status fields_read(const char *dir, cairn_rundir_entry entry, cairn_strings *fields, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -119,6 +144,7 @@ cairn_status fields_read(const char *dir, cairn_rundir_entry entry, cairn_string
 
     status = status == CAIRN_OK ? cairn_file_read_fd(fd, path, BYTES_MAX, &text, NULL, error) : status;
     status = status == CAIRN_OK ? fields_parse(text, "", path, fields, error) : status;
+    status = status == CAIRN_OK ? take_checksum(fields, path, error) : status;
     if (status != CAIRN_OK) {
         cairn_strings_free(fields);
     }
@@ -154,6 +180,7 @@ cairn_status fields_write(const char *dir, cairn_rundir_entry entry, const cairn
 {
     cairn_pack text = {0};
 
+    cairn_pack_printf(&text, "checksum=%" PRIu64 "\n", checksum_of(fields));
     fields_print(fields, "", &text);
     const cairn_status status = fields->has_failed ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", dir)
                                                    : fields_write_text(dir, entry, &text, error);

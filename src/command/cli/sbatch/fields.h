@@ -1,5 +1,6 @@
 /* The files of DIR/batch, as lists of "NAME=VALUE". A name may be repeated. Each field is a line in
- * which backslashes and line breaks are escaped, and the first one is "format=1". */
+ * which backslashes and line breaks are escaped, and the first one is "format=1". In a file, the
+ * checksum of the others precedes it. */
 #ifndef CAIRN_CLI_SBATCH_FIELDS_H
 #define CAIRN_CLI_SBATCH_FIELDS_H
 

@@ -6,6 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/checked/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -100,6 +101,7 @@ cairn_status cairn_command_file_read(const char *path, const cairn_command_layou
     json_t *const root = json_loadb(text, bytes, JSON_REJECT_DUPLICATES, &fault);
     status = root != NULL ? take_record(root, path, layout, record, error)
                           : cairn_fail(error, CAIRN_E_CORRUPT, "%s: line %d: %s", path, fault.line, fault.text);
+    status = status == CAIRN_OK ? cairn_json_check(root, NULL, path, error) : status;
     json_decref(root);
     free(text);
     return status;
@@ -154,7 +156,7 @@ cairn_status cairn_command_file_write(const char *path, const cairn_command_layo
     for (size_t i = 0; is_complete && i < layout->count; i++) {
         is_complete = put_member(root, &layout->members[i], (const char *)record + layout->members[i].offset);
     }
-    char *const text = is_complete ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    char *const text = is_complete ? cairn_json_dump_checked(root, NULL) : NULL;
     const cairn_status status =
         text != NULL ? write_private(path, text, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     free(text);

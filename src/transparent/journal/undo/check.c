@@ -15,7 +15,7 @@ static jn_reach reach(void *context, const jn_entry *root)
     const jn_undo *u = context;
     const uint32_t leader = (root->flags & JN_PRIVATE) != 0 ? jn_leader_of(u, root->digest) : 0;
 
-    return leader == u->rank ? JN_HERE : leader == u->ranks && u->rank == 0 ? JN_NOWHERE : JN_ELSEWHERE;
+    return leader == u->rank ? JN_HERE : leader == u->ranks && u->rank == 0 && !u->is_dry ? JN_NOWHERE : JN_ELSEWHERE;
 }
 
 static int read_payload(void *context, const jn_item *item, void *data)
@@ -57,7 +57,9 @@ static cairn_status check_origin(jn_undo *u)
         return cairn_fail(u->error, CAIRN_E_MISMATCH,
                           "this journal is a copy of %.200s, and describes the files of that run", origin);
     }
-    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
+    return strcmp(origin, directory) == 0 || u->is_dry
+               ? CAIRN_OK
+               : cairn_replace_file(path, directory, strlen(directory), u->error);
 }
 
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
@@ -133,7 +135,8 @@ static cairn_status load(jn_undo *u)
 
     find_failed_storage(u);
     status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
-    status = status == CAIRN_OK && u->rank == 0 ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
+    status =
+        status == CAIRN_OK && u->rank == 0 && !u->is_dry ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
     status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
@@ -182,8 +185,8 @@ static cairn_status check(jn_undo *u)
     } else if (status != CAIRN_OK) {
         return status;
     }
-    journal->disk.lends = true;
-    cairn_sleep(journal->disk.cache_seconds);
+    journal->disk.lends = !u->is_dry;
+    cairn_sleep(u->is_dry ? 0 : journal->disk.cache_seconds);
     const bool is_possible = jn_plan_check(&u->plan);
 
     jn_trust_caches(&journal->disk);

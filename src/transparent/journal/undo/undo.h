@@ -4,6 +4,7 @@
  *   report.c     words the refusals and warnings
  *   hosts.c      agreements of the ranks
  *   check.c      reads the journal, and makes a plan
+ *   dry_run.c    does only that, for `cairn verify`
  *   unclaimed.c  saves what may not be the job's
  *   scratch.c    the temporary files of a job script
  *   run.c        the order of the steps on all ranks */
@@ -17,6 +18,7 @@ typedef struct jn_undo {
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
     bool force;
+    bool is_dry;       /* only the check runs, on this host, and it writes nothing */
     bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
     bool has_remote; /* files on a network file system */

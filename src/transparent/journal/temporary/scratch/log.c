@@ -237,7 +237,7 @@ cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t p
         cairn_make_directories(jn_place_path(log->directory, &journal->temporary.scratch, place), error);
 
     cairn_path_join(path, log->directory, "in-use");
-    while (status == CAIRN_OK && log->lock == NULL) {
+    while (status == CAIRN_OK && log->lock == NULL && !journal->temporary.scratch.is_dry) {
         status = cairn_lock_take(&log->lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
         if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
             cairn_sleep(LOCK_SECONDS);

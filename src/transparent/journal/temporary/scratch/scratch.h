@@ -91,6 +91,7 @@ typedef struct jn_scratch_log {
 
 typedef struct jn_scratch {
     bool is_on;
+    bool is_dry;   /* logs are only read, and are not locked */
     uint64_t part; /* 0 for the script, or the number of a step */
     uint64_t session, place, last_place, budget;
     char dir[CAIRN_PATH_BYTES];         /* the script's DIR */
