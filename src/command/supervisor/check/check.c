@@ -122,7 +122,7 @@ static cairn_status repair_all(const cairn_check *check, uint64_t snapshot, cair
 
 cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
 {
-    cairn_check check = {.dir = run->options->dir, .condition = CAIRN_RUN_STOPPED};
+    cairn_check check = {.dir = run->options->dir, .is_forced = run->options->force, .condition = CAIRN_RUN_STOPPED};
     uint64_t snapshot = 0;
 
     if (run->options->step > 0 || run->record->launches == 0) {
