@@ -1,0 +1,143 @@
+/* The small files of DIR that have checksums: no flipped bit and no truncation changes what is read
+ * from their samples. */
+#include "command/supervisor/check/parts.h"
+#include "foundation/os/child.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/streams.h"
+#include "foundation/rundir/steps/task.h"
+#include "support/unit.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+typedef enum outcome { RIGHT, REFUSED, WRONG } outcome;
+
+static char dir[CAIRN_PATH_BYTES];
+
+static outcome judge(cairn_status status, bool is_right)
+{
+    return status != CAIRN_OK ? REFUSED : is_right ? RIGHT : WRONG;
+}
+
+static outcome read_record(void)
+{
+    cairn_run_record *r = NULL;
+    const cairn_status status = cairn_run_record_read(dir, &r, NULL);
+    const bool is_right = r != NULL && strcmp(r->run, "0123456789abcdef") == 0 && !r->finished && r->launches == 2 &&
+                          r->transparent == 1 && r->script && r->argument_count == 1 &&
+                          strcmp(r->arguments[0], "job.sh") == 0;
+
+    cairn_run_record_free(r);
+    return judge(status, is_right);
+}
+
+static outcome read_result(void)
+{
+    int value = 0;
+    const cairn_status status = cairn_step_result_read(dir, &value, NULL);
+
+    return judge(status, value == 3);
+}
+
+static outcome read_signal(void)
+{
+    int value = 0;
+    const cairn_status status = cairn_step_signal_read(dir, 1, &value, NULL);
+
+    return judge(status, value == SIGTERM);
+}
+
+static outcome read_layout(void)
+{
+    cairn_stream_layout layout = {0};
+    const cairn_status status = cairn_stream_layout_read(dir, &layout, NULL);
+
+    return judge(status,
+                 layout.errors == CAIRN_ERRORS_APART && layout.input == CAIRN_INPUT_ONE && layout.input_rank == 12);
+}
+
+static outcome read_tasks(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_step_task both = {0};
+    uint32_t count = 0;
+    cairn_status status = cairn_task_read(cairn_path_join(path, dir, "table"), 0, &both, &count, NULL);
+
+    status = status == CAIRN_OK ? cairn_task_read(path, 1, &both, NULL, NULL) : status;
+    const bool is_right = count == 2 && both.count == 3 && strcmp(both.items[0], "hstone") == 0 &&
+                          strcmp(both.items[1], "hmoss") == 0 && strcmp(both.items[2], "asolver") == 0;
+
+    cairn_strings_free(&both);
+    return judge(status, is_right);
+}
+
+/* The script has read the first of the two lines of its step. */
+static outcome read_output(void)
+{
+    const cairn_run_record record = {.run = "0123456789abcdef", .launches = 2};
+    checked_part script = {.dir = dir, .record = &record};
+    cairn_check check = {.dir = dir};
+    char path[CAIRN_PATH_BYTES];
+    char *state = NULL;
+    size_t bytes = 0;
+    char text[16] = "";
+
+    CU_ASSERT_EQUAL(cairn_file_read(CAIRN_SAMPLES "/checked/awaited", SIZE_MAX, &state, &bytes, NULL), CAIRN_OK);
+    CU_ASSERT(cairn_awaited_unpack(state, bytes, &script.awaited) && script.awaited.step_count == 3);
+    const cairn_awaited_step *const step = cairn_awaited_find(&script.awaited, 2);
+
+    CU_ASSERT(step != NULL && step->is_requested == 1 && step->offsets[0] == 4 && step->offsets[1] == 0);
+    CU_ASSERT(check_inventory(&check, &script));
+    (void)cairn_file_read_start(cairn_path_join(path, dir, "stdout"), text, sizeof text);
+    const outcome result = judge(check.status, strcmp(text + 4, "two\n") == 0);
+
+    cairn_check_free(&check);
+    free(script.awaited.steps);
+    free(state);
+    return result;
+}
+
+static void damage(const char *name, outcome (*read_it)(void))
+{
+    char path[CAIRN_PATH_BYTES];
+    char *data = NULL;
+    size_t bytes = 0;
+
+    (void)cairn_path_join(dir, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp", "cairn-checked-XXXXXX");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", CAIRN_SAMPLES "/checked/.", dir)};
+
+    CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
+    CU_ASSERT_EQUAL(read_it(), RIGHT);
+    CU_ASSERT_EQUAL(cairn_file_read(cairn_path_join(path, dir, name), SIZE_MAX, &data, &bytes, NULL), CAIRN_OK);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    for (size_t at = bytes; at-- > 0;) {
+        for (int bit = 0; bit <= 8; bit++) { /* the last round restores the byte */
+            const uint8_t byte = (uint8_t)((uint8_t)data[at] ^ 1U << bit);
+
+            CU_ASSERT(pwrite(fd, &byte, 1, (off_t)at) == 1 && read_it() != WRONG);
+        }
+    }
+    for (size_t size = bytes; size-- > 0;) {
+        CU_ASSERT(ftruncate(fd, (off_t)size) == 0 && read_it() != WRONG);
+    }
+    cairn_close(&fd);
+    free(data);
+    (void)cairn_remove_tree(dir, NULL);
+}
+
+static void survives_damage(void)
+{
+    damage("run.json", read_record);
+    damage("result", read_result);
+    damage("signal-1", read_signal);
+    damage("streams", read_layout);
+    damage("table", read_tasks);
+    damage("stdout", read_output);
+}
+
+UNIT_MAIN("checked", {"no damage changes what is read", survives_damage})
