@@ -1,5 +1,6 @@
 #include "command/supervisor/supervisor.h"
 
+#include "command/supervisor/check/check.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/costs.h"
 #include "command/supervisor/input/choice.h"
@@ -246,6 +247,7 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    status = status == CAIRN_OK ? cairn_check_before_resume(&s->run, &error) : status;
     status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
     status = status == CAIRN_OK ? cairn_input_choose(&s->input, &s->run, &error) : status;
     if (status == CAIRN_OK) {

@@ -5,6 +5,7 @@
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
+ *   dry_run.c    does only that, for `cairn verify`
  *   unclaimed.c  saves what may not be the job's
  *   deleted.c    makes anew the open files that `force` has given up
  *   scratch.c    the temporary files of a job script
@@ -19,6 +20,7 @@ typedef struct jn_undo {
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
     bool force;
+    bool is_dry;                 /* only the check runs, on this host, and it writes nothing */
     bool is_discarded;           /* `force` has passed over a damaged journal */
     bool is_copy, must_identify; /* copied.c */
     bool needs_others;
