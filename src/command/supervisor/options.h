@@ -101,7 +101,6 @@ typedef struct cairn_run_options {
 
     /* Output. */
     cairn_stream_options streams;
-    bool is_resume; /* the command is `cairn resume`, which continues the file that the output went to */
     bool quiet, costs, json;
 } cairn_run_options;
 
