@@ -29,16 +29,16 @@ struct cairn_inputs {
     pthread_t thread;
     atomic_bool is_ending;
 
-    pthread_mutex_t examining; /* for the next four; it is taken before `lock` */
+    pthread_mutex_t examining; /* for the next two; it is taken before `lock` */
     cairn_reads *reads;        /* NULL: no tree is followed */
-    jn_table seen;             /* the paths that agents have reported */
-    opened_file *queue;
-    size_t first, count, capacity;
-    atomic_uint waiters; /* for `examining`, which the thread leaves to them */
+    uint32_t bell;             /* its count when the slots were last emptied */
+    atomic_uint waiters;       /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
-    jn_table written;
+    jn_table written, seen; /* names, and the paths that have been queued */
+    opened_file *queue;
+    size_t first, count, capacity;
 };
 
 /* ---------------------------------------------------------------- sets of paths */
@@ -133,36 +133,44 @@ static void examine(cairn_inputs *inputs, opened_file file)
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
-/* Empties the agents' slots into the queue. */
+/* The caller holds `lock`. A lack of memory fails the next flush. */
+static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time)
+{
+    char *const copy = CAIRN_RESERVE(inputs->queue, inputs->capacity, inputs->count + 1) ? strdup(path) : NULL;
+
+    if (copy == NULL) {
+        inputs->notes.lines.failed = true;
+        return;
+    }
+    insert(&inputs->seen, path);
+    inputs->queue[inputs->count++] = (opened_file){copy, time};
+}
+
+void cairn_inputs_note_read(cairn_inputs *inputs, const char *path)
+{
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (!contains(&inputs->seen, path, strlen(path)) && access(path, R_OK) == 0) {
+        enqueue(inputs, path, cairn_wall_ns());
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* Empties the agents' slots into the queue. The caller holds both mutexes. */
 static void collect(cairn_inputs *inputs)
 {
     cairn_reads *const reads = inputs->reads;
-    char path[CAIRN_READ_LONG_BYTES];
 
-    if (reads == NULL) {
-        return;
-    }
+    inputs->bell = reads->bell;
     reads->next = 0; /* so that the same few pages are used */
     for (uint32_t i = 0; i < CAIRN_COUNT_OF(reads->states); i++) {
-        if (reads->states[i] != CAIRN_READ_FULL) {
-            continue;
-        }
-        const cairn_read_slot slot = cairn_read_slot_at(reads, i);
-        const size_t length = strnlen(slot.path, slot.bytes - 1);
-        const opened_file file = {.path = memcpy(path, slot.path, length), .time = *slot.time};
+        if (reads->states[i] == CAIRN_READ_FULL) {
+            const cairn_read_slot slot = cairn_read_slot_at(reads, i);
+            const size_t length = strnlen(slot.path, slot.bytes);
 
-        path[length] = '\0';
-        reads->states[i] = CAIRN_READ_FREE;
-        if (contains(&inputs->seen, path, length)) {
-            continue;
-        }
-        insert(&inputs->seen, path);
-        char *const copy = CAIRN_RESERVE(inputs->queue, inputs->capacity, inputs->count + 1) ? strdup(path) : NULL;
-
-        if (copy != NULL) {
-            inputs->queue[inputs->count++] = (opened_file){copy, file.time};
-        } else {
-            examine(inputs, file);
+            if (length < slot.bytes && !contains(&inputs->seen, slot.path, length)) {
+                enqueue(inputs, slot.path, *slot.time);
+            }
+            reads->states[i] = CAIRN_READ_FREE;
         }
     }
 }
@@ -171,21 +179,24 @@ static void collect(cairn_inputs *inputs)
  * a snapshot. The caller holds `examining`. */
 static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *error)
 {
-    uint32_t bell = inputs->reads != NULL ? inputs->reads->bell : 0;
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (inputs->reads != NULL) {
+        collect(inputs);
+    }
+    for (const size_t end = inputs->count; inputs->first < end && !(yields && inputs->waiters > 0);) {
+        const opened_file file = inputs->queue[inputs->first++];
 
-    collect(inputs);
-    for (const size_t end = inputs->count; inputs->first < end && !(yields && inputs->waiters > 0); inputs->first++) {
-        examine(inputs, inputs->queue[inputs->first]);
-        free(inputs->queue[inputs->first].path);
-        if (inputs->reads != NULL && inputs->reads->bell != bell) {
-            bell = inputs->reads->bell;
+        (void)pthread_mutex_unlock(&inputs->lock);
+        examine(inputs, file);
+        free(file.path);
+        (void)pthread_mutex_lock(&inputs->lock);
+        if (inputs->reads != NULL && inputs->reads->bell != inputs->bell) {
             collect(inputs);
         }
     }
     if (inputs->first == inputs->count) {
         inputs->first = inputs->count = 0;
     }
-    (void)pthread_mutex_lock(&inputs->lock);
     const cairn_status status = cairn_input_notes_flush(&inputs->notes, error);
     (void)pthread_mutex_unlock(&inputs->lock);
     return status;

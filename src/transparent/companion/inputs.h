@@ -19,6 +19,9 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 /* The rest is thread-safe. */
 /* The program is about to create, change, move or remove what has this real path. */
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
+/* The program is about to open this absolute path for reading. The journal of a job script or a step
+ * sees that also in a program without an agent. */
+void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);
 /* Makes the notes of all that the program has read and written so far durable. */
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 

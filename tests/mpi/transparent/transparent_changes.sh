@@ -117,12 +117,20 @@ still_lives "$running_pid" || fail "a refused command has stopped the run"
 stop
 refuses 1 'input file model.py has changed'
 
-echo "- --force and a requeue continue with a warning; the program's own failure changes nothing"
+echo "- only --force reads on in a large open file that has changed"
 let_exit 3
+echo more >>"$work/large"
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_code 66 "a large open file"
+expect_text "$err" 'large has changed since the snapshot.* with --force' "a large open file"
 run_transparent --force --quiet "${command[@]}"
 expect_code 3 "--force"
 expect_text "$err" 'warning: the input file model.py has changed' "--force"
+expect_text "$err" 'warning: .*large, which the program has open, has changed; as --force demands' "--force"
 expect_no_text "$err" 'resuming' "--quiet"
+truncate -s 2M "$work/large"
+
+echo "- a requeue continues with a warning; the program's own failure changes nothing"
 SLURM_JOB_ID=1 SLURM_RESTART_COUNT=1 run_transparent "${command[@]}"
 expect_code 3 "a requeue"
 expect_text "$err" 'warning: the input file model.py has changed' "a requeue"
@@ -136,9 +144,14 @@ expect_text "$out" '^rate 1 1$' "cairn resume"
 echo "- a job script and its step: a resume says so, and an edited script goes on as it was"
 fresh
 job=$work/job.sh
-echo 1 | tee "$work"/{first,second,third} >/dev/null
+echo 1 | tee "$work"/{first,second,third,fourth} >/dev/null
+if ! cc -static -x c -o "$work/static" - <<<'int open(); int main(void) { return open("fourth", 0) < 0; }' 2>/dev/null; then
+    left_out "a static program: none can be linked"
+    printf '#!/bin/sh\ncat fourth\n' >"$work/static" && chmod +x "$work/static"
+fi
 write_job <<'END'
 mpirun -n 2 cat first </dev/null >/dev/null
+./static
 read -r line
 echo "ready $line"
 until [ -e go ]; do sleep 0.05; done
@@ -151,6 +164,8 @@ begin_transparent "${command[@]}"
 await_text "$out" '^ready 1'
 stop
 refuses_edit first
+refuses_edit fourth
+refuses_edit static
 echo 2 >"$input"
 refuses 1 'standard input second has changed'
 input=$work/third

@@ -24,6 +24,13 @@
 #define DIGEST_FILE_BYTES ((uint64_t)1 << 20)
 #define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
 
+static bool accepts_changed_inputs;
+
+void cairn_descriptors_force(bool is_forced)
+{
+    accepts_changed_inputs = is_forced;
+}
+
 static uint64_t modified_ns(const struct stat *about)
 {
     return ((uint64_t)about->st_mtim.tv_sec * 1000000000) + (uint64_t)about->st_mtim.tv_nsec;
@@ -149,28 +156,26 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
 
 static cairn_status check_input(const fd_object *object, const struct stat *about, int fd, cairn_error *error)
 {
+    static const char cure[] = "put the old file back, or read on in this one with --force";
     static const char changed[] = "has changed since the snapshot, in which the program has it open for reading";
     cairn_digest digest = {0};
 
     if ((uint64_t)about->st_size != object->named.size) {
-        return cairn_fail(error, CAIRN_E_MISMATCH,
-                          "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; put the old file back", object->path,
-                          changed, object->named.size, (uint64_t)about->st_size);
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; %s",
+                          object->path, changed, object->named.size, (uint64_t)about->st_size, cure);
     }
     if (object->named.check == FD_CHECK_TIME) {
         return cairn_fs_is_same_time(modified_ns(about), object->named.modified_ns)
                    ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_MISMATCH,
-                                "%s %s: its modification time differs; put the old file back, with its time",
-                                object->path, changed);
+                   : cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its modification time differs; %s", object->path,
+                                changed, cure);
     }
     int plain = cairn_fd_reopen(fd, O_RDONLY); /* `fd` may have O_DIRECT */
     const cairn_status status = plain < 0 ? cairn_fail_errno(error, errno, object->path, "open")
                                           : cairn_digest_fd(plain, 0, &digest, NULL, object->path, error);
     cairn_close(&plain);
     if (status == CAIRN_OK && !cairn_digest_equal(digest, object->named.digest)) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ; put the old file back", object->path,
-                          changed);
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ; %s", object->path, changed, cure);
     }
     return status;
 }
@@ -263,7 +268,17 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         object->named.check == FD_CHECK_DIGEST && object->content.bytes == object->named.size &&
         cairn_digest_equal(cairn_digest_of(object->content.data, object->content.bytes), object->named.digest);
     const int kept = status == CAIRN_E_MISMATCH && is_kept ? cairn_fd_open_kept(object, flags) : -1;
+    struct stat about;
 
+    if (kept < 0 && status == CAIRN_E_MISMATCH && accepts_changed_inputs &&
+        (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) &&
+        fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {
+        (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_FORCED_INPUT], CAIRN_E_MISMATCH,
+                         "%s, which the program has open, has changed; as --force demands, it reads on in the new "
+                         "contents, so its results may be wrong",
+                         object->path);
+        return CAIRN_OK;
+    }
     if (kept < 0) {
         return status;
     }
