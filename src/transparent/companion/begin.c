@@ -4,9 +4,12 @@
 #include "transparent/companion/companion.h"
 
 #include "foundation/os/notify.h"
+#include "foundation/rundir/paths.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/image/descriptors/descriptors.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 #define STATUS_NOT_EXECUTABLE 126 /* as in a shell */
 #define STATUS_NOT_FOUND      127
@@ -160,6 +163,15 @@ static cairn_status give_up(companion *c, const failure *own, uint64_t worst)
     return status == CAIRN_OK ? CAIRN_E_PEER : status;
 }
 
+/* The undo removes this file, once all ranks have checked their images. */
+static void note_force(const companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(path, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    cairn_descriptors_force(c->snapshot > 0 && access(cairn_path_join(path, path, "force"), F_OK) == 0);
+}
+
 cairn_status begin_program(companion *c)
 {
     failure own = {0};
@@ -169,6 +181,7 @@ cairn_status begin_program(companion *c)
     c->incarnation = cairn_incarnation(c->process);
     cairn_exit_call(c->process);
 
+    note_force(c);
     cairn_status status = check(c, &own, &worst);
     if (status == CAIRN_OK && worst == 0) {
         status = undo(c, &own, &worst);

@@ -106,6 +106,11 @@ static bool is_restored(void *context, const char *path)
     return cairn_journal_restores(c->journal, path) || cairn_inputs_is_intact(c->inputs, path);
 }
 
+static void before_read(void *context, const char *path)
+{
+    cairn_inputs_note_read(((companion *)context)->inputs, path);
+}
+
 static void before_change(void *context, const char *path, bool exists)
 {
     cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
@@ -170,6 +175,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .warn = warn,
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
+        .before_read = before_read,
         .before_change = before_change,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,

@@ -310,6 +310,20 @@ static bool is_writable(const char *path)
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
 }
 
+static void announce_read(const jn_request *request, int directory, const char *text)
+{
+    const cairn_journal_options *options = &request->journal->options;
+    char link[JN_LINK_BYTES];
+    char path[CAIRN_PATH_BYTES] = "";
+    const ssize_t length =
+        text[0] != '/' ? readlink(jn_link_of(link, request->call->thread, directory), path, sizeof path) : 0;
+
+    if (length >= 0 &&
+        cairn_path_format(path, NULL, "%.*s%s%s", (int)length, path, length > 0 ? "/" : "", text) == CAIRN_OK) {
+        options->before_read(options->context, path);
+    }
+}
+
 /* A read that cannot be examined costs no snapshot. */
 void jn_read_path(jn_request *request, int directory, uint64_t address)
 {
@@ -318,11 +332,18 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
     char text[CAIRN_PATH_BYTES];
     jn_place place = {0};
 
-    if (journal->options.before_open != NULL && jn_peek_string(&journal->channel, thread, address, text) == 0) {
+    if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, address, text) != 0) {
+        return;
+    }
+    const bool is_data = jn_may_claim_read(journal->sharing, text);
+
+    if (journal->options.before_open != NULL) {
         journal->options.before_open(journal->options.context, text);
     }
-    if (journal->sharing != NULL && !journal->sharing->is_alone && is_active(request) &&
-        jn_peek_string(&journal->channel, thread, address, text) == 0 && jn_may_claim_read(journal->sharing, text) &&
+    if (journal->options.before_read != NULL && is_data) {
+        announce_read(request, directory, text);
+    }
+    if (!journal->sharing->is_alone && is_active(request) && is_data &&
         jn_resolve(&journal->disk, thread, directory, text, true, &place) == 0 && S_ISREG(place.state.mode) &&
         is_named(request, &place) && jn_claims_read(journal->sharing, place.path)) {
         (void)claims(request, place.path, JN_CLAIM_READ);

@@ -47,6 +47,8 @@ typedef struct cairn_journal_options {
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);
+    /* The same for an open for reading of anything but software, with an absolute path. */
+    void (*before_read)(void *context, const char *path);
     /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, bool exists);

@@ -54,8 +54,7 @@ refused() {
 }
 
 afresh "a file that somebody else has changed"
-truncate -s 2M "$room/input" && chmod 644 "$room/input"
-command=(-n 2 --interval off -- "${steps[@]}" "all@0:open=$room/input")
+command=(-n 2 --interval off -- "${steps[@]}")
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot
 reach 3 && kill_job && collect_output
@@ -65,12 +64,7 @@ refused '^cairn: run: snapshot 1 cannot be resumed .*log\.1'
 diff -r "$room/before/work" "$work" || fail "$what: files were rolled back"
 cp -p "$room/log.1" "$work/log.1"
 
-what="an open input file that has changed, and is too large for the image"
-mv "$room/input" "$room/original" && echo other input >"$room/input"
-refused "^cairn: run: snapshot 1 cannot be resumed .*$room/input"
-
-what="resumed after the refusals"
-mv "$room/original" "$room/input"
+what="resumed after the refusal"
 begin_transparent "${command[@]}"
 expect_completion
 

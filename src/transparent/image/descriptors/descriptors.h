@@ -51,6 +51,8 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
                                     size_t process_count, cairn_error *error);
 /* Files on the file system of this directory have come along with it, also to another host. */
 void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory);
+/* `--force`: whether this process opens a large input file although it has changed. */
+void cairn_descriptors_force(bool is_forced);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
  * has changed, or something else has locked it. The reader is at the section UNNAMED. */
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,
@@ -60,6 +62,7 @@ enum {
     CAIRN_DESCRIPTORS_TERMINAL_NAME,
     CAIRN_DESCRIPTORS_DIRECTORY_POSITION,
     CAIRN_DESCRIPTORS_KEPT_INPUT,
+    CAIRN_DESCRIPTORS_FORCED_INPUT,
     CAIRN_DESCRIPTORS_WARNINGS
 };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);
