@@ -31,7 +31,7 @@ static void begin(void)
     (void)cairn_path_join(workdir, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp", "cairn-notes-XXXXXX");
     CU_ASSERT_FATAL(mkdtemp(workdir) != NULL && chdir(workdir) == 0);
     CU_ASSERT_FATAL(cairn_run_record_write("dir", &record, NULL) == CAIRN_OK);
-    CU_ASSERT_FATAL(cairn_input_notes_open(&notes, "dir", RUN, ".", NULL) == CAIRN_OK);
+    CU_ASSERT_FATAL(cairn_input_notes_open(&notes, "dir", RUN, false, NULL) == CAIRN_OK);
     CU_ASSERT_FATAL(cairn_make_directories(notes.directory, NULL) == CAIRN_OK);
     put(ODD_NAME, "input", 5);
 }

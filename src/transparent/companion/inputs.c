@@ -74,7 +74,8 @@ static bool is_written(const cairn_inputs *inputs, const char *name)
  * that fails, the next snapshot reports it. */
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists)
 {
-    const char *const name = cairn_input_name_of(&inputs->notes, path);
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
 
     (void)pthread_mutex_lock(&inputs->lock);
     if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
@@ -261,12 +262,14 @@ void cairn_inputs_unwatch(cairn_inputs *inputs)
 
 bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
 {
+    char buffer[CAIRN_PATH_BYTES];
+
     if (!inputs->has_earlier &&
         cairn_input_list_read(inputs->notes.dir, inputs->notes.run, &inputs->earlier, NULL) != CAIRN_OK) {
         cairn_input_list_free(&inputs->earlier);
     }
     inputs->has_earlier = true;
-    return cairn_input_is_intact(&inputs->earlier, cairn_input_name_of(&inputs->notes, path), path);
+    return cairn_input_is_intact(&inputs->earlier, cairn_input_name_of(&inputs->notes, path, buffer), path);
 }
 
 /* Steps write their notes into the DIR of their script, where they outlast the step. */
@@ -275,11 +278,14 @@ cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *
     char of_script[CAIRN_PATH_BYTES];
     const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(dir, of_script, &(uint64_t){0});
     cairn_inputs *const inputs = calloc(1, sizeof *inputs);
-    const cairn_status status = inputs != NULL
-                                    ? cairn_input_notes_join(&inputs->notes, is_step ? of_script : dir, error)
-                                    : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
 
-    if (inputs == NULL || status != CAIRN_OK) {
+    if (inputs == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
+    }
+    const cairn_status status = cairn_input_notes_open(&inputs->notes, is_step ? of_script : dir, NULL, true, error);
+
+    if (status != CAIRN_OK) {
+        cairn_input_notes_close(&inputs->notes);
         free(inputs);
         return status;
     }

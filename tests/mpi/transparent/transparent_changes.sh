@@ -144,7 +144,7 @@ expect_text "$out" '^rate 1 1$' "cairn resume"
 echo "- a job script and its step: a resume says so, and an edited script goes on as it was"
 fresh
 job=$work/job.sh
-echo 1 | tee "$work"/{first,second,third,fourth} >/dev/null
+echo 1 | tee "$work"/{first,second,third,fourth,later,own} >/dev/null
 if ! cc -static -x c -o "$work/static" - <<<'int open(); int main(void) { return open("fourth", 0) < 0; }' 2>/dev/null; then
     left_out "a static program: none can be linked"
     printf '#!/bin/sh\ncat fourth\n' >"$work/static" && chmod +x "$work/static"
@@ -153,7 +153,10 @@ write_job <<'END'
 mpirun -n 2 cat first </dev/null >/dev/null
 ./static
 read -r line
-echo "ready $line"
+echo "ready $line $(<own)"
+until [ -e continue ]; do sleep 0.05; done
+echo 2 >own
+echo "later $(<"$PWD/later")"
 until [ -e go ]; do sleep 0.05; done
 echo "the old end"
 END
@@ -168,11 +171,19 @@ refuses_edit fourth
 refuses_edit static
 echo 2 >"$input"
 refuses 1 'standard input second has changed'
+if "${ordinary[@]}" unshare --user --map-current-user --mount true 2>/dev/null; then
+    mv "$work" "$work.moved" && work+=.moved job=$work/job.sh
+    as_user=("${ordinary[@]}" env -C "$work" "HOME=$room/home" "TEST_OWNER=$room")
+else
+    left_out "a moved run: the user can make no namespace"
+fi
 input=$work/third
+touch "$work/continue"
 begin_transparent "${command[@]}"
-await_step 0 2
+await_text "$out" '^later 1'
 expect_text "$err" 'resuming the unfinished run' "a script without a terminal"
 stop
+refuses_edit later
 sed 's/the old end/a new end/; 2i # a comment' "$job" >"$room/saved" && cat "$room/saved" >"$job"
 refuses 1 'input file job.sh has changed'
 cp -a "$dir" "$room/stopped"

@@ -82,7 +82,7 @@ static void add_output(cairn_input_notes *notes, const char *path)
         (realpath(cairn_path_parent(parent, path), real) != NULL &&
          cairn_path_format(real, NULL, "%s/%s", real, cairn_path_base(path)) == CAIRN_OK)) {
         cairn_input_notes_add(
-            notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = cairn_input_name_of(notes, real)});
+            notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = cairn_input_name_of(notes, real, real)});
     }
 }
 
@@ -135,7 +135,7 @@ static cairn_status note_step(const cairn_run_options *options, cairn_error *err
         !cairn_step_locate(options->dir, dir, &(uint64_t){0})) {
         return CAIRN_OK;
     }
-    const cairn_status status = cairn_input_notes_join(&notes, dir, error);
+    const cairn_status status = cairn_input_notes_open(&notes, dir, NULL, false, error);
 
     if (status == CAIRN_OK) {
         add_step_outputs(&notes, options);
@@ -151,7 +151,7 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     if (options->step > 0) {
         return note_step(options, error);
     }
-    cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, ".", error);
+    cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, error);
 
     if (status == CAIRN_OK && !(options->transparent && run->has_state)) {
         status = cairn_remove_tree(notes.directory, error);
@@ -166,21 +166,22 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
 void cairn_inputs_note_end(const cairn_run *run)
 {
     const cairn_run_options *const options = run->options;
-    cairn_input_changes changes;
+    cairn_input_changes changes = {0};
     cairn_input_notes notes;
 
     if (options->transparent || run->record->finished) {
         return;
     }
-    if (cairn_inputs_compare(options->dir, ".", &changes, NULL) == CAIRN_OK && changes.notes.count > 0) {
-        const cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, ".", NULL);
+    cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, NULL);
 
-        for (size_t i = 0; i < changes.count; i++) {
-            cairn_input_notes_add(&notes,
-                                  &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = changes.items[i].name});
-        }
-        cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_ENDED, .name = "."});
-        (void)store(&notes, status, NULL);
+    status = status == CAIRN_OK ? cairn_inputs_compare(options->dir, notes.workdir, &changes, NULL) : status;
+    for (size_t i = 0; i < changes.count; i++) {
+        cairn_input_notes_add(&notes,
+                              &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = changes.items[i].name});
     }
+    if (changes.notes.count > 0) {
+        cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_ENDED, .name = "."});
+    }
+    (void)store(&notes, status, NULL);
     cairn_input_changes_free(&changes);
 }

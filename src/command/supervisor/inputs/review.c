@@ -1,5 +1,6 @@
 #include "command/supervisor/inputs/review.h"
 
+#include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input/changes.h"
 
@@ -14,6 +15,22 @@ static bool matters(const cairn_input_change *change, const cairn_identity *iden
         return true;
     }
     return cairn_identity_input_difference(identity, record) != NULL && (options->is_resume || !options->other_input);
+}
+
+/* Where the run is going to continue, which restart/move.h has yet to enter. */
+static const char *find_workdir(const cairn_run_options *options, char place[CAIRN_PATH_BYTES])
+{
+    char dir[CAIRN_PATH_BYTES];
+    char beside[CAIRN_PATH_BYTES];
+    cairn_workdir last;
+    const bool is_recorded = cairn_workdir_read(options->dir, &last, NULL) == CAIRN_OK && options->workdir == NULL &&
+                             realpath(options->dir, dir) != NULL;
+
+    if (is_recorded) {
+        (void)cairn_move_follow(&last, dir, place, beside);
+    }
+    cairn_workdir_free(&last);
+    return is_recorded ? place : ".";
 }
 
 static void print_changes(const cairn_input_changes *changes, bool is_refused, cairn_console *console)
@@ -42,6 +59,7 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
                                  const cairn_run_options *options, bool is_trial, cairn_console *console,
                                  cairn_error *error)
 {
+    char place[CAIRN_PATH_BYTES];
     cairn_input_changes changes;
     cairn_error cause;
     size_t kept = 0;
@@ -49,7 +67,8 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (options->step > 0) { /* its script has been reviewed */
         return CAIRN_OK;
     }
-    const bool is_known = cairn_inputs_compare(options->dir, ".", &changes, &cause) == CAIRN_OK;
+    const bool is_known =
+        cairn_inputs_compare(options->dir, find_workdir(options, place), &changes, &cause) == CAIRN_OK;
     bool is_refused = !is_known;
 
     for (size_t i = 0; i < changes.count; i++) {

@@ -10,7 +10,6 @@
 #include "foundation/os/host.h"
 #include "foundation/os/lines/line_log.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/invocation.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
@@ -94,12 +93,14 @@ bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_inpu
 
 /* ---------------------------------------------------------------- names */
 
-const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path)
+const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES])
 {
-    const char *name = path;
+    const char *const present = cairn_workdir_inside(&notes->view, path, buffer);
+    const char *name = present;
+    const bool is_below =
+        cairn_take_text(&name, notes->workdir) && (notes->workdir[1] == '\0' || cairn_take_text(&name, "/"));
 
-    return cairn_take_text(&name, notes->workdir) && (notes->workdir[1] == '\0' || cairn_take_text(&name, "/")) ? name
-                                                                                                                : path;
+    return is_below ? name : present;
 }
 
 /* Removes "//" and "/./". Where ".." leads depends on links, so the directory is resolved then. */
@@ -142,56 +143,66 @@ bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char b
                         cairn_input_note *note)
 {
     if (!clean(path, buffers[0]) || is_of_kernel(buffers[0]) || realpath(path, buffers[1]) == NULL ||
-        is_of_kernel(buffers[1]) || cairn_input_is_in_dir(notes, buffers[1])) {
+        is_of_kernel(buffers[1])) {
         return false;
     }
-    note->target = cairn_input_name_of(notes, buffers[1]);
-    note->name = cairn_input_name_of(notes, buffers[0]);
+    note->target = cairn_input_name_of(notes, buffers[1], buffers[1]);
+    note->name = cairn_input_name_of(notes, buffers[0], buffers[0]);
     note->name = note->name[0] == '/' && note->target[0] != '/' ? note->target : note->name;
-    return true;
+    return !cairn_input_is_in_dir(notes, buffers[1]);
 }
 
 /* ---------------------------------------------------------------- writing */
 
-cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, const char *workdir,
+static cairn_status find_run(cairn_input_notes *notes, const char *dir, const char *run_id, cairn_error *error)
+{
+    cairn_run_record *record = NULL;
+    const cairn_status status = run_id != NULL ? CAIRN_OK : cairn_run_record_read(dir, &record, error);
+
+    if (status == CAIRN_OK) {
+        (void)snprintf(notes->run, sizeof notes->run, "%s", run_id != NULL ? run_id : record->run);
+    }
+    cairn_run_record_free(record);
+    return status;
+}
+
+static cairn_status find_directories(cairn_input_notes *notes, const char *dir, bool is_rank, cairn_error *error)
+{
+    char real[CAIRN_PATH_BYTES];
+    const cairn_status status = cairn_workdir_read(dir, &notes->view, error);
+
+    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+        return status;
+    }
+    if (realpath(dir, real) == NULL || (status != CAIRN_OK && getcwd(notes->workdir, sizeof notes->workdir) == NULL)) {
+        return cairn_fail_errno(error, errno, dir, "find its path, and the working directory");
+    }
+    if (status == CAIRN_OK) {
+        (void)cairn_path_format(notes->workdir, NULL, "%s",
+                                is_rank ? cairn_workdir_name(&notes->view) : notes->view.place);
+    }
+    notes->view.moves = is_rank ? notes->view.moves : 0; /* the supervisors see all as it is */
+    return cairn_path_format(notes->dir, error, "%s", cairn_workdir_inside(&notes->view, real, real));
+}
+
+cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, bool is_rank,
                                     cairn_error *error)
 {
     *notes = (cairn_input_notes){.fd = -1};
-    (void)snprintf(notes->run, sizeof notes->run, "%s", run_id);
-    if (realpath(dir, notes->dir) == NULL) {
-        return cairn_fail_errno(error, errno, dir, "find its path");
-    }
-    if (realpath(workdir, notes->workdir) == NULL) { /* a rank's host may not have it */
-        (void)cairn_path_format(notes->workdir, NULL, "%s", workdir);
-    }
-    const cairn_status status = cairn_rundir_of_run(notes->directory, dir, run_id, RUNDIR_INPUT_NOTES, error);
+    cairn_status status = find_run(notes, dir, run_id, error);
 
+    status = status == CAIRN_OK ? find_directories(notes, dir, is_rank, error) : status;
+    status =
+        status == CAIRN_OK ? cairn_rundir_of_run(notes->directory, dir, notes->run, RUNDIR_INPUT_NOTES, error) : status;
     return status == CAIRN_OK
                ? cairn_rundir_child(notes->path, notes->directory, RUNDIR_HOST_INPUT_NOTES, cairn_place_host(), error)
                : status;
 }
 
-/* If the supervisor could not store the invocation, it has said so. */
-cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, cairn_error *error)
-{
-    cairn_run_record *record = NULL;
-    cairn_invocation invocation = {0};
-    cairn_status status = cairn_run_record_read(dir, &record, error);
-
-    *notes = (cairn_input_notes){.fd = -1};
-    if (status == CAIRN_OK) {
-        const bool is_known = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK;
-
-        status = cairn_input_notes_open(notes, dir, record->run, is_known ? invocation.workdir : ".", error);
-    }
-    cairn_invocation_free(&invocation);
-    cairn_run_record_free(record);
-    return status;
-}
-
 void cairn_input_notes_close(cairn_input_notes *notes)
 {
     cairn_close(&(int){atomic_exchange(&notes->fd, -1)});
+    cairn_workdir_free(&notes->view);
     free(notes->lines.data);
     notes->lines = (cairn_pack){0};
 }

@@ -7,7 +7,7 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/pack.h"
-#include "foundation/os/path.h"
+#include "foundation/rundir/workdir/workdir.h"
 
 /* These letters are stored. */
 typedef enum cairn_input_kind {
@@ -44,6 +44,7 @@ int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_not
 /* The functions that take it as const, and cairn_input_notes_sync, are thread-safe. */
 typedef struct cairn_input_notes {
     char dir[CAIRN_PATH_BYTES], workdir[CAIRN_PATH_BYTES]; /* real paths */
+    cairn_workdir view; /* for a rank: the other paths that `workdir` has after a move */
     char run[CAIRN_RUN_BYTES];
     char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
     _Atomic int fd; /* -1 until the first line is written */
@@ -52,15 +53,15 @@ typedef struct cairn_input_notes {
     _Atomic uint64_t digested;
 } cairn_input_notes;
 
-/* `dir` is the DIR of the whole run, also for a step. Nothing is created yet. */
-cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, const char *workdir,
+/* `dir` is the DIR of the whole run, also for a step. With `run_id` NULL it is that of its record.
+ * The working directory is that of RUNDIR_WORKDIR, or else the present one. Nothing is created yet.
+ * Close the notes in any case. */
+cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, const char *run_id, bool is_rank,
                                     cairn_error *error);
-/* The same for a rank or a step, with the run and the working directory that `dir` has. */
-cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, cairn_error *error);
 void cairn_input_notes_close(cairn_input_notes *notes);
 
-/* The name of an absolute path, which points into it. */
-const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path);
+/* The name of an absolute path. It points into the path or into `buffer`, which may be the same. */
+const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES]);
 /* Whether a real path is that of one of Cairn's files in DIR. */
 bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path);
 /* Finds the names of the file that the absolute `path` leads to. They point into the buffers.
