@@ -2,14 +2,14 @@
 # Random job scripts are killed, stopped, resumed and moved, and must end with the files, output and
 # status of a plain run. A seed decides the script and the disturbances (random/seed.sh).
 #
-#   FIRST=1 COUNT=4   the seeds
+#   FIRST=1 COUNT=8   the seeds
 #   JOBS=2            how many of them run at once
 #   WITHOUT=WORDS     leave out the disturbances that have one of these words, such as "move shell"
 #   KEEP=DIRECTORY    copy the files of each seed that fails there
 # timeout: 200
 # wide
 set -u
-first=${FIRST:-1} count=${COUNT:-4}
+first=${FIRST:-1} count=${COUNT:-8}
 
 # A seed's lines are printed together.
 run_seed() {

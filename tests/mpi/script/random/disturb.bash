@@ -31,8 +31,9 @@ linger() {
 # Each of these two opens descriptor 8, the standard output of a command without a redirection.
 open_terminal() {
     if [ ! -s "$room/tty" ]; then
-        script -qc "tty >'$room/tty'; exec sleep infinity" /dev/null </dev/null >"$room/terminal" &
+        script -qc "tty >'$room/tty'; exec sleep infinity" /dev/null </dev/null >"$room/terminal" 2>&1 &
         started+=($!)
+        disown
         until_true 10 test -s "$room/tty" || give_up "there is no terminal"
     fi
     exec 8>"$(<"$room/tty")"
