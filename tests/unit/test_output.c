@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 
 #define RANKS 3
 #define MIB   ((size_t)1 << 20)
@@ -654,6 +655,28 @@ static void stored_formats_are_read(void)
     end();
 }
 
+/* The sample has no readers, so its pieces must stand in for them. */
+static void stored_pieces_are_read(void)
+{
+    static const char sample[] = CAIRN_SAMPLES "/pieces/.";
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", sample, directory)};
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record record;
+
+    begin();
+    CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
+    CU_ASSERT_EQUAL(chmod(cairn_path_join(path, directory, "file.json"), 0600), 0);
+    cairn_output_file_recall(path, &record);
+    CU_ASSERT_STRING_EQUAL(record.path, "log");
+    redirect("log", O_APPEND);
+    print(0, "first\nsecond\n");
+    CU_ASSERT(file_has("log", "first\nsecond\n"));
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT_EQUAL(truncate(cairn_path_join(path, directory, "rank-000000"), 1), 0);
+    CU_ASSERT_EQUAL(cairn_output_check_ranks(directory, NULL), CAIRN_E_CORRUPT);
+    end();
+}
+
 static unsigned below(unsigned limit)
 {
     static uint64_t state = 1;
@@ -780,4 +803,4 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"a step's exact output", a_step_keeps_its_exact_output},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},
-          {"random histories", random_histories})
+          {"stored pieces", stored_pieces_are_read}, {"random histories", random_histories})

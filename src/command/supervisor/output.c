@@ -13,6 +13,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#define RANKS_MAX 1000000
+
 static const char *const stream_names[CAIRN_OUTPUT_STREAMS] = {"standard output", "standard error"};
 
 struct cairn_output {
@@ -291,7 +293,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                        .directory = slot->directory,
                                        .name = pattern != NULL ? pattern : stream_names[i],
                                        .fd = i == 0 ? o->console->out : o->console->err,
-                                       .ranks = options->ranks,
+                                       .ranks = o->ranks,
                                        .label = options->streams.label[i],
                                        .only_grows = options->step > 0 && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
@@ -336,6 +338,21 @@ static cairn_status open_streams(cairn_output *o, const char *directory, const c
     return status == CAIRN_OK ? cairn_format_claim_directory(directory, CAIRN_OUTPUT_FORMAT, error) : status;
 }
 
+/* With --undo-files, an earlier start may have had more ranks. */
+static uint32_t count_ranks(const char *directory, const cairn_run_options *options)
+{
+    uint64_t *ranks = NULL;
+    size_t count = 0;
+
+    if (options->undo_files) {
+        (void)cairn_rundir_list(directory, RUNDIR_RANK_OUTPUT, &ranks, &count, NULL);
+    }
+    const uint32_t earlier = count > 0 && ranks[0] < RANKS_MAX ? (uint32_t)ranks[0] + 1 : 0;
+
+    free(ranks);
+    return earlier > options->ranks ? earlier : options->ranks;
+}
+
 cairn_status cairn_output_open(cairn_output **out, const char *directory, const cairn_run_options *options,
                                cairn_console *console, cairn_error *error)
 {
@@ -344,7 +361,8 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
     if (o == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", options->ranks);
     }
-    *o = (cairn_output){.console = console, .ranks = options->ranks, .slots = {{.file = -1}, {.file = -1}}};
+    *o = (cairn_output){
+        .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
 
     const cairn_status status = open_streams(o, directory, options, error);
     if (status != CAIRN_OK) {

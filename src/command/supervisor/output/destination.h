@@ -17,15 +17,15 @@
 #include <stdatomic.h>
 
 /* The order in which output is shown again: each step continues a rank's up to a line. */
-typedef struct cairn_replay_step {
+typedef struct cairn_output_plan_step {
     uint32_t rank;
     uint64_t lines, bytes; /* the latter as it was the last time */
-} cairn_replay_step;
+} cairn_output_plan_step;
 
-typedef struct cairn_replay {
-    cairn_replay_step *steps;
+typedef struct cairn_output_plan {
+    cairn_output_plan_step *steps;
     size_t next, count, capacity;
-} cairn_replay;
+} cairn_output_plan;
 
 typedef struct cairn_destination {
     /* The caller sets these, and leaves the rest zero. */
@@ -42,7 +42,7 @@ typedef struct cairn_destination {
     bool is_terminal, is_file;
 
     /* For rewind.h. */
-    cairn_replay plan;
+    cairn_output_plan plan;
     bool has_damaged_source; /* a rank's file is damaged, so nothing is replaced by its contents */
     bool begins_anew;        /* the file lacked all of the earlier output */
     bool was_changed;        /* by somebody else, so that it is not known what it lacks */

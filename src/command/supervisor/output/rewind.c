@@ -19,7 +19,7 @@ static uint64_t end_of(const cairn_output_piece *piece)
 /* The steps that are left of an earlier plan follow those of the pieces. */
 static void plan_from(cairn_destination *d, uint64_t first)
 {
-    cairn_replay plan = {0};
+    cairn_output_plan plan = {0};
     cairn_output_piece piece;
 
     for (uint64_t i = first; i < d->pieces.count && plan.count < PLAN_STEPS_MAX; i++) {
@@ -27,10 +27,10 @@ static void plan_from(cairn_destination *d, uint64_t first)
             continue;
         }
         plan.count -= plan.count > 0 && plan.steps[plan.count - 1].rank == piece.rank;
-        cairn_replay_step *const step = CAIRN_APPEND(plan.steps, plan.count, plan.capacity);
+        cairn_output_plan_step *const step = CAIRN_APPEND(plan.steps, plan.count, plan.capacity);
 
         if (step != NULL) {
-            *step = (cairn_replay_step){(uint32_t)piece.rank, cairn_output_lines(&piece.to), piece.to.bytes};
+            *step = (cairn_output_plan_step){(uint32_t)piece.rank, cairn_output_lines(&piece.to), piece.to.bytes};
         }
     }
     for (size_t i = d->plan.next; i < d->plan.count && CAIRN_RESERVE(plan.steps, plan.capacity, plan.count + 1); i++) {

@@ -277,8 +277,8 @@ static cairn_status fill_chunk(cairn_stream *s, uint32_t rank, size_t *bytes, ca
 /* A plan only gives the order. A step that cannot be taken is dropped, and its lines come later. */
 static cairn_status fill_by_plan(cairn_stream *s, size_t *bytes, cairn_error *error)
 {
-    cairn_replay *const plan = &s->destination.plan;
-    const cairn_replay_step step = plan->steps[plan->next];
+    cairn_output_plan *const plan = &s->destination.plan;
+    const cairn_output_plan_step step = plan->steps[plan->next];
     const cairn_output_reader before = s->destination.readers[step.rank];
     const uint64_t lines = cairn_output_lines(&before.read);
     const uint64_t left = (step.bytes > before.read.bytes ? step.bytes - before.read.bytes : 0) + SLACK_BYTES;
