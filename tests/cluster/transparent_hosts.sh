@@ -49,7 +49,7 @@ finish_run() {
     open_all_gates
     finish
     expect_code 0 "$what"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
     expect_undisturbed "$what" "$room/shown"
     until_true 30 is_empty head "${nodes[@]}" || fail "$what: processes are left"
 }

@@ -51,10 +51,7 @@ expect_code 66 "resuming"
 # The processor is checked after the image has been read, and before the copies.
 expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming"
 expect_no_text "$err" 'newer Cairn|warning' "resuming"
-[ ! -s "$out" ] || show=$out fail "output was shown again"
-rm transparent/transparent/*/output/shown
-resume
-[ "$(cat "$out")" = first ] || show=$out fail "the output is not read"
+[ "$(cat "$out")" = first ] || show=$out fail "an empty file does not get the earlier output"
 
 echo "- newer formats are refused"
 cp /bin/true tiny

@@ -105,6 +105,12 @@ has_no_ranks() {
     ! on "$1" ps -e -L -o stat=,comm= | grep -Eq '^[^Z].* (site_churn|heat|cairn)'
 }
 
+# Only with named state does a resumed run not print its earlier output again.
+keep_output() {
+    [ "$mode" = named ] || : >"$room/printed"
+    cat "$out" >>"$room/printed"
+}
+
 disturb() {
     local fault=${faults[$1]} before
     before=$(got_over)
@@ -117,7 +123,7 @@ disturb() {
         ;;
     *)
         finish
-        cat "$out" >>"$room/printed"
+        keep_output
         [ "$fault" = swap ] || power_on "$second"
         until_true 60 has_no_ranks "$first" || give_up "$case: a rank on $first does not end"
         [ "$fault" = crash ] || read -r first second <<<"$second $first"
@@ -149,7 +155,7 @@ for case; do
     let_go
     finish
     expect_code 0 "$case"
-    cat "$out" >>"$room/printed"
+    keep_output
     diff <(grep -v second "$room/expected") <(grep -v second "$room/printed") ||
         fail "$case: the output differs"
     # A client may keep old pages of the file that both ranks write, so a new one compares.

@@ -149,13 +149,17 @@ advance_churn() {
     fi
 }
 
-# Lines are repeated by named state, and where `cairn run` could not record what it has shown.
+# Named state repeats lines. Otherwise the last start prints all of the output, each line once.
 conclude_churn() {
     local filter=(cat)
     rm "$gates"/*
     finish
     expect_code 0 "$case"
-    [[ ! $case =~ named|head|cut|swap ]] || filter=(awk '!seen[$0]++')
+    if [[ $case =~ named ]]; then
+        filter=(awk '!seen[$0]++')
+    else
+        outputs=("${outputs[-1]}")
+    fi
     "${filter[@]}" "${outputs[@]}" | diff "$room/expected" - || fail "$case: the output differs"
     on_server "diff -rq $shared/plain/out out" || fail "$case: the files differ"
 }

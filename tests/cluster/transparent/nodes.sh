@@ -60,7 +60,7 @@ fail_all() {
     kill -KILL "${all[@]}" 2>/dev/null
     wait "$pid" 2>/dev/null
     until_true 10 kill_rest || give_up "$what: processes have survived"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 snapshot_on_hosts() {

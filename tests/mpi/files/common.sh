@@ -18,10 +18,10 @@ enter() {
     : >"$room/$1.out"
 }
 
-# undoing OPTION... -- PROGRAM ARGS: a run in the present directory. Its output is collected.
+# undoing OPTION... -- PROGRAM ARGS: a run in the present directory. It prints its earlier output too.
 undoing() {
     run "$cairn" run --undo-files --quiet -n 2 --dir "$PWD.dir" --interval 0.03 "$@"
-    cat "$out" >>"$PWD.out"
+    cp "$out" "$PWD.out"
 }
 
 # reference NAME RANKS PROGRAM ARGS: an undisturbed run without the option.

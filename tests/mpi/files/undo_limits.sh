@@ -43,7 +43,7 @@ expect_text "$out" "failing on purpose" "a failure"
 run "$cairn" resume .
 expect_code 0 "a resume after a failure"
 diff -r "$room/plain" . | grep -v '^Only in [.]:' && fail "a resume after a failure: the files differ"
-cat transparent/*/output/rank-* | cmp - "$room/plain.out" || fail "a resume after a failure: the output differs"
+cmp "$out" "$room/plain.out" || fail "a resume after a failure: the output differs"
 
 echo "- without a seccomp listener"
 enter traced

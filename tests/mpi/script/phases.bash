@@ -36,7 +36,7 @@ stop_script() {
 
 collect_streams() {
     collect_output
-    grep -v '^cairn: ' "$err" >>"$room/shown.err"
+    grep -v '^cairn: ' "$err" >"$room/shown.err"
 }
 
 # run_plainly COMMAND...: its status, streams and files become the reference.

@@ -84,12 +84,12 @@ stop_job() {
     kill -TERM "$pid"
     finish
     expect_code 85 "$what"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 lose_job() {
     kill_job
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 step_is_saved() {
@@ -113,7 +113,7 @@ keep_reference() {
 expect_completion() {
     touch "$gates"/{1..6}
     finish
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
     expect_code 0 "$what"
     diff "$room/reference.out" "$room/shown" || fail "$what: the output differs"
     diff -r "$room/reference" "$work" || fail "$what: the files differ"

@@ -172,11 +172,11 @@ expect_lines "$out" "input" 'first one' 'second two' y y
 "${as_user[@]}" mpirun "${raw[@]}" -n 1 "$program" binary=1600000 </dev/null | cmp -s - <(gzip -d <"$work/data.gz") ||
     fail "binary output differs from that under mpirun"
 
-echo "- binary output that differs after a rollback is a failure of its step"
+echo "- binary output to a pipe that differs after a rollback is a failure of its step"
 fresh
 write_job <<EOF
-mpirun -n 1 sh -c 'head -c 50000 /dev/urandom; exec $program gate=1' >data
-echo "status \$?"
+mpirun -n 1 sh -c 'head -c 50000 /dev/urandom; exec $program gate=1' | cat >data
+echo "status \${PIPESTATUS[0]}"
 EOF
 begin_transparent --script --interval off -- "$job"
 await "the first data" test -s "$work/data"
@@ -186,8 +186,8 @@ await_step 1 2
 touch "$work/1"
 finish
 expect_lines "$out" "other data" 'status 74'
-expect_text "$err" 'binary data on standard output is wrong.*exact-stdout-0$' "other data"
-[ "$(stat -c %s "$(step_dir 1)/exact-stdout-0")" = 50000 ] || fail "the exact output is not kept"
+expect_text "$err" 'binary data on standard output is wrong.*exact-stdout$' "other data"
+[ "$(stat -c %s "$(step_dir 1)/exact-stdout")" = 50000 ] || fail "the exact output is not kept"
 
 expect_none_left "the end"
 report

@@ -32,9 +32,9 @@ open_gates() {
     done
 }
 
-# After each `cairn run` of a run, since the next one overwrites $out.
+# Each `cairn run` of a run writes all of its output so far to $out.
 collect_output() {
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 # make_reference RANKS: the output and files under plain mpirun.

@@ -3,9 +3,10 @@
 
 storm=("$(reachable "$build/tests/plain_storm")" "$work/enough")
 
-# A line is shown once, so new ones prove that all ranks have got past the last snapshot.
+# New lines prove that all ranks have got past the last snapshot. A resumed run first writes those
+# of $room/shown again.
 await_rounds() {
-    await_text "$out" '^round ' $(($(grep -c '^round ' "$out") + 2))
+    await_text "$out" '^round ' $(($(grep -hsc '^round ' "$out" "$room/shown" | sort -n | tail -n 1) + 2))
 }
 
 # kill_often COUNT KILLER: the run takes snapshots by itself, and the function KILLER kills a
@@ -24,12 +25,12 @@ kill_often() {
     await_rounds
 }
 
-# end_storm WHAT: the run ends with the right output. $room/shown has that of earlier launches.
+# end_storm WHAT: the run ends with the right output.
 end_storm() {
     : >"$work/enough"
     finish
     expect_code 0 "$1"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
     awk '$0 != "round " NR { last = $0; others++ }
         END { exit others != 1 || last != $0 || last != "all messages came once, whole and in order" }' "$room/shown" ||
         show=$room/shown fail "$1: wrong output"

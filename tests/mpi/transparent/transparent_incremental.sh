@@ -40,7 +40,6 @@ await_text "$out" '^phase 3:'
 finish
 expect_code 85 "stopped"
 expect_text "$err" 'restarted from snapshot 2 ' "a kill"
-cp "$out" "$room/shown"
 written=$(($(size bytes) - $(size linked_bytes)))
 ((written > 0 && written <= whole / 10)) || fail "after a restart a snapshot has written $written bytes of $whole"
 [ -z "$(find "$dir/snapshots" -name '[ho]*.h5' ! -perm 600)" ] || fail "a file with an image is not private"
@@ -50,6 +49,6 @@ expect_code 0 "verify"
 touch "$gates"/{3,4}
 run_transparent -n 2 --interval off -- "${steps[@]}"
 expect_code 0 "resumed"
-cat "$room/shown" "$out" | cmp -s - "$room/undisturbed.out" || fail "another output"
+cmp -s "$out" "$room/undisturbed.out" || fail "another output"
 diff -r "$room/undisturbed" "$work" || fail "other files"
 report

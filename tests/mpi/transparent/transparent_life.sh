@@ -63,7 +63,7 @@ begin_resume --from "$first"
 finish
 expect_code 0 "$what"
 expect_text "$err" "restarted from snapshot $first " "$what"
-cmp "$room/reference.out" "$dir"/transparent/*/output/rank-000000 || fail "$what: the output differs"
+cmp "$room/reference.out" "$out" || fail "$what: the output differs"
 diff -rq "$room/reference" "$work" || fail "$what: the files differ"
 expect_state finished
 expect_none_left "$what"

@@ -33,7 +33,7 @@ end_run() {
     open_all_gates
     finish
     expect_code 0 "$what"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
     cmp -s "$room/shown" "$room/undisturbed.out" || fail "$what: another output"
     diff -r "$room/undisturbed" "$work" || fail "$what: other files"
 }
@@ -47,7 +47,7 @@ stop_run() {
     finish
     show=$err
     expect_code 85 "$what"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 part() {
     printf '%s/snapshots/%06d/process-%06d.h5' "$dir" "$1" "$2"

@@ -41,7 +41,7 @@ survive() {
     take_snapshot
     expect_no_text "$err" "$fallback" "$1"
     kill_job
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 survive lanes

@@ -6,7 +6,7 @@ in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"
 program=$(reachable "$tools/plain_streams")
-joined=$room/joined # the output of all starts of a run
+joined=$room/joined
 
 at_gate() {
     await_text "$err" "^at $1\$" "${2:-1}"
@@ -51,19 +51,17 @@ at_gate 2 2
 expect_text "$err" 'recovered in place' "the second death"
 touch "$work/2"
 await_text "$out" ' line 900 ' 3
-take_snapshot # cairn run has handled a signal, so it has recorded what it has shown
+take_snapshot
 kill_job
-cp "$out" "$joined"
 expect_no_text "$err" 'warning' "repeated lines that differ in their times"
 rm -r "$dir/snapshots/$(committed "$dir")"/process-000001.h5 # so the run resumes from the older one
 touch "$work/3"
 run_transparent "${command[@]}"
 expect_code 0 "the resumed run"
 expect_text "$err" '^at 2$' "the resumed run repeats work"
-cat "$out" >>"$joined"
-expect_lines "$joined" 3 1200 "what was shown"
-cat "$dir"/transparent/*/output/rank-* >"$joined"
-expect_lines "$joined" 3 1200 "the files in DIR"
+expect_lines "$out" 3 1200 "what was shown"
+expect_no_text "$err" 'warning' "the resumed run"
+sort "$dir"/transparent/*/output/rank-* | cmp -s - <(sort "$out") || fail "the times are not those of the last execution"
 
 echo "- binary output and incomplete lines, through a stop and a relaunch"
 fresh
@@ -75,7 +73,6 @@ rm "$work"/{1,2}
 begin_transparent "${command[@]}"
 at_gate 1
 stop_run
-cp "$out" "$joined"
 touch "$work/1"
 begin_transparent "${command[@]}"
 at_gate 2
@@ -84,7 +81,7 @@ touch "$work/2"
 finish
 expect_code 0 "binary output"
 expect_deaths 1 "binary output"
-cat "$joined" "$out" | cmp -s - "$room/expected" || fail "binary output differs from that under mpirun"
+cmp -s "$out" "$room/expected" || fail "binary output differs from that under mpirun"
 
 echo "- nothing is lost at an abort, and a failed run shows its message again"
 fresh
@@ -116,9 +113,9 @@ finish
 expect_code 74 "a reader that is gone"
 expect_text "$err" 'standard output: Broken pipe' "a reader that is gone"
 touch "$work/1"
-run_transparent "${command[@]}"
+"${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${command[@]}" 2>"$err" </dev/null | cat >>"$joined"
+code=${PIPESTATUS[0]}
 expect_code 0 "the run after a reader that is gone"
-cat "$out" >>"$joined"
 expect_lines "$joined" 2 5010 "a reader that is gone"
 
 echo "- input keeps its position; a resumed run needs the same input or none"
@@ -133,7 +130,6 @@ at_gate 2
 kill_program 0
 at_gate 2 2
 stop_run
-cp "$out" "$joined"
 seq 5 >"$room/other"
 input=$room/other run_transparent "${command[@]}"
 expect_code 2 "other input"
@@ -148,7 +144,7 @@ stop_run
 touch "$work/2"
 run_transparent "${command[@]}"
 expect_code 0 "a resumed run without input"
-cat "$joined" "$out" | cmp -s - "$room/input" || fail "the program has not read its input once"
+cmp -s "$out" "$room/input" || fail "the program has not read its input once"
 
 if small_disk 4M; then
     echo "- a full DIR"
