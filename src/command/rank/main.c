@@ -6,7 +6,6 @@
  * - It reports the rank's MPI_Init, which would wait for ever if another rank has exited with 0.
  * - It gives rank 0 the input, and the others none. Hydra fails if rank 0 is slow to read 64 KiB,
  *   and the others would wait for ever.
- * - It suspends the rank on SIGTSTP, which has no effect in a session without a shell.
  * - It keeps Hydra's descriptors from the rank, and makes its proxy notice that it is cut off.
  *
  * usage: cairn-rank [LD_PRELOAD=LIST] -- PROGRAM [ARGS] */
@@ -16,7 +15,6 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
-#include "foundation/os/host/suspend.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
@@ -93,7 +91,7 @@ static void await_init(connection *c, const sigset_t *all, uint32_t rank, const 
     cairn_close(&fds[0].fd);
 }
 
-/* Hydra signals the whole process group, so no signal is passed on. Returns the wait status. */
+/* Hydra signals the whole process group, so nothing is passed on. Returns the wait status. */
 static int await_rank(pid_t pid, connection *c, const sigset_t *all, uint32_t rank, const char *host,
                       bool *is_terminating)
 {
@@ -107,11 +105,6 @@ static int await_rank(pid_t pid, connection *c, const sigset_t *all, uint32_t ra
 
         if (signal == ORPHANED) {
             end_job();
-        }
-        if (signal == SIGTSTP) {
-            cairn_suspend_below(getpid(), "cairn-keeper");
-        } else if (signal == SIGCONT) {
-            cairn_continue_below(getpid());
         }
         *is_terminating = *is_terminating || signal == SIGTERM;
     }

@@ -45,9 +45,10 @@ double cairn_suspend(cairn_suspension *suspension, const char *dir, const cairn_
 
     if (suspension->is_impossible) {
         (void)cairn_shell_quote(path, sizeof path, dir);
-        cairn_console_print(console, CAIRN_WARNING,
-                            "srun cannot pause its tasks, so the job continues. To stop it: %s stop %s",
-                            cairn_program_name(), path);
+        cairn_console_print(
+            console, CAIRN_WARNING,
+            "only the mpirun of Open MPI can pause ranks on other hosts, so the job continues. To stop it: %s stop %s",
+            cairn_program_name(), path);
         return 0;
     }
     (void)kill(getpid(), SIGTSTP);
