@@ -41,6 +41,7 @@ target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_
 target_compile_definitions(unit_sbatch PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 # These are in no library.
 target_compile_definitions(unit_output PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
+target_compile_definitions(unit_input_copy PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_steps PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_checked PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_translation PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")

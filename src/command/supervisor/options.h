@@ -65,7 +65,7 @@ typedef struct cairn_run_options {
     bool ignore_cpu_features;
     bool force;          /* resume although files have changed or are missing (restart/force.h) */
     bool is_resume;      /* the command is `cairn resume` */
-    bool has_srun_steps; /* a script: its steps are launched by srun */
+    bool cannot_pause;   /* a script: the launcher of its steps cannot pause them */
     bool repeats_input;  /* `cairn resume`: the input is the copy that DIR has */
     bool keeps_finished; /* a finished run is never started again */
     const char *from;    /* --from PATH: a snapshot or a DIR, with which a new run begins */

@@ -255,7 +255,8 @@ static int set_up(supervisor *s)
                                                              : cairn_undo_files_check_absent(&s->run, &error);
     }
     s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
-    s->control.suspension.is_impossible = options->launcher == &cairn_srun || options->has_srun_steps;
+    s->control.suspension.is_impossible =
+        options->cannot_pause || !cairn_launcher_can_pause(options->launcher, s->traits.is_local);
     status = status == CAIRN_OK ? prepare_steps(s, &error) : status;
     status = status == CAIRN_OK ? cairn_monitor_control_open(&s->control, &error) : status;
     if (status != CAIRN_OK) {

@@ -180,8 +180,14 @@ static void fail_on_output(companion *c, const cairn_error *cause)
         (void)program_end(c, NULL);
         cairn_fenced(c->process);
     }
-    (void)snprintf(ending.text, sizeof ending.text,
-                   "the output of rank %u cannot be stored: %s. `cairn resume` resumes the run", c->rank, cause->text);
+    if (cause->status == CAIRN_E_CORRUPT) { /* a resume would find the same damage */
+        (void)snprintf(ending.text, sizeof ending.text, "rank %u: %s: restore it, or start a new run with --start-over",
+                       c->rank, cause->text);
+    } else {
+        (void)snprintf(ending.text, sizeof ending.text,
+                       "the output of rank %u cannot be stored: %s. `cairn resume` resumes the run", c->rank,
+                       cause->text);
+    }
     ending_declare(c, &ending);
 }
 

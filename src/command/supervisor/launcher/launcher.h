@@ -76,6 +76,12 @@ extern const cairn_launcher cairn_mpirun, cairn_hydra, cairn_srun;
 /* Sets the variables that do not depend on the launcher (environment.c). */
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
 
+/* Only Open MPI passes SIGTSTP on to ranks that are not below the launcher. */
+static inline bool cairn_launcher_can_pause(const cairn_launcher *launcher, bool is_local)
+{
+    return launcher != &cairn_srun && (is_local || !launcher->is_hydra);
+}
+
 /* Whether there is input for rank 0 that no companion gives it. */
 static inline bool cairn_plan_has_launcher_input(const cairn_launch_plan *plan)
 {

@@ -211,7 +211,7 @@ cairn_run_options cairn_script_options(const cairn_run_options *of_run)
 {
     cairn_run_options own = *of_run;
 
-    own.has_srun_steps = of_run->launcher == &cairn_srun;
+    own.cannot_pause = !cairn_launcher_can_pause(of_run->launcher, of_run->hostfile == NULL && !cairn_in_batch_job());
     own.launcher = cairn_carrier.is_mpich ? &alone : &launcher;
     own.launcher_arguments = NULL;
     own.container = NULL;
