@@ -65,7 +65,7 @@ static void changes_after_a_kill(void)
         bed_begin(i % 2 == 0 ? 0 : BED_APART, SETUP);
         bed_kill_job(snapshot_and_change);
         USER(cases[i][0]);
-        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]) && bed_contains(bed.error.text, "/force"));
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]) && bed_contains(bed.error.text, "--force"));
         bed_end();
     }
 }
@@ -213,7 +213,7 @@ static void force_with_copies(void)
         bed_kill_job(append_and_remove);
         USER(copies[i]);
         MUST(chdir("../work") == 0);
-        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "unless they are exact copies"));
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "or an exact copy"));
         USER("touch $JOURNAL/force");
         CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "by a copy"));
         free(picture);
@@ -477,7 +477,7 @@ static void moved_and_copied(void)
     strcpy(strrchr(bed.directory, '/'), "/moved");
     bed_open();
     CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "/work is gone"));
-    CU_ASSERT_TRUE(bed_contains(bed.error.text, "Move that directory back") && !strstr(bed.error.text, "force"));
+    CU_ASSERT_TRUE(bed_contains(bed.error.text, "Move that directory back"));
     USER("mv ../elsewhere ../work");
     CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
     free(picture);

@@ -26,7 +26,7 @@ typedef enum jn_kind {
     JN_NAME,     /* the same, and that is about to change; `digest`: the inode that is moved there */
     JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
     JN_MODE,     /* `node` has `mode`, and that is about to change */
-    JN_FILE,     /* `node` has `size`, `mtime` and a sample with `digest` */
+    JN_FILE,     /* `node` has `size`, `mtime`, a sample with `digest`, and `mode` names or 0 */
     JN_BYTES,    /* `node` has the payload at `offset`; a symbolic link has it as its target */
     JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
     JN_ALIAS,    /* an undo has created `node` anew, with the id `parent` */

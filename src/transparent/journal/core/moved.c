@@ -207,11 +207,11 @@ static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
 {
     const jn_node first = plan->nodes[index];
 
+    plan->nodes[index].duplicates += plan->slots[at].is_changed || plan->slots[first.slot].is_changed;
     if (plan->slots[at].is_changed) {
         return add_duplicate(plan, id) != 0;
     }
     if (!plan->slots[first.slot].is_changed) {
-        plan->nodes[index].is_split |= first.is_modified;
         return true;
     }
     const uint32_t duplicate = take_for(plan, index, id) ? add_duplicate(plan, first.id) : 0;
@@ -225,6 +225,17 @@ static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
         plan->nodes[index].names = 0;
     }
     return duplicate != 0;
+}
+
+bool jn_has_lost_links(const jn_plan *plan, const jn_node *node)
+{
+    uint32_t at = node->first_item;
+
+    while (at != 0 && plan->items[at].entry.kind != JN_FILE) {
+        at = plan->items[at].next;
+    }
+    return at != 0 && node->survives && (node->is_modified || node->is_guarded) &&
+           plan->items[at].entry.mode > node->state.links + node->duplicates + node->is_kept;
 }
 
 /* ---------------------------------------------------------------- recognising */

@@ -44,6 +44,7 @@ void jn_describe(jn_recorder *recorder, const char *access, const jn_state *stat
         jn_digest_sample(recorder->files, access, state->size, recorder->limits.sample, buffer, &entry.digest)) {
         entry.flags |= JN_DIGEST;
     }
+    entry.mode = state->links;
     jn_put(recorder, entry, NULL, 0);
 }
 

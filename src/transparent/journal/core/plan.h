@@ -102,6 +102,7 @@ typedef struct jn_node {
     jn_state state; /* `mode` is 0 if it was not found */
     uint32_t slot;  /* if 0, `path` */
     char *path;
+    uint32_t duplicates;               /* in a copy: its other names that have become files of their own */
     uint32_t names;                    /* changed slots and links of the journal that hold it */
     bool is_adopted;                   /* `force` has taken another inode under its name for it */
     bool is_copy;                      /* a file of a copy is taken for it (moved.c) */
@@ -204,6 +205,8 @@ bool jn_is_in_copy(const jn_plan *plan, const jn_node *node);
 /* In a copy: give the id of what a slot, or a link of the journal, holds to the node that it is. */
 bool jn_recognise(jn_plan *plan, uint32_t slot, const jn_state *state);
 bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state);
+/* Whether the job writes to a file that had further names, which the copy has separated from it. */
+bool jn_has_lost_links(const jn_plan *plan, const jn_node *node);
 /* Gives a copy's time the fraction of a second that it has lost. */
 void jn_refine_time(const jn_plan *plan, jn_node *node);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);

@@ -441,6 +441,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (why == NULL && node->is_assumed && jn_is_in_copy(plan, node)) { /* the user may have edited it */
         why = "is no exact copy of what the job left";
     }
+    if (why == NULL && is_found && jn_is_in_copy(plan, node) && jn_has_lost_links(plan, node)) {
+        why = "had another hard link, which the copy lacks (rsync keeps them with -H)";
+    }
     if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
         node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
         loss = "was replaced by a file with other contents or another time";
