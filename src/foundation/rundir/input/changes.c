@@ -69,7 +69,7 @@ static present_file look_at(const char *path)
 {
     present_file file = {.path = path};
 
-    file.failure = cairn_input_examine(path, 0, &file.now);
+    file.failure = cairn_input_measure(path, 0, &file.now);
     return file;
 }
 
@@ -89,7 +89,7 @@ static const char *compare(const cairn_input_note *note, present_file *file)
 
     if (file->failure == 0 && now->size == note->size && !is_untouched && cairn_input_has_digest(note) &&
         !cairn_input_has_digest(now)) {
-        file->failure = cairn_input_examine(file->path, note->size + 1, now);
+        file->failure = cairn_input_measure(file->path, note->size + 1, now);
     }
     if (file->failure != 0 && file->failure != EAGAIN) {
         return file->failure == ENOENT ? "is gone" : "cannot be read";

@@ -58,7 +58,7 @@ static int digest_file(const char *path, struct stat *about, cairn_digest *diges
     return failure;
 }
 
-int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_note *note)
+int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_note *note)
 {
     const uint64_t now = cairn_wall_ns();
     struct stat about;
@@ -82,7 +82,7 @@ int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_not
 bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note)
 {
     const int failure =
-        cairn_input_examine(path, notes->digested < ALL_FILES_BYTES ? LARGE_FILE_BYTES : SMALL_FILE_BYTES, note);
+        cairn_input_measure(path, notes->digested < ALL_FILES_BYTES ? LARGE_FILE_BYTES : SMALL_FILE_BYTES, note);
 
     notes->digested += cairn_input_has_digest(note) ? note->size : 0;
     if (failure == EAGAIN && note->kind == CAIRN_NOTED_READ) {

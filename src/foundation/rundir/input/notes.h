@@ -37,7 +37,7 @@ static inline bool cairn_input_has_digest(const cairn_input_note *note)
 
 /* Sets the size and the times, and the digest if the file has at most `digest_bytes`. Returns 0 or
  * an errno; what is no regular file counts as ENOENT. EAGAIN: it has changed meanwhile. */
-int cairn_input_examine(const char *path, uint64_t digest_bytes, cairn_input_note *note);
+int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_note *note);
 
 /* ---------------------------------------------------------------- writing */
 
@@ -68,7 +68,7 @@ bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path);
  * Returns false if there is none, or if it is Cairn's own or the kernel's. */
 bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
                         cairn_input_note *note);
-/* cairn_input_examine within the limits on what one process digests. A file that is changing
+/* cairn_input_measure within the limits on what one process digests. A file that is changing
  * becomes CAIRN_NOTED_OVERTAKEN. Returns false if it cannot be read. Thread-safe. */
 bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note);
 
