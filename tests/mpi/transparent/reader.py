@@ -42,6 +42,7 @@ if rank == "0":
     ctypes.CDLL("libplugin.so")
     read("../outside")
     read("log")
+    read("run/log/events.jsonl")
     large = open("large", "rb")
 
     read("state")

@@ -41,11 +41,11 @@ stop() {
 }
 
 contents() {
-    find "$work" "$dir"/{run.json,invocation.json,snapshots,transparent} -type f -exec cksum {} + | sort
+    find "$work" -type f ! -path "$dir/log/*" ! -path "$dir/status/*" ! -name 'lock*' -exec cksum {} + | sort
 }
 
 echo "- what a job reads is noted, on all ranks, and survives SIGKILL"
-work=$room/state/work
+work=$room/state/work dir=$room/state/work/run
 as_user=("${ordinary[@]}" env -C "$work" -u PYTHONDONTWRITEBYTECODE "HOME=$room/home" "TEST_OWNER=$room"
     "LD_LIBRARY_PATH=$work/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}")
 long=$(printf 'long%.0s' {1..30})
@@ -93,7 +93,7 @@ truncate -s 300M "$work/huge" && touch -r "$room/time" "$work/huge" && mv "$room
 echo "- a copy by tar has the same inputs"
 mkdir "$room/copy" && tar -C "$room/state" --exclude='*.sock' -cS . | tar -C "$room/copy" -x
 echo 2 >"$room/copy/work/stdio"
-run "${ordinary[@]}" env -C "$room/copy/work" "$cairn" run --transparent --dir ../run "${command[@]}"
+run "${ordinary[@]}" env -C "$room/copy/work" "$cairn" run --transparent --dir run "${command[@]}"
 expect_code 2 "a copy"
 [ "$(grep 'input file' "$err")" = 'cairn: run: the input file stdio has changed' ] || fail "a copy: other files are named"
 rm -r "$room/copy"
@@ -143,7 +143,7 @@ expect_text "$out" '^rate 1 1$' "cairn resume"
 
 echo "- a job script and its step: a resume says so, and an edited script goes on as it was"
 fresh
-job=$work/job.sh
+job=$work/job.sh dir=$room/state/run
 echo 1 | tee "$work"/{first,second,third,fourth,later,own} >/dev/null
 if ! cc -static -x c -o "$work/static" - <<<'int open(); int main(void) { return open("fourth", 0) < 0; }' 2>/dev/null; then
     left_out "a static program: none can be linked"
