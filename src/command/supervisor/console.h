@@ -27,7 +27,7 @@ typedef struct cairn_console {
     bool shows_bar;
     bool out_mid_line, err_mid_line; /* the job's last line on this stream is incomplete */
     uint64_t out_bytes, err_bytes;   /* that have passed through here, without the bar */
-    bool notes_first_output;         /* in RUNDIR_PASSED_FILE (output/check.h) */
+    bool notes_first_output;         /* in RUNDIR_PASSED_FILE (output/passed.h) */
     cairn_output_copy copy;          /* of both streams, without the bar */
     cairn_event_log record;          /* of the run's events */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */

@@ -11,7 +11,7 @@
 #include "command/supervisor/mistakes.h"
 #include "command/supervisor/monitor/monitor.h"
 #include "command/supervisor/monitor/processes.h"
-#include "command/supervisor/output/check.h"
+#include "command/supervisor/output/passed.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/force.h"

@@ -268,8 +268,7 @@ typedef struct stored_position {
     uint64_t checksum;
 } stored_position;
 
-/* A missing or damaged record says that nothing is durable. */
-static cairn_output_position read_synced(const char *directory, uint32_t rank)
+cairn_output_position cairn_output_read_synced(const char *directory, uint32_t rank)
 {
     char path[CAIRN_PATH_BYTES];
     stored_position stored = {0};
@@ -304,7 +303,7 @@ void cairn_output_note_synced(const cairn_output_file *file, cairn_output_positi
 /* A link leads to a file of the user's, such as that of `srun -o out.%t`. */
 static cairn_status check_rank(const char *directory, uint32_t rank, cairn_error *error)
 {
-    const cairn_output_position synced = read_synced(directory, rank);
+    const cairn_output_position synced = cairn_output_read_synced(directory, rank);
     cairn_output_position found = {0};
     char path[CAIRN_PATH_BYTES];
     struct stat file;
@@ -359,7 +358,7 @@ cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_positi
     if (!cairn_output_has_hash(to) && cairn_output_measure(file->directory, file->rank, to->bytes, &measured)) {
         *to = measured;
     }
-    if (read_synced(file->directory, file->rank).bytes > to->bytes) {
+    if (cairn_output_read_synced(file->directory, file->rank).bytes > to->bytes) {
         write_synced(file, *to, true);
     }
     if (fstat(file->fd, &before) != 0 || ftruncate(file->fd, end) != 0 || lseek(file->fd, end, SEEK_SET) < 0) {

@@ -92,6 +92,8 @@ bool cairn_output_flush(const cairn_output_file *file);
 /* False: the launcher does not read, and must get the notice later. One that is gone needs none. */
 bool cairn_output_notify(const cairn_output_file *file, int launcher);
 
+/* How much of a rank's file is durable. A missing or damaged record says that nothing is. */
+cairn_output_position cairn_output_read_synced(const char *directory, uint32_t rank);
 /* CAIRN_E_CORRUPT: a rank's file of this directory has lost or changed bytes that were durable. It
  * changes nothing, and reads all of the output. */
 cairn_status cairn_output_check_ranks(const char *directory, cairn_error *error);

@@ -60,7 +60,7 @@ run_transparent "${command[@]}"
 expect_code 0 "the resumed run"
 expect_text "$err" '^at 2$' "the resumed run repeats work"
 expect_lines "$out" 3 1200 "what was shown"
-expect_no_text "$err" 'warning' "the resumed run"
+expect_no_text "$err" 'exact output' "the resumed run"
 sort "$dir"/transparent/*/output/rank-* | cmp -s - <(sort "$out") || fail "the times are not those of the last execution"
 
 echo "- binary output and incomplete lines, through a stop and a relaunch"

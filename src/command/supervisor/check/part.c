@@ -111,6 +111,13 @@ static void check_output(cairn_check *check, const checked_part *part)
     if (status != CAIRN_OK) {
         check_refuse_file(check, part->point.step, &error);
     }
+    /* A resume finds this when it opens the output. */
+    for (unsigned i = 0; status == CAIRN_OK && check_reads_all(check) && i < 2; i++) {
+        (void)cairn_rundir_of_run(output, part->dir, part->record->run, i == 0 ? RUNDIR_OUTPUT : RUNDIR_ERRORS, NULL);
+        if (cairn_output_check_ranks(output, &error) != CAIRN_OK) {
+            cairn_check_warn(check, "%s, so a resume cannot write that output again", error.text);
+        }
+    }
 }
 
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error)

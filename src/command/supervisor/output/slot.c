@@ -94,6 +94,17 @@ static void adopt_spoiled(const cairn_output_slot *slot, cairn_destination *d)
     }
 }
 
+/* Whether the destination needs what the ranks' files have from before the snapshot. */
+static bool lacks_output(const cairn_destination *d)
+{
+    bool lacks = false;
+
+    for (uint32_t rank = 0; rank < d->count && !lacks; rank++) {
+        lacks = d->readers[rank].shown.bytes < cairn_output_read_synced(d->directory, rank).bytes;
+    }
+    return lacks;
+}
+
 static void examine_earlier(const cairn_output_slot *slot)
 {
     cairn_destination *const d = cairn_stream_destination(slot->stream);
@@ -103,8 +114,9 @@ static void examine_earlier(const cairn_output_slot *slot)
     adopt_spoiled(slot, d);
     d->has_damaged_source = cairn_output_check_ranks(slot->directory, &damage) != CAIRN_OK;
     if (d->has_damaged_source) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s; what is shown of it from now on is not exact",
-                            damage.text);
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s, so %s", damage.text,
+                            lacks_output(d) ? "the output of this run is NOT EXACT"
+                                            : "lines that differ after a rollback cannot be corrected");
     } else if (d->was_changed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "the file of %s was changed since the run printed to it, and gets only new lines; the "
