@@ -48,6 +48,10 @@ is_paused() {
     done
 }
 
+is_writing() {
+    grep -Eq 'pipe_w|^0$' "/proc/$(supervisor)/wchan"
+}
+
 pause() {
     press '\032'
     expect_status 148
@@ -116,6 +120,15 @@ enter 7
 press '\004'
 expect_status 0
 expect_text "$screen" 'the sum is 600007' "$what"
+
+what="Ctrl-Z while the output waits for a reader that is paused too"
+echo "- $what"
+start 'cairn run -n 1 --dir $D-yes -- yes | { head -c 100000 >/dev/null && : >read && sleep 1000; }'
+await "the first output" test -e "$work/read"
+dir=$dir-yes await "a full pipe" is_writing
+dir=$dir-yes pause
+start 'kill -KILL %%'
+expect_status 0
 
 what="a pause that is longer than the timeouts of a job with named state"
 echo "- $what"

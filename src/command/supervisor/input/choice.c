@@ -282,6 +282,10 @@ static cairn_status continue_copy(cairn_job_input *input, bool is_refused, cairn
         return cairn_input_stream_end(stream, error);
     }
     if (is_terminal && !needs_writer) {
+        if (!copy->is_typed) {
+            cairn_console_print(stream->console, CAIRN_NOTE,
+                                "the run's standard input was a pipe that gave nothing; it is now the terminal");
+        }
         source->offset = stream->stored = copy->bytes;
         return CAIRN_OK;
     }

@@ -60,6 +60,25 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
     return false;
 }
 
+/* The grace period of a stop waits too. */
+static void suspend(cairn_monitor_control *control)
+{
+    control->shutdown.requested_at +=
+        cairn_suspend(&control->suspension, control->options->dir, control->steps, control->console);
+}
+
+static cairn_monitor_control *control_of_handler;
+
+/* It interrupts nothing but a write of the console, and so may call any function. */
+static void suspend_in_write(int signal)
+{
+    const int saved = errno;
+
+    (void)signal;
+    suspend(control_of_handler);
+    errno = saved;
+}
+
 static void add_unless_ignored(sigset_t *set, int signal)
 {
     struct sigaction action;
@@ -90,7 +109,14 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     control->signals =
         sigprocmask(SIG_BLOCK, &handled, NULL) == 0 ? signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
-    return control->signals >= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
+    if (control->signals < 0) {
+        return cairn_fail(error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
+    }
+    control_of_handler = control;
+    control->console->has_pause_handler =
+        sigismember(&handled, SIGTSTP) == 1 &&
+        sigaction(SIGTSTP, &(struct sigaction){.sa_handler = suspend_in_write, .sa_flags = SA_RESTART}, NULL) == 0;
+    return CAIRN_OK;
 }
 
 /* The signal is blocked, and so waits for the next start. A request in DIR stays there anyway. */
@@ -183,9 +209,8 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
             is_new = take_stop_signal(control, &info, now) || is_new;
         }
     }
-    if (is_suspended) { /* the grace period of a stop waits too */
-        control->shutdown.requested_at +=
-            cairn_suspend(&control->suspension, control->options->dir, control->steps, control->console);
+    if (is_suspended) {
+        suspend(control);
     }
     return is_new;
 }

@@ -488,26 +488,16 @@ static void reap_children(cairn_monitor *m)
 }
 
 /* No timeout counts the time for which the job was suspended. */
-static void discount_suspension(cairn_monitor *m, double seconds)
+static void discount_suspension(cairn_monitor *m)
 {
     double *const times[] = {
         &m->evidence.ranks.active_at, &m->evidence.started,        &m->failures.since, &m->hydra.over_since,
         &m->stall.changed_at,         &m->startup.abnormal_end_at, &m->aborted_at,     &m->signalled_at};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(times); i++) {
-        *times[i] += *times[i] > 0 ? seconds : 0;
+        *times[i] += *times[i] > 0 ? m->control->suspension.seconds : 0;
     }
-}
-
-static void take_signals(cairn_monitor *m, double now)
-{
-    const double suspended = m->control->suspension.seconds;
-
-    if (cairn_monitor_control_read_signals(m->control, now)) {
-        announce_shutdown(m);
-    }
-    discount_suspension(m, m->control->suspension.seconds - suspended);
-    reap_children(m);
+    m->control->suspension.seconds = 0;
 }
 
 /* Waits for input, output or a signal, at most until the deadline, and handles it. */
@@ -533,7 +523,10 @@ static void handle_events(cairn_monitor *m, double deadline)
         fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {
-        take_signals(m, now);
+        if (cairn_monitor_control_read_signals(m->control, now)) {
+            announce_shutdown(m);
+        }
+        reap_children(m);
     }
     pass_input(m, input, now);
     if (fds[3].revents != 0) {
@@ -620,10 +613,12 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     monitor->evidence.launcher = launch->pid;
     monitor->evidence.started = launch->started;
     monitor->control->suspension.launcher = launch->pid;
+    monitor->control->suspension.seconds = 0;
     monitor->control->suspension.is_local = monitor->evidence.plan->traits->is_local;
     cairn_steps_set_script(monitor->control->steps, launch->pid);
     while (!monitor->has_ended) {
         handle_events(monitor, next_tick);
+        discount_suspension(monitor);
         const double now = cairn_monotonic();
         if (now >= next_tick && !monitor->has_ended) {
             tick(monitor, now);

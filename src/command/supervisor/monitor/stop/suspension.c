@@ -3,7 +3,6 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/suspend.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
@@ -28,49 +27,63 @@ static void suspend_launch(const cairn_suspension *suspension)
     }
 }
 
-static void continue_launch(const cairn_suspension *suspension)
+static void suspend_job(const cairn_suspension *suspension, const char *mark, const cairn_steps *steps)
 {
-    if (suspension->is_local) {
-        cairn_continue_below(suspension->launcher);
-    }
-    (void)kill(suspension->launcher, SIGCONT);
-}
-
-/* The signal is made pending first, and takes effect last. A SIGCONT in between cancels it. */
-double cairn_suspend(cairn_suspension *suspension, const char *dir, const cairn_steps *steps, cairn_console *console)
-{
-    const double began = cairn_monotonic();
-    char path[CAIRN_PATH_BYTES];
-    sigset_t stop;
-
-    if (suspension->is_impossible) {
-        (void)cairn_shell_quote(path, sizeof path, dir);
-        cairn_console_print(
-            console, CAIRN_WARNING,
-            "only the mpirun of Open MPI can pause ranks on other hosts, so the job continues. To stop it: %s stop %s",
-            cairn_program_name(), path);
-        return 0;
-    }
-    (void)kill(getpid(), SIGTSTP);
     cairn_steps_suspend(steps, true);
     if (suspension->launcher > 0) {
         suspend_launch(suspension);
     }
-    cairn_console_erase_bar(console);
-    (void)cairn_rundir_path(path, dir, RUNDIR_PAUSED, NULL);
-    int mark = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    cairn_close(&mark);
+    int fd = open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    cairn_close(&fd);
+}
+
+static void continue_job(const cairn_suspension *suspension, const char *mark, const cairn_steps *steps)
+{
+    (void)unlink(mark);
+    if (suspension->launcher > 0 && suspension->is_local) {
+        cairn_continue_below(suspension->launcher);
+    }
+    if (suspension->launcher > 0) {
+        (void)kill(suspension->launcher, SIGCONT);
+    }
+    cairn_steps_suspend(steps, false);
+}
+
+static void obey_pending_signal(void)
+{
+    struct sigaction before;
+    sigset_t stop;
 
     (void)sigemptyset(&stop);
     (void)sigaddset(&stop, SIGTSTP);
+    (void)sigaction(SIGTSTP, &(struct sigaction){.sa_handler = SIG_DFL}, &before);
     (void)sigprocmask(SIG_UNBLOCK, &stop, NULL);
     (void)sigprocmask(SIG_BLOCK, &stop, NULL);
+    (void)sigaction(SIGTSTP, &before, NULL);
+}
 
-    (void)unlink(path);
-    if (suspension->launcher > 0) {
-        continue_launch(suspension);
+/* The signal is made pending first, and takes effect last, so that a SIGCONT in between cancels it.
+ * The supervisor stops even if its ranks cannot, since a shell waits for that. */
+double cairn_suspend(cairn_suspension *suspension, const char *dir, const cairn_steps *steps, cairn_console *console)
+{
+    const double began = cairn_monotonic();
+    char mark[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(mark, dir, RUNDIR_PAUSED, NULL);
+    if (suspension->is_impossible) {
+        cairn_console_print(console, CAIRN_WARNING,
+                            "this launcher cannot pause the ranks, so they continue. To stop them, type fg and then "
+                            "Ctrl-C");
     }
-    cairn_steps_suspend(steps, false);
+    (void)kill(getpid(), SIGTSTP);
+    cairn_console_erase_bar(console);
+    if (suspension->is_impossible) {
+        obey_pending_signal();
+    } else {
+        suspend_job(suspension, mark, steps);
+        obey_pending_signal();
+        continue_job(suspension, mark, steps);
+    }
     const double seconds = cairn_monotonic() - began;
 
     suspension->seconds += seconds;

@@ -10,7 +10,7 @@ typedef struct cairn_suspension {
     bool is_impossible; /* the launcher of the job or of its steps cannot suspend ranks */
     pid_t launcher;     /* 0: there is no launch */
     bool is_local;      /* all its ranks are on this host */
-    double seconds;     /* of all suspensions so far */
+    double seconds;     /* of the suspensions that the monitor has yet to discount */
 } cairn_suspension;
 
 /* Call it after reading SIGTSTP, which must be blocked. Returns when the job continues, with the
