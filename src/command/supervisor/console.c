@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -58,6 +59,25 @@ void cairn_console_erase_bar(cairn_console *console)
     }
 }
 
+/* Ctrl-Z also stops a pager, and the shell then waits for this process to stop. So the signal must
+ * get through while a write is blocked. */
+static bool write_to(const cairn_console *console, int fd, const char *data, size_t bytes)
+{
+    sigset_t stop;
+    sigset_t before;
+
+    if (!console->has_pause_handler) {
+        return cairn_write_all(fd, data, bytes);
+    }
+    (void)sigemptyset(&stop);
+    (void)sigaddset(&stop, SIGTSTP);
+    (void)sigprocmask(SIG_UNBLOCK, &stop, &before);
+    const bool is_written = cairn_write_all(fd, data, bytes);
+
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return is_written;
+}
+
 bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes)
 {
     cairn_console_erase_bar(console);
@@ -72,7 +92,7 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
     }
     cairn_output_copy_add(&console->copy, data, bytes);
     console->out_bytes += bytes;
-    return cairn_write_all(console->out, data, bytes);
+    return write_to(console, console->out, data, bytes);
 }
 
 static void write_err(cairn_console *console, const char *data, size_t bytes)
@@ -91,7 +111,7 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     }
     console->err_bytes += bytes;
     cairn_output_copy_add(&console->copy, data, bytes);
-    (void)cairn_write_all(console->err, data, bytes);
+    (void)write_to(console, console->err, data, bytes);
     console->err_mid_line = data[bytes - 1] != '\n';
 }
 

@@ -32,6 +32,7 @@ typedef struct cairn_console {
     cairn_event_log record;          /* of the run's events */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
+    bool has_pause_handler; /* for SIGTSTP, which is blocked except during a write */
 } cairn_console;
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error);
