@@ -142,7 +142,7 @@ static int examine(supervisor *s)
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
         options->survive = false;
     }
-    if (cairn_input_examine(&s->input, options, &s->console, &error) != CAIRN_OK) {
+    if (cairn_input_consider(&s->input, options, &s->console, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
     return CONTINUE;

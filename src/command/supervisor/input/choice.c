@@ -182,8 +182,8 @@ static bool may_continue(const cairn_run_record *record, const cairn_run_options
            (!record->finished || options->unless_done >= 0 || options->back_to > 0 || options->from != NULL);
 }
 
-cairn_status cairn_input_examine(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
-                                 cairn_error *error)
+cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
+                                  cairn_error *error)
 {
     cairn_input_source *const source = cairn_input_source_get();
     char path[CAIRN_PATH_BYTES];

@@ -7,8 +7,8 @@
 
 /* Before DIR is locked: takes hold of standard input, and compares it with that of a run which this
  * command may resume. The result is in input->digest, for the run's identity. */
-cairn_status cairn_input_examine(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
-                                 cairn_error *error);
+cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
+                                  cairn_error *error);
 /* Once the run is resumed or begun: makes the copies that it needs, and enters the choice in its
  * record. CAIRN_E_STATE: the run's input had not ended, and nothing continues it. */
 cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_error *error);
