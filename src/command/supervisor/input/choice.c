@@ -182,8 +182,8 @@ static bool may_continue(const cairn_run_record *record, const cairn_run_options
            (!record->finished || options->unless_done >= 0 || options->back_to > 0 || options->from != NULL);
 }
 
-cairn_status cairn_input_examine(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
-                                 cairn_error *error)
+cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
+                                  cairn_error *error)
 {
     cairn_input_source *const source = cairn_input_source_get();
     char path[CAIRN_PATH_BYTES];
@@ -282,6 +282,10 @@ static cairn_status continue_copy(cairn_job_input *input, bool is_refused, cairn
         return cairn_input_stream_end(stream, error);
     }
     if (is_terminal && !needs_writer) {
+        if (!copy->is_typed) {
+            cairn_console_print(stream->console, CAIRN_NOTE,
+                                "the run's standard input was a pipe that gave nothing; it is now the terminal");
+        }
         source->offset = stream->stored = copy->bytes;
         return CAIRN_OK;
     }
