@@ -44,10 +44,10 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     for (int i = 0; i < 2; i++) {
         (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
     }
-    jn_temporary_open(journal);
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
     status = jn_workdir_open(journal, error);
+    jn_temporary_open(journal);
     status = status == CAIRN_OK ? jn_sharing_open(journal, error) : status;
     if (status != CAIRN_OK) {
         cairn_journal_close(journal);

@@ -5,23 +5,29 @@
 
 #include <signal.h>
 
+/* The journal's own directory is reached through the view, since hard links cannot cross mounts. */
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
 {
+    const cairn_workdir *const workdir = &journal->workdir;
     const char *const dir = journal->options.run_dir;
     const cairn_status status = dir != NULL ? cairn_workdir_read(dir, &journal->workdir, error) : CAIRN_OK;
+    const char *const name = cairn_workdir_name(workdir);
 
-    if (status == CAIRN_OK && journal->workdir.moves > 0) {
-        journal->disk.workdir = &journal->workdir;
-        if (strcmp(cairn_workdir_name(&journal->workdir), journal->workdir.place) != 0) {
-            (void)jn_look(cairn_workdir_name(&journal->workdir), &journal->view);
+    if (status == CAIRN_OK && workdir->moves > 0) {
+        journal->disk.workdir = workdir;
+        if (strcmp(name, workdir->place) != 0) {
+            (void)jn_look(cairn_workdir_is_hidden(workdir) ? name : workdir->place, &journal->view);
         }
+        jn_check_view(journal); /* a spare may have waited for long */
+        jn_use_present_path(journal, journal->directory);
+        jn_use_present_path(journal, journal->unclaimed);
     }
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
 /* The kernel takes the mount away if its directory is removed outside the view, and lets it follow a
- * rename. The old path may then lead to another case, and that to DIR does too. So the rank can only
- * die, and its successor gets a new view. */
+ * rename. The old path may then lead to another case. So the rank dies before its program can change
+ * a file there, or be saved, and its successor gets a new view. */
 void jn_check_view(const cairn_journal *journal)
 {
     const char *const name = cairn_workdir_name(&journal->workdir);

@@ -7,6 +7,7 @@
  * announces output, and ends the run if the journal cannot be written. */
 #include "transparent/undo_files/parts.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -231,6 +232,11 @@ cairn_journal *worker_start(cairn_process *p)
         cairn_rundir_path(unclaimed, p->dir, RUNDIR_UNCLAIMED, &error) != CAIRN_OK ||
         cairn_journal_open(&worker.journal, &options, &error) != CAIRN_OK) {
         files_fail(p, &error);
+    }
+    char *const paths[] = {worker.dir, worker.history, worker.local};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(paths); i++) { /* as the journal passes them to is_exempt */
+        (void)cairn_path_format(paths[i], NULL, "%s", cairn_journal_present_path(worker.journal, paths[i], local));
     }
     start(&worker.linked);
     start(&worker.apart);

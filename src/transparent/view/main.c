@@ -115,8 +115,8 @@ static int execute(const cairn_workdir *workdir, char **command)
 
 int main(int argc, char **argv)
 {
-    /* DIR is reached through the view too, because the journal's hard links cannot cross mounts. */
-    const char *const variables[] = {cairn_config_name(CONFIG_DIR), "PWD"};
+    const char *const variables[] = {cairn_config_name(CONFIG_DIR), cairn_config_name(CONFIG_SCRIPT_OUTPUT),
+                                     cairn_config_name(CONFIG_SCRIPT_ERRORS), "PWD"};
     char values[CAIRN_COUNT_OF(variables)][CAIRN_PATH_BYTES];
     static cairn_workdir workdir;
     char path[CAIRN_PATH_BYTES];
@@ -135,6 +135,10 @@ int main(int argc, char **argv)
     (void)cairn_workdir_into_view(&workdir, getcwd(path, sizeof path) != NULL ? path : "/", here);
     for (size_t i = 0; i < CAIRN_COUNT_OF(variables); i++) {
         translate_variable(&workdir, variables[i], values[i]);
+    }
+    /* DIR keeps its real path if it can, so that it never leads to the old place. */
+    if (!cairn_workdir_is_hidden(&workdir)) {
+        values[0][0] = '\0';
     }
     inherit_script_command();
     if (geteuid() != 0 && !view_enter_users(&workdir)) {

@@ -16,6 +16,7 @@ printf '#!/bin/sh\n%s\n' 'exec >>"$1/rank.$OMPI_COMM_WORLD_RANK"; echo "$2 begin
 for step in 1 2 3; do
     mpirun -n 2 --hostfile "$top/hosts" -wdir "$top/sub" "$top/rank" "$top" $step "$1"
     echo "step $step: $?" >&3
+    read -r <"$top/late"
 done
 cat "$top/tmp/early" "$scratch/file" >"$top/result"
 rm -r "$scratch"
@@ -38,7 +39,7 @@ expect_result() {
 
 what="a copy, beside its stopped original"
 echo "- $what"
-user 'mkdir case'
+user 'mkdir case; echo >case/late'
 at case
 begin_transparent --script --interval off -- "$job" "$gates"
 await "step 1" has_begun 1
@@ -46,6 +47,7 @@ stop_run
 user 'mkdir copy; tar --format=gnu -C case -c . | tar -x -C copy'
 describe "$cases/case" >"$room/before"
 at copy
+expect_verified
 begin_resume
 await_step 1 2
 : >"$gates/1"
@@ -84,6 +86,12 @@ what="a third move, without the link, by the repeated command"
 echo "- $what"
 user 'rm case; mv moved last'
 at last
+expect_verified
+user 'echo "# edited" >>last/late'
+run_transparent --script --interval off -- "$job" "$gates"
+expect_code 2 "$what, with a changed input"
+expect_text "$err" ' late' "$what, with a changed input"
+user 'echo >last/late'
 : >"$gates/3"
 begin_transparent --script --interval off -- "$job" "$gates"
 expect_result

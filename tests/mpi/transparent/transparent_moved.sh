@@ -26,6 +26,7 @@ stop_run
 user 'mv top/case first; mkdir top/case; echo other >top/case/log.0'
 describe "$cases/top/case" >"$room/before"
 at first
+expect_verified
 begin_resume --spares 1
 reach 2
 kill_program 1
@@ -46,8 +47,9 @@ collect_output
 
 what="plain tar of a killed run, whose old path is gone with its parent"
 echo "- $what"
-user 'mkdir second; tar --format=gnu -C first -c . | tar -x -C second; rm -r first'
+user 'mkdir second; tar --format=gnu --warning=no-file-ignored -C first -c . | tar -x -C second; rm -r first'
 at second
+expect_verified
 begin_transparent "${options[@]}" -- "${steps[@]}"
 reach 5
 stop_run
@@ -87,17 +89,37 @@ expect_result
 expect_deaths 0 "$what"
 user 'chmod u+w .'
 
-afresh "- ranks share memory after a move, and a copy of DIR alone is refused"
+afresh "- ranks share memory after a move into a subdirectory"
 user 'mkdir windows; touch windows/wait.middle'
 at windows
 begin_transparent "${options[@]}" -- "$(reachable "$tools/plain_windows")" 20 2
 await_text "$out" '^round 10$'
 stop_run
-user 'mv windows moved; cd moved; rm wait.middle; cp -a D other'
-at moved
-run "${as_user[@]}" "$cairn" resume other --workdir .
-expect_code 66 "$what"
+user 'cd windows; mkdir inner; mv D inner'
+at windows/inner
 begin_resume && finish
 expect_code 0 "$what"
+
+afresh "- copies that would write the same file are refused"
+user 'mkdir shares'
+at shares
+export CAIRN_TEMPORARY_SIZE=0 # the file would be a temporary one, of which each gets its own
+begin_transparent -n 1 --interval off -- sh -c "exec >>../common; echo begins; until [ -e $gates/1 ]; do sleep 0.1; done"
+await_text "$cases/common" begins
+stop_run
+user 'cp -a shares sharer; cp -a shares/D shares/other'
+run "${as_user[@]}" "$cairn" resume other
+expect_code 66 "a copy of DIR alone"
+expect_text "$err" 'this journal is a copy of .*add --force' "a copy of DIR alone"
+at sharer
+open_gates
+for _ in 1 2; do
+    begin_resume && finish
+    expect_code 66 "a file outside"
+    expect_text "$err" "common is outside the working directory.*Remove the other copy's DIR" "a file outside"
+done
+user 'rm -r shares/D'
+begin_resume && finish
+expect_code 0 "a file outside, without the original"
 expect_none_left "$what"
 report

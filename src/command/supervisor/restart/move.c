@@ -110,49 +110,59 @@ static void follow_links(cairn_workdir *workdir)
     workdir->names = names;
 }
 
-static bool holds_other_copy(const char *dir, const cairn_run *run)
+/* Whether `other` is a second DIR of the run in `dir`. */
+static bool holds_other_copy(const char *other, const char *dir)
 {
-    cairn_run_record *record = NULL;
-    const bool holds = dir[0] != '\0' && !cairn_is_same_directory(dir, run->options->dir) &&
-                       cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
-                       strcmp(record->run, run->record->run) == 0;
+    cairn_run_record *records[2] = {NULL, NULL};
+    const bool holds = other[0] != '\0' && !cairn_is_same_directory(other, dir) &&
+                       cairn_run_record_read(other, &records[0], NULL) == CAIRN_OK &&
+                       cairn_run_record_read(dir, &records[1], NULL) == CAIRN_OK &&
+                       strcmp(records[0]->run, records[1]->run) == 0;
 
-    cairn_run_record_free(record);
+    cairn_run_record_free(records[0]);
+    cairn_run_record_free(records[1]);
     return holds;
 }
 
-static cairn_status note_move(cairn_workdir *workdir, const cairn_run *run, const char *place, cairn_error *error)
+/* Takes the real paths of the working directory and DIR. */
+static cairn_status relocate(cairn_workdir *workdir, const char *place, const char *dir, cairn_error *error)
 {
-    const bool is_copy = !is_original(workdir, place);
+    const bool has_moved = strcmp(place, workdir->place) != 0;
+    const bool is_copy = has_moved && !is_original(workdir, place);
 
+    if (has_moved && holds_other_copy(workdir->dir, dir)) {
+        memcpy(workdir->original, workdir->dir, sizeof workdir->dir);
+    } else if ((!has_moved && strcmp(dir, workdir->dir) != 0) || !holds_other_copy(workdir->original, dir)) {
+        workdir->original[0] = '\0';
+    }
+    workdir->moves += has_moved;
+    workdir->id = cairn_directory_id_of(place);
+    workdir->twin_launch = 0;
+    (void)cairn_path_format(workdir->place, NULL, "%s", place);
+    (void)cairn_path_format(workdir->dir, NULL, "%s", dir);
+    return is_copy ? cairn_random(&workdir->copy, sizeof workdir->copy, error) : CAIRN_OK;
+}
+
+static void note_move(cairn_workdir *workdir, const cairn_run *run, const char *place)
+{
     cairn_console_print(run->console, CAIRN_NOTE,
                         "the run has come from %s to %s. Its programs keep the old path for this directory, and files "
                         "outside of it stay where they were",
                         workdir->place, place);
-    workdir->moves++;
-    if (holds_other_copy(workdir->dir, run)) {
-        memcpy(workdir->original, workdir->dir, sizeof workdir->dir);
-    }
     /* A program that starts from the beginning learns the new path. */
     if (run->options->transparent && run->newest_snapshot == 0 &&
         !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
         add_name(&workdir->names, place);
     }
-    (void)cairn_path_format(workdir->place, NULL, "%s", place);
-    return is_copy ? cairn_random(&workdir->copy, sizeof workdir->copy, error) : CAIRN_OK;
 }
 
-/* Leaves `last` empty for a new run. */
-static cairn_status read_last(cairn_workdir *last, const cairn_run *run, cairn_error *error)
+/* Leaves `last` without names if nothing is known. */
+static cairn_status read_last(cairn_workdir *last, const char *dir, cairn_error *error)
 {
     cairn_invocation invocation = {0};
+    const cairn_status status = cairn_workdir_read(dir, last, error);
 
-    if (run->record->launches == 0) {
-        return CAIRN_OK;
-    }
-    const cairn_status status = cairn_workdir_read(run->options->dir, last, error);
-
-    if (status == CAIRN_E_NOT_FOUND && cairn_invocation_read(run->options->dir, &invocation, NULL) == CAIRN_OK &&
+    if (status == CAIRN_E_NOT_FOUND && cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK &&
         invocation.workdir != NULL && invocation.dir != NULL) {
         cairn_move_recall(last, &invocation);
     }
@@ -165,7 +175,7 @@ static cairn_status locate(cairn_workdir *workdir, const cairn_run *run, cairn_e
     char dir[CAIRN_PATH_BYTES];
     char place[CAIRN_PATH_BYTES];
     char beside[CAIRN_PATH_BYTES];
-    cairn_status status = read_last(workdir, run, error);
+    cairn_status status = run->record->launches > 0 ? read_last(workdir, run->options->dir, error) : CAIRN_OK;
 
     if (status != CAIRN_OK) {
         return status;
@@ -180,17 +190,33 @@ static cairn_status locate(cairn_workdir *workdir, const cairn_run *run, cairn_e
         (void)cairn_move_follow(workdir, dir, place, beside);
     }
     if (strcmp(place, workdir->place) != 0) {
-        status = note_move(workdir, run, place, error);
-    } else if (strcmp(dir, workdir->dir) != 0 || !holds_other_copy(workdir->original, run)) {
-        workdir->original[0] = '\0';
+        note_move(workdir, run, place);
     }
-    memcpy(workdir->dir, dir, sizeof dir);
-    workdir->id = cairn_directory_id_of(place);
+    status = relocate(workdir, place, dir, error);
     if (status != CAIRN_OK || workdir->moves == 0) {
         return status;
     }
     follow_links(workdir);
     return chdir(place) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, place, "enter the run's working directory");
+}
+
+cairn_status cairn_move_foresee(const char *dir, cairn_workdir *workdir, cairn_error *error)
+{
+    char real[CAIRN_PATH_BYTES];
+    char found[CAIRN_PATH_BYTES];
+    char beside[CAIRN_PATH_BYTES];
+    const cairn_status status = read_last(workdir, dir, error);
+
+    if (status != CAIRN_OK || workdir->names.count == 0 || realpath(dir, real) == NULL) {
+        return status;
+    }
+    /* Where `cairn resume` would ask, DIR has gone alone only if it has left the original. */
+    const bool is_found = cairn_move_follow(workdir, real, found, beside) || beside[0] == '\0' ||
+                          (is_original(workdir, found) && !holds_other_copy(workdir->dir, real));
+    const char *const place = is_found ? found : beside;
+
+    add_name(&workdir->names, place);
+    return relocate(workdir, place, real, error);
 }
 
 /* ---------------------------------------------------------------- other copies */

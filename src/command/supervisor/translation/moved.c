@@ -47,44 +47,16 @@ const char *translation_pattern_outside(cairn_translation *t, const char *patter
     return t->texts.has_failed ? "" : t->texts.items[t->texts.count - 1];
 }
 
-/* The word is a path, or has one after its first "=". Returns false without memory. */
-static bool replace_path(const cairn_workdir *workdir, char **word)
-{
-    char buffer[CAIRN_PATH_BYTES];
-    const char *const equals = (*word)[0] != '/' ? strchr(*word, '=') : NULL;
-    const char *const path = equals != NULL ? equals + 1 : *word;
-    char *replaced = NULL;
-
-    if (cairn_workdir_outside(workdir, path, buffer) == path) {
-        return true;
-    }
-    if (asprintf(&replaced, "%.*s%s", (int)(path - *word), *word, buffer) < 0) {
-        return false;
-    }
-    free(*word);
-    *word = replaced;
-    return true;
-}
-
-static bool replace_paths(const cairn_workdir *workdir, const cairn_strings *words)
-{
-    bool is_done = true;
-
-    for (size_t i = 0; is_done && i < words->count; i++) {
-        is_done = replace_path(workdir, &words->items[i]);
-    }
-    return is_done;
-}
-
 cairn_status cairn_translate_paths(const char *step, cairn_step_request *request, cairn_error *error)
 {
     cairn_workdir workdir;
     const cairn_status status = cairn_workdir_read(step, &workdir, error);
-    const bool is_done = status != CAIRN_OK ||
-                         (replace_path(&workdir, &request->launcher) &&
-                          (!cairn_step_request_is_command(request) ||
-                           (replace_path(&workdir, &request->workdir) && replace_paths(&workdir, &request->arguments) &&
-                            replace_paths(&workdir, &request->environment))));
+    const bool is_done =
+        status != CAIRN_OK ||
+        (cairn_workdir_replace_word(&workdir, &request->launcher) &&
+         (!cairn_step_request_is_command(request) || (cairn_workdir_replace_word(&workdir, &request->workdir) &&
+                                                      cairn_workdir_replace_words(&workdir, &request->arguments) &&
+                                                      cairn_workdir_replace_words(&workdir, &request->environment))));
 
     cairn_workdir_free(&workdir);
     return is_done ? status : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the step's paths");

@@ -13,6 +13,7 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -200,17 +201,50 @@ static const char *replace(const cairn_workdir *workdir, const char *known, cons
     return length > 0 && cairn_path_format(buffer, NULL, "%s%s", by, path + length) == CAIRN_OK ? buffer : path;
 }
 
-/* A mount hides the place if that lies below the name. */
-const char *cairn_workdir_inside(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES])
+bool cairn_workdir_is_hidden(const cairn_workdir *workdir)
 {
     const char *const name = cairn_workdir_name(workdir);
 
-    return replace(workdir, cairn_path_is_within(workdir->place, name) ? NULL : workdir->place, name, path, buffer);
+    return strcmp(name, workdir->place) != 0 && cairn_path_is_within(workdir->place, name);
+}
+
+const char *cairn_workdir_inside(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES])
+{
+    return replace(workdir, cairn_workdir_is_hidden(workdir) ? NULL : workdir->place, cairn_workdir_name(workdir), path,
+                   buffer);
 }
 
 const char *cairn_workdir_outside(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES])
 {
     return replace(workdir, NULL, workdir->place, path, buffer);
+}
+
+bool cairn_workdir_replace_word(const cairn_workdir *workdir, char **word)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const equals = (*word)[0] != '/' ? strstr(*word, "=/") : NULL;
+    const char *const path = equals != NULL ? equals + 1 : *word;
+    char *replaced = NULL;
+
+    if (cairn_workdir_outside(workdir, path, buffer) == path) {
+        return true;
+    }
+    if (asprintf(&replaced, "%.*s%s", (int)(path - *word), *word, buffer) < 0) {
+        return false;
+    }
+    free(*word);
+    *word = replaced;
+    return true;
+}
+
+bool cairn_workdir_replace_words(const cairn_workdir *workdir, const cairn_strings *words)
+{
+    bool is_done = true;
+
+    for (size_t i = 0; is_done && i < words->count; i++) {
+        is_done = cairn_workdir_replace_word(workdir, &words->items[i]);
+    }
+    return is_done;
 }
 
 const char *cairn_workdir_into_view(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES])

@@ -53,11 +53,17 @@ const char *cairn_workdir_name(const cairn_workdir *workdir);
 bool cairn_workdir_needs_mount(const cairn_workdir *workdir, const char *name);
 /* Whether they need any, and so have to be started through CAIRN_VIEW_TOOL. */
 bool cairn_workdir_has_view(const cairn_workdir *workdir);
+/* Whether the place lies below its old path, so that the mount hides it. */
+bool cairn_workdir_is_hidden(const cairn_workdir *workdir);
 
 /* These translate a path below any name of the working directory, and return other paths as they
  * are. The first gives the programs' present name, and the second the path outside their view. */
 const char *cairn_workdir_inside(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES]);
 const char *cairn_workdir_outside(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES]);
+/* Replaces a word that is a path, or has one after a "=", as cairn_workdir_outside does. These
+ * return false without memory. */
+bool cairn_workdir_replace_word(const cairn_workdir *workdir, char **word);
+bool cairn_workdir_replace_words(const cairn_workdir *workdir, const cairn_strings *words);
 /* The path in that view of a real path outside it. Returns `buffer`. */
 const char *cairn_workdir_into_view(const cairn_workdir *workdir, const char *path, char buffer[CAIRN_PATH_BYTES]);
 

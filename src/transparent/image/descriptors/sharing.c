@@ -5,6 +5,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
 #include "transparent/image/descriptors/files.h"
 
 #include <errno.h>
@@ -62,12 +63,17 @@ static uint64_t identify(int directory, const char *path, uint64_t *born)
     return about.stx_ino;
 }
 
-/* The job's log is the output of the supervisor, which is an ancestor of a script's companion. */
+/* The job's log is the output of the supervisor, which is an ancestor of a script's companion. From
+ * the user namespace of a moved run, its descriptors are out of reach. */
 static bool is_log(const fd_entry *entry)
 {
     char path[CAIRN_PATH_BYTES];
     struct stat about;
 
+    if (cairn_config_equals(CONFIG_SCRIPT_OUTPUT, entry->link) ||
+        cairn_config_equals(CONFIG_SCRIPT_ERRORS, entry->link)) {
+        return true;
+    }
     for (pid_t process = getppid(); process > 1;) {
         for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
             if (stat(cairn_proc_path(path, process, "fd/%d", fd), &about) == 0 && about.st_ino == entry->inode &&

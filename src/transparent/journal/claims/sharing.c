@@ -104,6 +104,7 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     if (realpath(step != 0 ? dir : options->part_dir, sharing->dir) == NULL) {
         return cairn_fail_errno(error, errno, options->part_dir, "find");
     }
+    jn_use_present_path(journal, sharing->dir);
     (void)cairn_rundir_path(sharing->claims, sharing->dir, RUNDIR_CLAIMS, NULL);
     (void)cairn_path_join(sharing->anchor, jn_part_notes(sharing->own, sharing, options->step), "anchor");
     const cairn_status status = cairn_make_directories(sharing->own, error);

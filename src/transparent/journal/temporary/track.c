@@ -28,6 +28,8 @@ void jn_temporary_open(cairn_journal *journal)
     if (variable == NULL || realpath(variable, temporary->variable) == NULL) {
         temporary->variable[0] = '\0';
     }
+    jn_use_present_path(journal, work);
+    jn_use_present_path(journal, temporary->variable);
     temporary->is_directory_local = files->classify(files->context, journal->directory, &flags) == 0 && flags == 0;
     jn_scratch_open(journal);
 }

@@ -35,18 +35,22 @@ static cairn_status check_origin(const jn_undo *u)
     const char *directory = u->journal->directory;
     char path[CAIRN_PATH_BYTES];
     char origin[CAIRN_PATH_BYTES];
+    char present[CAIRN_PATH_BYTES];
     char text[sizeof u->error->text];
     struct stat there;
     struct stat here;
 
     (void)cairn_file_read_start(cairn_path_join(path, directory, "origin"), origin, sizeof origin);
     (void)snprintf(text, sizeof text, "this journal is a copy of %.200s, and describes the files of that run", origin);
-    if (u->journal->workdir.original[0] == '\0' && stat(origin, &there) == 0 && stat(directory, &here) == 0 &&
+    if (u->journal->workdir.original[0] == '\0' &&
+        stat(cairn_journal_present_path(u->journal, origin, present), &there) == 0 && stat(directory, &here) == 0 &&
         (there.st_ino != here.st_ino || there.st_dev != here.st_dev) &&
         object(u, text, "Copy the working directory with its DIR", "both runs write the same files") != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
-    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
+    return u->is_dry || strcmp(origin, directory) == 0
+               ? CAIRN_OK
+               : cairn_replace_file(path, directory, strlen(directory), u->error);
 }
 
 cairn_status jn_check_identity(jn_undo *u)
@@ -100,7 +104,7 @@ cairn_status jn_write_identity(jn_undo *u)
 /* ---------------------------------------------------------------- files outside */
 
 /* The first file outside the working directory that the undo works on, to be freed; or NULL. Each
- * run has its own copy of a temporary file. */
+ * run gets its own temporary files, unless the snapshot has omitted them. */
 static char *find_outside(const jn_undo *u)
 {
     const jn_plan *plan = &u->plan;
@@ -112,7 +116,8 @@ static char *find_outside(const jn_undo *u)
                          ? jn_node_path(plan, i)
                          : NULL;
 
-        if (path != NULL && !jn_is_in_workdir(u->journal, path) && !jn_is_temporary(u->journal, path)) {
+        if (path != NULL && !jn_is_in_workdir(u->journal, path) &&
+            (!jn_is_temporary(u->journal, path) || (node->survives && !plan->has_copy(plan->context, path)))) {
             return path;
         }
         free(path);

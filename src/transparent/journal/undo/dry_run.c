@@ -97,6 +97,8 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
         (void)cairn_path_format(temporary->variable, NULL, "%s", origin + strlen(origin) + 1);
     }
     free(origin);
+    jn_use_present_path(journal, temporary->work);
+    jn_use_present_path(journal, temporary->variable);
 
     jn_board_init(sharing);
     (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
@@ -122,8 +124,9 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
                  .is_dry = true,
                  .sources = {.directory = journal->directory, .position = run->position, .generation = UINT32_MAX},
                  .error = error};
-    const cairn_status status = jn_check_undo(&u);
+    cairn_status status = jn_check_identity(&u);
 
+    status = status == CAIRN_OK ? jn_check_undo(&u) : status;
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
@@ -145,6 +148,9 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
     jn_disk_init(&journal->disk, about.st_dev);
     journal->disk.files.resize = skip_resize;
     journal->disk.files.write = skip_write;
+    if (run->workdir != NULL) {
+        journal->workdir = *run->workdir;
+    }
     jn_temporary_open(journal);
     temporary->position = run->position;
     if (run->script_dir != NULL) {
