@@ -23,6 +23,11 @@ begin_resume() {
     started+=("$pid")
 }
 
+# expect_verified: `cairn verify` approves the stopped run, from outside.
+expect_verified() {
+    "${ordinary[@]}" env -C / "$cairn" verify "$dir" >"$room/verdict" 2>&1 || show=$room/verdict fail "$what: cairn verify"
+}
+
 stop_run() {
     kill -TERM "$pid"
     finish

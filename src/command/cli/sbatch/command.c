@@ -8,6 +8,7 @@
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/warnings.h"
+#include "command/supervisor/restart/move.h"
 #include "foundation/base/array.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -138,6 +139,24 @@ static int check_resumable(const char *dir)
     return cairn_rundir_is_held(dir, true, NULL) ? fail(dir, "the run is still running") : CONTINUE;
 }
 
+/* The job of a run that was moved starts in the new place, and has its log there. */
+static cairn_status follow_move(const char *dir, cairn_strings *submission, cairn_strings *state, cairn_error *error)
+{
+    cairn_workdir workdir;
+    const cairn_status status = cairn_move_foresee(dir, &workdir, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < submission->count; i++) {
+        const char *const field = submission->items[i];
+
+        if (!cairn_starts_with(field, "script=") && !cairn_starts_with(field, "argument=")) {
+            submission->has_failed |= !cairn_workdir_replace_word(&workdir, &submission->items[i]);
+        }
+    }
+    submission->has_failed |= status == CAIRN_OK && !cairn_workdir_replace_words(&workdir, state);
+    cairn_workdir_free(&workdir);
+    return status;
+}
+
 static int recall_script(call *c)
 {
     char given[CAIRN_PATH_BYTES];
@@ -172,6 +191,8 @@ static int recall_script(call *c)
     fields_set(&c->submission, "dir", "%s", dir);
     fields_set(&c->submission, "continues", "1");
     (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
+    const cairn_status followed = follow_move(dir, &c->submission, &state, &error);
+
     for (const char *const *name = CAIRN_ARGV("input", "output", "error"); *name != NULL; name++) {
         const bool follows_output = strcmp(*name, "error") == 0 && fields_get(&state, "output") == NULL &&
                                     fields_get(&c->line.seen, "output") != NULL;
@@ -183,7 +204,7 @@ static int recall_script(call *c)
     submission_add_streams(&state, &c->words);
     cairn_strings_free(&state);
     cairn_strings_free(&options);
-    return check_resumable(dir);
+    return followed == CAIRN_OK ? check_resumable(dir) : fail("", error.text);
 }
 
 static int get_script(call *c)

@@ -2,6 +2,7 @@
 #include "command/supervisor/check/parts.h"
 
 #include "command/supervisor/restart/files.h"
+#include "command/supervisor/restart/move.h"
 #include "foundation/base/array.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
@@ -71,6 +72,7 @@ static void check_files(cairn_check *check, const checked_part *part)
     char name[NAME_BYTES];
     cairn_dry_run run = {
         .directory = journal, .ranks = 1, .step = (uint32_t)part->point.step, .warn = warn, .context = check};
+    cairn_workdir workdir;
     cairn_error error = {0};
 
     if (part->point.snapshot > 0) {
@@ -86,8 +88,11 @@ static void check_files(cairn_check *check, const checked_part *part)
     if (part->point.snapshot > 0 && !part->has_position) {
         return;
     }
-    const cairn_status status = cairn_journal_dry_run(&run, &error);
+    cairn_status status = cairn_move_foresee(check->dir, &workdir, &error);
 
+    run.workdir = &workdir;
+    status = status == CAIRN_OK ? cairn_journal_dry_run(&run, &error) : status;
+    cairn_workdir_free(&workdir);
     if (status != CAIRN_OK) {
         cairn_check_refuse(check, status, "the files of %s cannot be rolled back: %s. To discard the run: --start-over",
                            name_of(name, part), error.text);

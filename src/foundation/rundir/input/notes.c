@@ -13,6 +13,7 @@
 #include "foundation/rundir/invocation.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
+#include "foundation/rundir/workdir/workdir.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -171,6 +172,23 @@ cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, c
                : status;
 }
 
+/* The ranks of a run that was moved see the working directory under its old path. */
+static void use_old_path(cairn_input_notes *notes, const char *dir)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_workdir workdir;
+
+    if (cairn_workdir_read(dir, &workdir, NULL) == CAIRN_OK && workdir.moves > 0 &&
+        (cairn_workdir_is_hidden(&workdir)
+             ? !cairn_path_is_within(notes->dir, workdir.place)
+             : cairn_directory_id_equal(cairn_directory_id_of(workdir.place),
+                                        cairn_directory_id_of(cairn_workdir_name(&workdir))))) {
+        (void)cairn_path_format(notes->workdir, NULL, "%s", cairn_workdir_name(&workdir));
+        (void)cairn_path_format(notes->dir, NULL, "%s", cairn_workdir_inside(&workdir, notes->dir, buffer));
+    }
+    cairn_workdir_free(&workdir);
+}
+
 /* If the supervisor could not store the invocation, it has said so. */
 cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, cairn_error *error)
 {
@@ -183,6 +201,9 @@ cairn_status cairn_input_notes_join(cairn_input_notes *notes, const char *dir, c
         const bool is_known = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK;
 
         status = cairn_input_notes_open(notes, dir, record->run, is_known ? invocation.workdir : ".", error);
+    }
+    if (status == CAIRN_OK) {
+        use_old_path(notes, dir);
     }
     cairn_invocation_free(&invocation);
     cairn_run_record_free(record);

@@ -6,26 +6,17 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define POLL_SECONDS 0.005
 /* The script gets no snapshot meanwhile. */
 #define TIMEOUT_SECONDS 10.0
 
-/* CONFIG_SCRIPT_COMMAND is another of the supervisor's descriptors. */
 void log_find(char path[static CAIRN_PATH_BYTES], int fd)
 {
-    const char *const command = cairn_config_text(CONFIG_SCRIPT_COMMAND);
-    char link[CAIRN_PATH_BYTES];
-    struct stat file;
-    ssize_t length = 0;
+    const char *const log = cairn_config_text(fd == STDOUT_FILENO ? CONFIG_SCRIPT_OUTPUT : CONFIG_SCRIPT_ERRORS);
 
-    if (command != NULL && cairn_path_format(link, NULL, "%s/%d", cairn_path_parent(link, command), fd) == CAIRN_OK &&
-        stat(link, &file) == 0 && S_ISREG(file.st_mode)) {
-        length = readlink(link, path, CAIRN_PATH_BYTES - 1);
-    }
-    path[length > 0 ? length : 0] = '\0';
+    (void)cairn_path_format(path, NULL, "%s", log != NULL ? log : "");
 }
 
 bool log_await(const cairn_output_file *file, uint64_t lines)

@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* CONFIG_SCRIPT_COMMAND. It has no name, since the environment may hold secrets. */
@@ -143,6 +144,15 @@ static void set_storage(const cairn_run_options *options, cairn_command *command
     }
 }
 
+static void name_log(int fd, cairn_config variable, cairn_command *command)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    cairn_command_setenv(command, cairn_config_name(variable), "%s",
+                         fstat(fd, &file) == 0 && S_ISREG(file.st_mode) && cairn_proc_fd_path(fd, path) ? path : "");
+}
+
 static void set_environment(const cairn_launch_plan *plan, cairn_command *command)
 {
     char text[CAIRN_PATH_BYTES];
@@ -154,6 +164,8 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
         }
     }
     set_storage(plan->options, command);
+    name_log(STDOUT_FILENO, CONFIG_SCRIPT_OUTPUT, command);
+    name_log(STDERR_FILENO, CONFIG_SCRIPT_ERRORS, command);
     cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "%s",
                          cairn_proc_path(text, getpid(), "fd/%d", command_file));
     cairn_command_setenv(command, cairn_config_name(CONFIG_NO_TERMINAL), "%d", !isatty(STDOUT_FILENO));
