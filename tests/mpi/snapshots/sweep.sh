@@ -131,7 +131,7 @@ expect_right() {
 }
 
 expect_refusal() {
-    local text cure='--start-over|--force|run --dir|consensus|newer Cairn|resume the run with'
+    local text cure='--start-over|--force|run --dir|consensus|newer Cairn|restore it|--other-input'
     [ "$verified" != 0 ] || show=$said fail "$what: cairn verify reports a refusal with status 0"
     resume
     if [ "$code" = 0 ]; then

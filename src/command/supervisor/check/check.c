@@ -4,8 +4,6 @@
 #include "command/supervisor/restart/files.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/os/shell.h"
-#include "foundation/rundir/invocation.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
 #include "protocols/snapshot/store/store.h"
@@ -31,49 +29,25 @@ cairn_status cairn_check_record(const char *dir, cairn_run_record **record, cair
                       cause.text);
 }
 
-/* Only `cairn resume` reads it, before it becomes the supervisor. Another user's is not read. */
-static void check_invocation(cairn_check *check, const cairn_run_record *record)
+/* Set the first three fields of `part`. */
+static cairn_status check_parts(cairn_check *check, checked_part *part, cairn_error *error)
 {
-    char quoted[CAIRN_PATH_BYTES];
-    cairn_invocation invocation;
-    cairn_pack job = {0};
-    cairn_error error;
-    const cairn_status status = cairn_invocation_read(check->dir, &invocation, &error);
+    const cairn_run_record *const record = part->record;
 
-    cairn_invocation_free(&invocation);
-    if (status == CAIRN_E_NOT_FOUND || status == CAIRN_E_ACCESS) {
-        cairn_check_warn(check, "%s; `cairn resume` %s", error.text,
-                         status == CAIRN_E_ACCESS ? "accepts only a file that its user alone can write"
-                                                  : "knows only the run's arguments");
-    } else if (status != CAIRN_OK) {
-        (void)cairn_shell_quote(quoted, sizeof quoted, check->dir);
-        cairn_shell_join(&job, (const char *const *)record->arguments);
-        cairn_check_refuse(check, status,
-                           "%s. Resume the run with its first command: cairn run --dir %s [OPTIONS] -- %s", error.text,
-                           quoted, cairn_shell_text(&job));
-        free(job.data);
-    }
-}
+    part->script = record != NULL && record->script && !record->finished ? part : NULL;
+    check->is_forced = part->script != NULL && cairn_files_are_forced(check->dir, record->run);
+    cairn_status status = check_part(check, part, error);
 
-/* Returns the snapshot of the run itself in *snapshot. */
-static cairn_status check_parts(cairn_check *check, const cairn_run_record *record, uint64_t *snapshot,
-                                cairn_error *error)
-{
-    checked_part part = {.dir = check->dir, .record = record};
-
-    part.script = record != NULL && record->script && !record->finished ? &part : NULL;
-    check->is_forced = check->is_forced || (part.script != NULL && cairn_files_are_forced(check->dir, record->run));
-    cairn_status status = check_part(check, &part, error);
-
-    status = status == CAIRN_OK && part.script != NULL ? check_steps(check, &part, error) : status;
-    *snapshot = part.point.snapshot >= part.floor ? part.point.snapshot : 0;
-    free(part.awaited.steps);
+    status = status == CAIRN_OK && part->script != NULL ? check_steps(check, part, error) : status;
+    free(part->awaited.steps);
     return status;
 }
 
 cairn_status cairn_check_run(cairn_check *check, cairn_error *error)
 {
     cairn_run_record *record = NULL;
+    cairn_workdir workdir = {0};
+    checked_part part = {.dir = check->dir};
     cairn_error fault;
     const bool is_active = cairn_rundir_is_held(check->dir, true, NULL);
     cairn_status status = cairn_check_record(check->dir, &record, &fault);
@@ -85,9 +59,11 @@ cairn_status cairn_check_run(cairn_check *check, cairn_error *error)
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         cairn_check_refuse(check, status, "%s", fault.text);
     } else if (record != NULL && check->condition == CAIRN_RUN_STOPPED) {
-        check_invocation(check, record);
+        part.workdir = check_surroundings(check, record, &workdir) ? &workdir : NULL;
     }
-    status = check_parts(check, record, &(uint64_t){0}, error);
+    part.record = record;
+    status = check_parts(check, &part, error);
+    cairn_workdir_free(&workdir);
     cairn_run_record_free(record);
     return status;
 }
@@ -122,13 +98,13 @@ static cairn_status repair_all(const cairn_check *check, uint64_t snapshot, cair
 
 cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
 {
-    cairn_check check = {.dir = run->options->dir, .is_forced = run->options->force, .condition = CAIRN_RUN_STOPPED};
-    uint64_t snapshot = 0;
+    cairn_check check = {.dir = run->options->dir, .condition = CAIRN_RUN_STOPPED};
+    checked_part part = {.dir = check.dir, .record = run->record};
 
     if (run->options->step > 0 || run->record->launches == 0) {
         return CAIRN_OK;
     }
-    cairn_status status = check_parts(&check, run->record, &snapshot, error);
+    cairn_status status = check_parts(&check, &part, error);
 
     for (size_t i = 0; i < check.warnings.count; i++) {
         cairn_console_print(run->console, CAIRN_WARNING, "%s", check.warnings.items[i]);
@@ -138,7 +114,7 @@ cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
                             check.refusals.count > 0 ? check.refusals.items[0] : cairn_status_text(check.status));
         cairn_back_revoke(run);
     }
-    status = status == CAIRN_OK ? repair_all(&check, snapshot, error) : status;
+    status = status == CAIRN_OK ? repair_all(&check, part.point.snapshot, error) : status;
     cairn_check_free(&check);
     return status;
 }

@@ -4,13 +4,14 @@
  * snapshots, the consensus logs and the journal as they load them, before they change a file. So
  * the supervisor leaves these out, and `cairn verify` reads them with the functions of the ranks.
  *
- *   findings.c   collects refusals, warnings and repairs
- *   snapshots.c  reads snapshots, and finds the one that the ranks will choose
- *   consensus.c  counts the acceptors that still have their logs
- *   part.c       a run, a job script or a step
- *   inventory.c  the files of a job script that cannot have a checksum of their own
- *   steps.c      the steps that a job script needs
- *   check.c      the whole run */
+ *   findings.c      collects refusals, warnings and repairs
+ *   surroundings.c  the command, the working directory and the input
+ *   snapshots.c     reads snapshots, and finds the one that the ranks will choose
+ *   consensus.c     counts the acceptors that still have their logs
+ *   part.c          a run, a job script or a step
+ *   inventory.c     the files of a job script that cannot have a checksum of their own
+ *   steps.c         the steps that a job script needs
+ *   check.c         the whole run */
 #ifndef CAIRN_SUPERVISOR_CHECK_CHECK_H
 #define CAIRN_SUPERVISOR_CHECK_CHECK_H
 

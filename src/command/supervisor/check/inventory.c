@@ -99,8 +99,14 @@ static void add_matching(inventory *list, const char *directory, bool (*is_liste
 
 static bool is_of_step(const char *name)
 {
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_RESULT,    RUNDIR_STEP_BEGUN, RUNDIR_STEP_SIGNAL,
-                                                 RUNDIR_STEP_BROADCAST, RUNDIR_TASK_FILE,  RUNDIR_TASK_STATUS};
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_RESULT,
+                                                 RUNDIR_STEP_BEGUN,
+                                                 RUNDIR_STEP_SIGNAL,
+                                                 RUNDIR_STEP_BROADCAST,
+                                                 RUNDIR_STEP_CORRECTED_OUTPUT,
+                                                 RUNDIR_STEP_CORRECTED_ERRORS,
+                                                 RUNDIR_TASK_FILE,
+                                                 RUNDIR_TASK_STATUS};
     bool is_found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
@@ -114,26 +120,6 @@ static bool is_of_temporary_files(const char *name)
 {
     return strcmp(name, "origin") == 0 || strcmp(name, "base") == 0 || cairn_starts_with(name, "list-") ||
            cairn_starts_with(name, "open-") || cairn_starts_with(name, "made-");
-}
-
-static bool is_of_shown(const char *name)
-{
-    return cairn_rundir_match(name, RUNDIR_SHOWN, NULL) || cairn_rundir_match(name, RUNDIR_BATCH, NULL);
-}
-
-/* Without these a step would print its lines again, and the script would take them for data. */
-static void add_shown(inventory *list, const char *step)
-{
-    char path[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-
-    if (cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
-        (void)cairn_rundir_of_run(path, step, record->run, RUNDIR_OUTPUT, NULL);
-        add_matching(list, path, is_of_shown);
-        (void)cairn_rundir_of_run(path, step, record->run, RUNDIR_ERRORS, NULL);
-        add_matching(list, path, is_of_shown);
-    }
-    cairn_run_record_free(record);
 }
 
 static void add_step(inventory *list, const cairn_awaited_step *awaited)
@@ -152,7 +138,6 @@ static void add_step(inventory *list, const cairn_awaited_step *awaited)
     if (stat(path, &about) == 0 && about.st_size > 0) {
         add_file(list, path, 0);
     }
-    add_shown(list, step);
     add_matching(list, step, is_of_step);
     (void)cairn_rundir_path(path, step, RUNDIR_TASKS, NULL);
     add_matching(list, path, is_of_step);

@@ -1,9 +1,9 @@
 /* What every run needs for a resume, and so also a job script and each of its steps. */
 #include "command/supervisor/check/parts.h"
 
+#include "command/supervisor/output/check.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/array.h"
-#include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
 
 #if CAIRN_HAVE_TRANSPARENT
@@ -69,8 +69,12 @@ static void check_files(cairn_check *check, const checked_part *part)
     char journal[CAIRN_PATH_BYTES];
     char script_journal[CAIRN_PATH_BYTES];
     char name[NAME_BYTES];
-    cairn_dry_run run = {
-        .directory = journal, .ranks = 1, .step = (uint32_t)part->point.step, .warn = warn, .context = check};
+    cairn_dry_run run = {.directory = journal,
+                         .workdir = part->workdir,
+                         .ranks = 1,
+                         .step = (uint32_t)part->point.step,
+                         .warn = warn,
+                         .context = check};
     cairn_error error = {0};
 
     if (part->point.snapshot > 0) {
@@ -83,7 +87,7 @@ static void check_files(cairn_check *check, const checked_part *part)
         run.script_dir = part->script->dir;
         run.script_journal = script_journal;
     }
-    if (part->point.snapshot > 0 && !part->has_position) {
+    if (part->workdir == NULL || (part->point.snapshot > 0 && !part->has_position)) {
         return;
     }
     const cairn_status status = cairn_journal_dry_run(&run, &error);
@@ -99,11 +103,15 @@ static void check_output(cairn_check *check, const checked_part *part)
 {
     char output[CAIRN_PATH_BYTES];
     cairn_stream_layout layout;
+    cairn_error warning = {0};
     cairn_error error;
 
     (void)cairn_rundir_of_run(output, part->dir, part->record->run, RUNDIR_OUTPUT, NULL);
-    cairn_status status = cairn_format_check_directory(output, CAIRN_OUTPUT_FORMAT, &error);
+    cairn_status status = check_reads_all(check) ? cairn_output_check(part->dir, &warning, &error) : CAIRN_OK;
 
+    if (warning.status != CAIRN_OK) {
+        cairn_check_warn(check, "%s", warning.text);
+    }
     /* A new layout would not fit the images, and would empty the files of `srun --output`. */
     if (status == CAIRN_OK && part->script != NULL && part->record->launches > 0) {
         status = cairn_stream_layout_read(output, &layout, &error);

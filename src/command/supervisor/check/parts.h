@@ -5,6 +5,7 @@
 #include "command/supervisor/check/check.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/awaited.h"
+#include "foundation/rundir/workdir/workdir.h"
 
 /* A file that is created, or lengthened, with bytes that nothing will read. */
 typedef struct cairn_repair {
@@ -16,6 +17,7 @@ typedef struct cairn_repair {
 typedef struct checked_part {
     const char *dir;
     const cairn_run_record *record;    /* NULL: it has none */
+    const cairn_workdir *workdir;      /* NULL: it is not known, so the files are not checked */
     const struct checked_part *script; /* itself for a script; NULL in any other run */
     cairn_resume_point point;
 
@@ -40,6 +42,10 @@ void check_refuse_file(cairn_check *check, uint64_t step, const cairn_error *cau
 /* The same if the file does not exist. Returns whether it does. */
 bool check_require(cairn_check *check, uint64_t step, const char *path);
 void check_add_repair(cairn_check *check, const char *path, uint64_t size);
+
+/* --- surroundings.c --- */
+/* Returns whether it has found the working directory. Free that in any case. */
+bool check_surroundings(cairn_check *check, const cairn_run_record *record, cairn_workdir *workdir);
 
 /* --- snapshots.c --- */
 /* Sets the part's fields from `point` on. Without check->report it reads only the snapshot that is

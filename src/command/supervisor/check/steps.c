@@ -4,6 +4,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
+#include "foundation/rundir/input/check.h"
 #include "foundation/rundir/steps/allocations.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
@@ -87,7 +88,8 @@ static cairn_status read_unfinished(const checked_step *step, cairn_run_record *
 static cairn_status check_unfinished(const checked_step *step, cairn_error *error)
 {
     cairn_run_record *record = NULL;
-    checked_part part = {.dir = step->dir, .script = step->script, .point = {.step = step->number}};
+    checked_part part = {
+        .dir = step->dir, .workdir = step->script->workdir, .script = step->script, .point = {.step = step->number}};
     cairn_error fault;
 
     /* A supervisor that was killed may have left the step's own, which may end it meanwhile. */
@@ -139,6 +141,11 @@ static cairn_status check_step(const checked_step *step, bool has_inventory, cai
     }
     if (step->awaited != NULL && has_ended && cairn_step_result_read(step->dir, &(int){0}, &fault) != CAIRN_OK) {
         check_refuse_file(step->check, step->number, &fault);
+    }
+    if ((step->awaited != NULL || (is_requested && !has_ended && !is_over)) &&
+        step->check->condition == CAIRN_RUN_STOPPED && cairn_input_check_step(step->dir, &fault) != CAIRN_OK) {
+        cairn_check_refuse(step->check, fault.status, "step %llu cannot continue: %s", (unsigned long long)step->number,
+                           fault.text);
     }
     if (has_ended) {
         return CAIRN_OK;

@@ -97,6 +97,8 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
         (void)cairn_path_format(temporary->variable, NULL, "%s", origin + strlen(origin) + 1);
     }
     free(origin);
+    jn_use_present_path(journal, temporary->work);
+    jn_use_present_path(journal, temporary->variable);
 
     jn_board_init(sharing);
     (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
@@ -122,8 +124,10 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
                  .is_dry = true,
                  .sources = {.directory = journal->directory, .position = run->position, .generation = UINT32_MAX},
                  .error = error};
-    const cairn_status status = jn_check_undo(&u);
+    cairn_status status = jn_check_identity(&u);
 
+    journal->is_copy = u.is_copy;
+    status = status == CAIRN_OK ? jn_check_undo(&u) : status;
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
@@ -141,8 +145,11 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
                    ? CAIRN_OK
                    : cairn_fail_errno(error, errno, run->directory, "open the journal");
     }
-    journal->options = (cairn_journal_options){.ranks = run->ranks, .warn = run->warn, .context = run->context};
+    journal->workdir = *run->workdir; /* borrowed */
+    journal->options =
+        (cairn_journal_options){.ranks = run->ranks, .step = run->step, .warn = run->warn, .context = run->context};
     jn_disk_init(&journal->disk, about.st_dev);
+    journal->disk.workdir = run->workdir->moves > 0 ? &journal->workdir : NULL;
     journal->disk.files.resize = skip_resize;
     journal->disk.files.write = skip_write;
     jn_temporary_open(journal);

@@ -3,12 +3,14 @@
 #ifndef CAIRN_JOURNAL_UNDO_DRY_RUN_H
 #define CAIRN_JOURNAL_UNDO_DRY_RUN_H
 
+#include "foundation/rundir/workdir/workdir.h"
 #include "transparent/journal/journal.h"
 
 typedef struct cairn_dry_run {
     const char *directory; /* of the journal */
     cairn_journal_position position;
     uint32_t ranks;
+    const cairn_workdir *workdir; /* its last name leads to it */
     /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
     const char *script_dir, *script_journal;
     uint32_t step;
