@@ -46,7 +46,9 @@ static cairn_status check_origin(const jn_undo *u)
         object(u, text, "Copy the working directory with its DIR", "both runs write the same files") != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
-    return strcmp(origin, directory) == 0 ? CAIRN_OK : cairn_replace_file(path, directory, strlen(directory), u->error);
+    return strcmp(origin, directory) == 0 || u->is_dry
+               ? CAIRN_OK
+               : cairn_replace_file(path, directory, strlen(directory), u->error);
 }
 
 cairn_status jn_check_identity(jn_undo *u)
