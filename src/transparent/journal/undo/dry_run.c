@@ -126,6 +126,7 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
                  .error = error};
     cairn_status status = jn_check_identity(&u);
 
+    journal->is_copy = u.is_copy;
     status = status == CAIRN_OK ? jn_check_undo(&u) : status;
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
@@ -144,13 +145,13 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
                    ? CAIRN_OK
                    : cairn_fail_errno(error, errno, run->directory, "open the journal");
     }
-    journal->options = (cairn_journal_options){.ranks = run->ranks, .warn = run->warn, .context = run->context};
+    journal->workdir = *run->workdir; /* borrowed */
+    journal->options =
+        (cairn_journal_options){.ranks = run->ranks, .step = run->step, .warn = run->warn, .context = run->context};
     jn_disk_init(&journal->disk, about.st_dev);
+    journal->disk.workdir = run->workdir->moves > 0 ? &journal->workdir : NULL;
     journal->disk.files.resize = skip_resize;
     journal->disk.files.write = skip_write;
-    if (run->workdir != NULL) {
-        journal->workdir = *run->workdir;
-    }
     jn_temporary_open(journal);
     temporary->position = run->position;
     if (run->script_dir != NULL) {

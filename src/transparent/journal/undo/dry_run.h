@@ -10,7 +10,7 @@ typedef struct cairn_dry_run {
     const char *directory; /* of the journal */
     cairn_journal_position position;
     uint32_t ranks;
-    const cairn_workdir *workdir; /* whose last name leads to it; may be NULL */
+    const cairn_workdir *workdir; /* its last name leads to it */
     /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
     const char *script_dir, *script_journal;
     uint32_t step;
