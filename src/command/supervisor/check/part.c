@@ -1,9 +1,9 @@
 /* What every run needs for a resume, and so also a job script and each of its steps. */
 #include "command/supervisor/check/parts.h"
 
-#include "command/supervisor/output/check.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/array.h"
+#include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
 
 #if CAIRN_HAVE_TRANSPARENT
@@ -103,21 +103,24 @@ static void check_output(cairn_check *check, const checked_part *part)
 {
     char output[CAIRN_PATH_BYTES];
     cairn_stream_layout layout;
-    cairn_error warning = {0};
     cairn_error error;
 
     (void)cairn_rundir_of_run(output, part->dir, part->record->run, RUNDIR_OUTPUT, NULL);
-    cairn_status status = check_reads_all(check) ? cairn_output_check(part->dir, &warning, &error) : CAIRN_OK;
+    cairn_status status = cairn_format_check_directory(output, CAIRN_OUTPUT_FORMAT, &error);
 
-    if (warning.status != CAIRN_OK) {
-        cairn_check_warn(check, "%s", warning.text);
-    }
     /* A new layout would not fit the images, and would empty the files of `srun --output`. */
     if (status == CAIRN_OK && part->script != NULL && part->record->launches > 0) {
         status = cairn_stream_layout_read(output, &layout, &error);
     }
     if (status != CAIRN_OK) {
         check_refuse_file(check, part->point.step, &error);
+    }
+    /* A resume finds this when it opens the output. */
+    for (unsigned i = 0; status == CAIRN_OK && check_reads_all(check) && i < 2; i++) {
+        (void)cairn_rundir_of_run(output, part->dir, part->record->run, i == 0 ? RUNDIR_OUTPUT : RUNDIR_ERRORS, NULL);
+        if (cairn_output_check_ranks(output, &error) != CAIRN_OK) {
+            cairn_check_warn(check, "%s, so a resume cannot write that output again", error.text);
+        }
     }
 }
 
