@@ -363,14 +363,19 @@ static int link_once(const char *from, const char *to)
         linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
 }
 
-/* A link cannot cross mounts, and a restored program opens its files in a mount namespace of its
- * own. */
+/* A link cannot cross mounts. A restored program opens its files in a mount namespace of its own,
+ * and a moved run sees its DIR through a mount, which a file outside its directory is not on. */
 static int link_file(void *context, const char *from, const char *to)
 {
+    const jn_disk *const disk = context;
     char inside[CAIRN_PATH_BYTES];
+    char outside[CAIRN_PATH_BYTES];
 
     jn_disk_forget(context);
     const int failure = link_once(from, to);
+    if (failure == EXDEV && disk->workdir != NULL && !is_descriptor(from)) {
+        return link_once(cairn_workdir_outside(disk->workdir, from, outside), to);
+    }
     if (failure != EXDEV || !is_descriptor(from) ||
         cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
         return failure;
