@@ -189,6 +189,13 @@ static cairn_status locate(cairn_workdir *workdir, const cairn_run *run, cairn_e
     } else if (run->options->workdir == NULL) {
         (void)cairn_move_follow(workdir, dir, place, beside);
     }
+    /* A job that starts from the beginning runs here, and its inputs are the files here. */
+    if (!run->has_state && workdir->moves == 0 && strcmp(place, workdir->place) == 0 &&
+        !cairn_is_same_directory(place, ".") && getcwd(place, sizeof place) != NULL) {
+        memcpy(workdir->place, place, sizeof place);
+        cairn_strings_free(&workdir->names);
+        add_name(&workdir->names, place);
+    }
     if (strcmp(place, workdir->place) != 0) {
         note_move(workdir, run, place);
     }
