@@ -14,6 +14,7 @@
 #include <linux/futex.h>
 
 #define PAUSE_SECONDS 0.1
+#define DECK_BYTES    ((uint64_t)1 << 20)
 #define PYTHON_CACHE  "/__pycache__/"
 
 typedef struct opened_file {
@@ -36,7 +37,8 @@ struct cairn_inputs {
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
-    jn_table written, seen; /* names, and the paths that have been queued */
+    jn_table written, decks; /* names */
+    jn_table seen;           /* the paths that have been queued */
     opened_file *queue;
     size_t first, count, capacity;
 };
@@ -127,10 +129,33 @@ static void examine(cairn_inputs *inputs, opened_file file)
     }
     (void)pthread_mutex_lock(&inputs->lock);
     cairn_input_notes_add(&inputs->notes, &note);
+    if (note.size <= DECK_BYTES) {
+        insert(&inputs->decks, note.target);
+    }
     if (note.target[0] != '/' && strcmp(note.target, note.name) != 0) { /* the link may be the job's own */
         note.name = note.target;
         cairn_input_notes_add(&inputs->notes, &note);
     }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool is_deck = contains(&inputs->decks, name, strlen(name)) && !is_written(inputs, name);
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return is_deck;
+}
+
+void cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    insert(&inputs->decks, cairn_input_name_of(&inputs->notes, path, buffer));
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 

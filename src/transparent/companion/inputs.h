@@ -22,6 +22,12 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
 /* The program is about to open this absolute path for reading. The journal of a job script or a step
  * sees that also in a program without an agent. */
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);
+/* Whether the real path is that of a small input file which this rank has never written. Fortran
+ * opens such a deck for writing too, and seldom closes it. The journal would then refuse a resume
+ * even if the file was only saved again. */
+bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path);
+/* That was true of this file when the image was taken. */
+void cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path);
 /* Makes the notes of all that the program has read and written so far durable. */
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 

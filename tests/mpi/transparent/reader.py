@@ -29,7 +29,7 @@ if rank == "0":
     read("odd name #%41")
     read(os.path.abspath("absolute"))
     read("link-out")
-    read("read-write", "r+")
+    deck = open("read-write", "r+")  # as Fortran does
     read("/".join(["long" * 30] * 3))
     libc.freopen(b"reopened", b"r", ctypes.c_void_p(libc.fopen(b"stdio", b"r")))
     os.close(os.open("at", os.O_RDONLY, dir_fd=os.open("sub", os.O_RDONLY)))

@@ -77,6 +77,7 @@ rm "$work/../write"
 for file in "${plain[@]}" model.py helper.py named sub/tool lib/libplugin.so; do
     refuses_edit "$file"
 done
+give "$work/read-write"
 refuses_edit 'odd name #%41'
 refuses_edit ../linked link-out
 chmod +x "$work/sub/tool"
@@ -116,6 +117,7 @@ expect_text "$err" 'model.py has changed' "--take-over"
 still_lives "$running_pid" || fail "a refused command has stopped the run"
 stop
 refuses 1 'input file model.py has changed'
+cp -a "$work/read-write" "$room/saved" && rm "$work/read-write" && mv "$room/saved" "$work/read-write"
 
 echo "- only --force reads on in a large open file that has changed"
 let_exit 3

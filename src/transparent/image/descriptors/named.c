@@ -25,6 +25,12 @@
 #define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
 
 static bool accepts_changed_inputs;
+static cairn_writable_inputs writable_inputs;
+
+void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs)
+{
+    writable_inputs = *inputs;
+}
 
 void cairn_descriptors_force(bool is_forced)
 {
@@ -150,6 +156,9 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
             cairn_fs_kind_of(cairn_fs_type_at(entry->link)) == CAIRN_FS_LOCAL ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
         object->named.inode = entry->inode;
     }
+    if (written && writable_inputs.is_input != NULL && writable_inputs.is_input(writable_inputs.context, entry->link)) {
+        object->named.check = FD_CHECK_BY_OWNER;
+    }
     cairn_fd_describe_shared(entry, object);
     return status;
 }
@@ -270,6 +279,9 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
     const int kept = status == CAIRN_E_MISMATCH && is_kept ? cairn_fd_open_kept(object, flags) : -1;
     struct stat about;
 
+    if (object->named.check == FD_CHECK_BY_OWNER && writable_inputs.recall != NULL) {
+        writable_inputs.recall(writable_inputs.context, object->path);
+    }
     if (kept < 0 && status == CAIRN_E_MISMATCH && accepts_changed_inputs &&
         (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) &&
         fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {
