@@ -12,6 +12,7 @@
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
 #include "transparent/companion/task.h"
+#include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 
@@ -111,6 +112,16 @@ static void before_read(void *context, const char *path)
     cairn_inputs_note_read(((companion *)context)->inputs, path);
 }
 
+static bool is_input(void *context, const char *path)
+{
+    return cairn_inputs_is_deck(((companion *)context)->inputs, path);
+}
+
+static void recall_input(void *context, const char *path)
+{
+    cairn_inputs_recall_deck(((companion *)context)->inputs, path);
+}
+
 static void before_change(void *context, const char *path, bool exists)
 {
     cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
@@ -177,6 +188,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_open = c->is_script ? before_open : NULL,
         .before_read = before_read,
         .before_change = before_change,
+        .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,
@@ -184,6 +196,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
     cairn_mapped_files_trust(is_restored, c);
+    cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
         cairn_sharing_begin(sharing_of, c);
     }

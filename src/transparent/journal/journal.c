@@ -364,7 +364,11 @@ void cairn_journal_release(cairn_journal *journal)
     (void)pthread_mutex_lock(&journal->lock);
     if (journal->is_holding) {
         for (size_t i = 0; i < journal->open_files.count; i++) {
-            (void)jn_note_guard(&journal->recorder, journal->open_files.items[i].path, 0);
+            const char *const path = journal->open_files.items[i].path;
+
+            if (journal->options.is_input == NULL || !journal->options.is_input(journal->options.context, path)) {
+                (void)jn_note_guard(&journal->recorder, path, 0);
+            }
         }
         if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
             jn_recorder_reset(&journal->recorder);

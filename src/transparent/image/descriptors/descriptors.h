@@ -51,6 +51,15 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
                                     size_t process_count, cairn_error *error);
 /* Files on the file system of this directory have come along with it, also to another host. */
 void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory);
+/* The owner may know that a file which is open for writing has only been read. An image keeps that
+ * knowledge, and a restore hands it back. This holds for all trees of the process. */
+typedef struct cairn_writable_inputs {
+    bool (*is_input)(void *context, const char *path);
+    void (*recall)(void *context, const char *path);
+    void *context;
+} cairn_writable_inputs;
+
+void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs);
 /* `--force`: whether this process opens a large input file although it has changed. */
 void cairn_descriptors_force(bool is_forced);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or

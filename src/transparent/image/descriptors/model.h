@@ -45,9 +45,10 @@ typedef enum fd_kind {
 /* What a restore requires of a named file, besides its type. These numbers are stored. */
 typedef enum fd_check {
     FD_CHECK_NOTHING,
-    FD_CHECK_SCRATCH, /* it is on the same local disk */
-    FD_CHECK_TIME,    /* the same size and modification time */
-    FD_CHECK_DIGEST,  /* the same contents */
+    FD_CHECK_SCRATCH,  /* it is on the same local disk */
+    FD_CHECK_TIME,     /* the same size and modification time */
+    FD_CHECK_DIGEST,   /* the same contents */
+    FD_CHECK_BY_OWNER, /* nothing: it is one of cairn_writable_inputs */
     FD_CHECKS
 } fd_check;
 
