@@ -584,7 +584,7 @@ static void a_step_keeps_its_exact_output(void)
     CU_ASSERT(shows("1: took 1 s\n0: zero\n"));
     roll_back(1, (cairn_output_position){0});
     print(1, "took 10 s\nhalf");
-    CU_ASSERT(ends_with_warning("/exact-stdout"));
+    CU_ASSERT_STRING_EQUAL(last_words(), ""); /* the script's supervisor reports it */
     CU_ASSERT(file_has("exact-stdout", "1: took 10 s\n0: zero\n1: half"));
     end();
 }

@@ -288,6 +288,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
 
     (void)cairn_path_format(slot->directory, NULL, "%s", directory);
     slot->is_errors = i == 1;
+    slot->script_dir = options->script && i == 0 ? options->dir : NULL;
     slot->is_quiet = options->quiet;
     slot->setup = (cairn_stream_setup){.console = o->console,
                                        .directory = slot->directory,

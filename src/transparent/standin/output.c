@@ -5,9 +5,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
-#include "transparent/image/agent/agent.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -165,21 +163,20 @@ static bool ends_with_output(output *o, uint64_t number, uint64_t start)
     return at == o->offset && fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + at;
 }
 
-/* The script may have sent this command's standard error anywhere, so its own gets the warning. */
-static void warn_of_difference(const output *o, uint64_t number, cairn_rundir_entry exact)
+/* The script's supervisor warns of a file by that name when the script ends. */
+static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_entry corrected)
 {
-    char path[CAIRN_PATH_BYTES];
+    const cairn_rundir_entry exact = o->fd == STDOUT_FILENO ? RUNDIR_STEP_EXACT_OUTPUT : RUNDIR_STEP_EXACT_ERRORS;
+    char from[CAIRN_PATH_BYTES];
+    char to[CAIRN_PATH_BYTES];
     section s;
 
     section_begin(&s, number);
-    int fd = cairn_agent_open_external(STDERR_FILENO);
-
-    (void)dprintf(fd >= 0 ? fd : STDERR_FILENO,
-                  CAIRN_NOTIFY_PREFIX "step %llu: warning: standard %s has lines that came out differently after a "
-                                      "rollback, in a file that others have written to; the exact output is in %s\n",
-                  (unsigned long long)number, o->fd == STDOUT_FILENO ? "output" : "error",
-                  section_path(&s, exact, path));
-    cairn_close(&fd);
+    if (rename(section_path(&s, corrected, from), section_path(&s, exact, to)) != 0) {
+        (void)cairn_fail_errno(&s.error, errno, from, "rename");
+    } else {
+        (void)cairn_sync_directory(s.step, &s.error);
+    }
     section_end(&s);
 }
 
@@ -199,7 +196,7 @@ void output_correct(output *o, uint64_t number)
     const off_t start = fstat(o->fd, &file) == 0 ? file.st_size - (off_t)o->offset : -1;
 
     if (start < 0 || !ends_with_output(o, number, (uint64_t)start) || ftruncate(o->fd, start) != 0) {
-        warn_of_difference(o, number, exact);
+        leave_uncorrected(o, number, exact);
         return;
     }
     (void)lseek(o->fd, start, SEEK_SET);

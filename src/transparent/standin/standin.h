@@ -87,7 +87,7 @@ bool output_write(output *o, uint64_t number);
 bool output_is_drained(const output *o);
 bool output_is_file(int fd);
 /* When all is written: if the step's output has differed after a rollback, replaces it in a regular
- * file by the exact one, or warns that it cannot. */
+ * file by the exact one, or has that reported. */
 void output_correct(output *o, uint64_t number);
 
 /* ---------------------------------------------------------------- input.c */

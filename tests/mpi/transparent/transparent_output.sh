@@ -155,6 +155,20 @@ expect_file result "a step's pipe" start 'result 0' end
 cp "$(sed -n 's/.*warning: .*came out differently.*the exact output is in //p' "$err")" "$work/exact"
 expect_file exact "a step's pipe" start 'result 1' end
 
+echo "- a step's file that the script has added to is left alone"
+prepare_changing
+write_program job <<'EOF'
+mpirun -n 1 ./changing 2>/dev/null >>result &
+until grep -qs 'result 0' result; do sleep 0.02; done
+echo mine | tee -a result >added
+wait
+EOF
+start "run --script --dir $dir --interval off -- ./job >/dev/null"
+await "the script's line" test -s "$work/added"
+repeat_differently "$work/result" "a shared file"
+expect_file result "a shared file" start 'result 0' mine end
+expect_text "$err" "warning: a step's output .* is in $dir/steps/000001/exact-stdout$" "a shared file"
+
 echo "- a program that names its state cannot print again what > has emptied"
 fresh
 heat=$(reachable "$jobs/heat")

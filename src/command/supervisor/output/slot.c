@@ -2,6 +2,7 @@
 
 #include "command/supervisor/output/exact.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 
@@ -9,6 +10,10 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
+
+#define DIFFERS    " has lines that came out differently after a rollback"
+#define WRONG_DATA "the binary data on standard output is wrong, because it differed after a rollback"
+#define IS_IN      "; the exact output is in %s"
 
 /* ---------------------------------------------------------------- the exact output */
 
@@ -41,37 +46,74 @@ static const char *step_path(const cairn_output_slot *slot, bool is_for_standin,
     return path;
 }
 
-cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
+/* Names the exact output of the script's steps that have differed: one file, or all by a pattern. */
+static void name_steps(const char *dir, cairn_pack *names)
+{
+    char path[CAIRN_PATH_BYTES];
+    char steps[CAIRN_PATH_BYTES];
+    char found[CAIRN_PATH_BYTES] = "";
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_list(steps, RUNDIR_STEP, &numbers, &count, NULL);
+    for (size_t i = 0; i < 2 * count; i++) {
+        (void)cairn_rundir_numbered(path, dir, i % 2 == 0 ? RUNDIR_STEP_EXACT_OUTPUT : RUNDIR_STEP_EXACT_ERRORS,
+                                    numbers[i / 2], NULL);
+        if (access(path, F_OK) != 0) {
+            continue;
+        }
+        if (found[0] != '\0') {
+            (void)cairn_path_join(found, steps, "*/exact-std*");
+            break;
+        }
+        memcpy(found, path, sizeof found);
+    }
+    free(numbers);
+    cairn_pack_printf(names, "%s%s", names->bytes > 0 && found[0] != '\0' ? " and " : "", found);
+}
+
+/* The script's supervisor reports text that has differed, in one line for all steps. */
+static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_error *error)
 {
     cairn_destination *const d = cairn_stream_destination(slot->stream);
-    const uint64_t flags = cairn_destination_flags(d);
+    const bool is_data = (cairn_destination_flags(d) & CAIRN_READER_IS_DATA) != 0;
     const bool is_for_standin = may_correct && slot->is_corrected_by_standin && !d->has_damaged_source;
     char path[CAIRN_PATH_BYTES];
-    cairn_error failure = {0};
+    cairn_error failure;
 
-    if ((flags & CAIRN_READER_DIFFERS) == 0) {
-        return CAIRN_OK;
-    }
     (void)cairn_destination_wait(d, NULL);
-    if (slot->setup.step == NULL) {
-        (void)name_ranks(slot, path);
-    } else if (cairn_exact_write(d, slot->setup.label, step_path(slot, is_for_standin, path), &failure) == CAIRN_OK &&
-               is_for_standin) {
-        return CAIRN_OK;
+    if (cairn_exact_write(d, slot->setup.label, step_path(slot, is_for_standin, path), &failure) == CAIRN_OK) {
+        return is_data && !is_for_standin ? cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, path) : CAIRN_OK;
     }
-    const char *const where = failure.status == CAIRN_OK ? "is in" : "cannot be kept:";
-    const char *const exact = failure.status == CAIRN_OK ? path : failure.text;
+    return cairn_fail(error, CAIRN_E_MISMATCH, "%s" DIFFERS "; the exact output cannot be kept: %s", slot->setup.name,
+                      failure.text);
+}
 
-    slot->has_warned = true;
-    if ((flags & CAIRN_READER_IS_DATA) != 0) {
-        return cairn_fail(error, CAIRN_E_MISMATCH,
-                          "the binary data on standard output is wrong, because it differed after a rollback; the "
-                          "exact output %s %s",
-                          where, exact);
+cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
+{
+    const uint64_t flags = cairn_destination_flags(cairn_stream_destination(slot->stream));
+    const bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack names = {0};
+
+    if (slot->setup.step != NULL) {
+        return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
-    cairn_console_print(slot->setup.console, CAIRN_WARNING,
-                        "%s has lines that came out differently after a rollback; the exact output %s %s",
-                        slot->setup.name, where, exact);
+    slot->has_warned = differs;
+    if (differs && (flags & CAIRN_READER_IS_DATA) != 0) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, name_ranks(slot, path));
+    }
+    cairn_pack_printf(&names, "%s", differs ? name_ranks(slot, path) : "");
+    if (slot->script_dir != NULL) {
+        name_steps(slot->script_dir, &names);
+        slot->script_dir = NULL;
+    }
+    if (names.bytes > 0 && cairn_pack_string(&names) != NULL) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s" DIFFERS IS_IN,
+                            differs ? slot->setup.name : "a step's output", (const char *)names.data);
+    }
+    free(names.data);
     return CAIRN_OK;
 }
 

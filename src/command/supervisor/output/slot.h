@@ -9,7 +9,8 @@ typedef struct cairn_output_slot {
     /* The caller sets these. */
     cairn_stream_setup setup;
     char directory[CAIRN_PATH_BYTES];
-    int file; /* that the options name, or -1 */
+    int file;               /* that the options name, or -1 */
+    const char *script_dir; /* DIR, if this stream also reports the steps of a script; or NULL */
     bool is_errors, is_quiet;
     bool is_corrected_by_standin; /* the script has sent this stream of a step to a regular file */
 
@@ -25,9 +26,9 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
 /* Gives that file what the pipe has got. Nothing can be shown afterwards. */
 void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended);
 
-/* At the end of the run: if the destination is not exact, says where the exact output is. With
- * `may_correct`, a step leaves a regular file to its stand-in instead. CAIRN_E_MISMATCH: the output
- * is binary data. */
+/* At the end of the run: if the destination is not exact, says where the exact output is. A step
+ * only stores that, for its script to report, or with `may_correct` for its stand-in.
+ * CAIRN_E_MISMATCH: the output is binary data, or the exact one cannot be kept. */
 cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error);
 
 #endif
