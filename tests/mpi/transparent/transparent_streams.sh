@@ -138,7 +138,7 @@ echo damage >>"$(echo "$dir"/transparent/*/input)"
 run_transparent "${command[@]}"
 expect_code 66 "a damaged copy of the input"
 expect_text "$err" '/input, the copy .* is missing or damaged' "a damaged copy of the input"
-input=$room/input begin_transparent "${command[@]}"
+input=<(cat "$room/input") begin_transparent "${command[@]}" # as after a pipe of an earlier release
 await_text "$err" 'restarted from snapshot'
 stop_run
 touch "$work/2"
