@@ -1,6 +1,6 @@
 /* Appends standard input to the step's copy (rundir/input/copy.h). Like a launcher, it reads ahead
- * of the program, but only so far. After a rollback of the script the same bytes come again, and are
- * compared. */
+ * of the program, but only so far. After a rollback of the script the same bytes come again, and
+ * are compared. */
 #include "transparent/standin/standin.h"
 
 #include "foundation/base/fail.h"

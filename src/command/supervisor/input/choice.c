@@ -243,8 +243,8 @@ static cairn_status new_stream(cairn_job_input *input, const cairn_run *run, con
     return CAIRN_OK;
 }
 
-/* The new copy begins with so many bytes of the earlier one, whose files are open. What is typed may
- * be private. */
+/* The new copy begins with so many bytes of the earlier one, whose files are open. What is typed
+ * may be private. */
 static cairn_status create_copy(cairn_job_input *input, uint64_t inherited, bool is_typed, cairn_error *error)
 {
     cairn_input_copy *const copy = &input->stream->copy;

@@ -1,5 +1,5 @@
-/* Chooses what rank 0 reads: a file, a new copy of what arrives (stream.h), or the copy that the run
- * has already. A terminal continues that copy; any other input must repeat it first. */
+/* Chooses what rank 0 reads: a file, a new copy of what arrives (stream.h), or the copy that the
+ * run has already. A terminal continues that copy; any other input must repeat it first. */
 #ifndef CAIRN_SUPERVISOR_INPUT_CHOICE_H
 #define CAIRN_SUPERVISOR_INPUT_CHOICE_H
 

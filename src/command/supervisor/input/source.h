@@ -1,8 +1,8 @@
 /* The supervisor's own standard input, seen through a window that moves forward.
  *
  * The window on a pipe or a socket at first only shows what is waiting there. Nothing is consumed
- * before the window is moved, so a script that reads the same pipe after a job still gets all of it.
- * A terminal is read only while the job is in its foreground.
+ * before the window is moved, so a script that reads the same pipe after a job still gets all of
+ * it. A terminal is read only while the job is in its foreground.
  *
  * There is one source in a process, which outlasts a second start in the other mode. */
 #ifndef CAIRN_SUPERVISOR_INPUT_SOURCE_H

@@ -32,8 +32,8 @@ cairn_status cairn_input_stream_end(cairn_input_stream *stream, cairn_error *err
 
 /* ---------------------------------------------------------------- from the source to the copy */
 
-/* A pipe is consumed only when the job has shown that it reads. A launcher reads ahead of rank 0, so
- * there the job must have taken all that the pipe holds. */
+/* A pipe is consumed only when the job has shown that it reads. A launcher reads ahead of rank 0,
+ * so there the job must have taken all that the pipe holds. */
 static bool needs_more(const cairn_input_stream *stream)
 {
     const uint64_t seen = cairn_input_source_seen(stream->source);

@@ -26,7 +26,8 @@ typedef struct cairn_input_stream {
     int pipe; /* to the launcher, or -1 */
 } cairn_input_stream;
 
-/* Stores what has arrived before the launch: all of a file, and of a pipe whose writer has ended. */
+/* Stores what has arrived before the launch: all of a file, and of a pipe whose writer has
+ * ended. */
 cairn_status cairn_input_stream_start(cairn_input_stream *stream, cairn_error *error);
 /* Marks the copy as complete, and leaves the source alone from now on. */
 cairn_status cairn_input_stream_end(cairn_input_stream *stream, cairn_error *error);

@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Whether the descriptor is known to give nothing: it is closed, /dev/null, or an empty pipe without
- * a writer. */
+/* Whether the descriptor is known to give nothing: it is closed, /dev/null, or an empty pipe
+ * without a writer. */
 bool cairn_input_is_empty(int fd);
 
 typedef struct cairn_input_arrival {

@@ -7,7 +7,6 @@
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -89,33 +88,4 @@ cairn_status cairn_input_check_step(const char *step, cairn_error *error)
     }
     cairn_input_copy_close(&copy);
     return with_cure(status, &cause, "restore it, or " START_OVER, error);
-}
-
-static cairn_status check_steps(const char *dir, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-    uint64_t *numbers = NULL;
-    size_t count = 0;
-
-    (void)cairn_rundir_path(path, dir, RUNDIR_STEPS, NULL);
-    cairn_status status = cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, error);
-    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
-        (void)cairn_rundir_numbered(path, dir, RUNDIR_STEP, numbers[i], NULL);
-        status = cairn_input_check_step(path, error);
-    }
-    free(numbers);
-    return status;
-}
-
-cairn_status cairn_input_check_copies(const char *dir, cairn_error *error)
-{
-    cairn_run_record *record = NULL;
-    cairn_status status = CAIRN_OK;
-
-    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished) {
-        status = cairn_input_check_run(dir, record, error);
-        status = status == CAIRN_OK && record->script ? check_steps(dir, error) : status;
-    }
-    cairn_run_record_free(record);
-    return status;
 }

@@ -18,12 +18,12 @@ typedef struct cairn_input_feed {
 void cairn_input_feed_begin(cairn_input_feed *feed, uint64_t from);
 /* When the next move is due, by cairn_monotonic. INFINITY: when the pipe can be written. */
 double cairn_input_feed_due(const cairn_input_feed *feed);
-/* Writes what fits into *pipe, which must not block. Closes it at the end of the input, or if it has
- * no reader, but not after a failure: the reader would take that for the end. */
+/* Writes what fits into *pipe, which must not block. Closes it at the end of the input, or if it
+ * has no reader, but not after a failure: the reader would take that for the end. */
 cairn_status cairn_input_feed_move(cairn_input_feed *feed, int *pipe, cairn_error *error);
 
-/* Does all that in a thread, and returns the pipe's reading end, or -1. If the copy in `dir` turns out
- * to be damaged, the thread says so and ends the process. */
+/* Does all that in a thread, and returns the pipe's reading end, or -1. If the copy in `dir` turns
+ * out to be damaged, the thread says so and ends the process. */
 int cairn_input_feed_start(const char *dir);
 
 #endif

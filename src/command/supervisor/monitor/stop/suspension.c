@@ -1,13 +1,14 @@
 #include "command/supervisor/monitor/stop/suspension.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/host/suspend.h"
-#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* It keeps running, so that it can end its program if the job is killed meanwhile. */
@@ -17,9 +18,10 @@
  * serves on a kernel that does not list the children of a process. */
 static void suspend_launch(const cairn_suspension *suspension)
 {
-    char path[CAIRN_PATH_BYTES];
+    size_t listed = 0;
 
-    if (suspension->is_local && access(cairn_proc_path(path, getpid(), "task/%d/children", (int)getpid()), R_OK) == 0) {
+    free(cairn_descendants(getpid(), &listed));
+    if (suspension->is_local && listed > 0) {
         (void)kill(suspension->launcher, SIGSTOP);
         cairn_suspend_below(suspension->launcher, KEEPER);
     } else {
