@@ -33,8 +33,8 @@ static inline uint64_t cairn_monotonic_ns(void)
     return cairn_clock_ns(CLOCK_MONOTONIC);
 }
 
-/* A clock for the timeout of a loop that polls, so that Ctrl-Z cannot use that up: a gap between two
- * readings counts as CAIRN_GAP_SECONDS at most. Each thread has its own. */
+/* A clock for the timeout of a loop that polls, so that Ctrl-Z cannot use that up: a gap between
+ * two readings counts as CAIRN_GAP_SECONDS at most. Each thread has its own. */
 #define CAIRN_GAP_SECONDS 1.0
 double cairn_attended(void);
 
