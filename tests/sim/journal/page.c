@@ -43,7 +43,7 @@ static const struct form {
     {JN_CHANGE, UNDO, JN_UNTIMED, 0, "contents are being restored"},
     {JN_CHANGE, UNDO, JN_SETTLED, JN_BORN, "they are restored, or were accepted"},
     {JN_ALIAS, UNDO, 0, JN_FREES, "a node was created anew"},
-    {JN_ALIAS, UNDO, JN_ADOPTED, 0, "`force` has taken another inode for it"},
+    {JN_ALIAS, UNDO, JN_ADOPTED, JN_COPIED, "`force` has taken another inode; DIGEST: a copy"},
 };
 
 static const char *const kinds[JN_KINDS] = {
