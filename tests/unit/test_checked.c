@@ -7,6 +7,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/streams.h"
 #include "foundation/rundir/steps/task.h"
+#include "foundation/rundir/workdir/workdir.h"
 #include "support/unit.h"
 
 #include <fcntl.h>
@@ -74,6 +75,19 @@ static outcome read_tasks(void)
     return judge(status, is_right);
 }
 
+static outcome read_workdir(void)
+{
+    cairn_workdir w;
+    const cairn_status status = cairn_workdir_read(dir, &w, NULL);
+    const bool is_right = strcmp(w.place, "/scratch/case") == 0 && strcmp(w.dir, "/scratch/case/D") == 0 &&
+                          strcmp(w.original, "/home/case/D") == 0 && w.id.inode == 12 && w.id.born_ns == 34 &&
+                          w.moves == 1 && w.copy == 56 && w.twin_launch == 0 && w.names.count == 1 &&
+                          strcmp(cairn_workdir_name(&w), "/home/case") == 0;
+
+    cairn_workdir_free(&w);
+    return judge(status, is_right);
+}
+
 /* The script has read the first of the two lines of its step. */
 static outcome read_output(void)
 {
@@ -137,6 +151,7 @@ static void survives_damage(void)
     damage("signal-1", read_signal);
     damage("streams", read_layout);
     damage("table", read_tasks);
+    damage("workdir", read_workdir);
     damage("stdout", read_output);
 }
 
