@@ -131,7 +131,7 @@ expect_right() {
 }
 
 expect_refusal() {
-    local text cure='--start-over|--force|run --dir|consensus|newer Cairn|restore it|--other-input'
+    local text cure='--start-over|--force|run --dir|consensus|newer Cairn|restore it|< FILE'
     [ "$verified" != 0 ] || show=$said fail "$what: cairn verify reports a refusal with status 0"
     resume
     if [ "$code" = 0 ]; then
@@ -274,6 +274,12 @@ fixed_script() {
     [ "${#accepted[@]}" = 2 ] || fail "the loss of what the script has no more use for costs the run"
 }
 
+verify_moved() {
+    local as_user=("${ordinary[@]}")
+    mv "$work" "$work.moved" && verify
+    mv "$work.moved" "$work"
+}
+
 fixed_transparent() {
     what="a file of the job that the user has changed"
     file=$work/log.0
@@ -282,7 +288,11 @@ fixed_transparent() {
     grep -q 'log.0' "$said" && ! grep -q '"resume": true' "$said" || show=$said fail "$what: cairn verify --json"
     verify
     expect_refusal
+    verify_moved
+    grep -q "^a resume is refused: .*$work.moved/log.0" "$said" || show=$said fail "$what: it is not seen after a move"
     restore
+    verify_moved
+    [ "$verified" = 0 ] || show=$said fail "$what: a move is taken for a change"
     one_case flip "snapshots/$(committed "$dir")/process-000001.h5"
     grep -q '^warning: the run falls back from snapshot 2 to 1' "$said" || show=$said fail "$what: no fallback"
 }
