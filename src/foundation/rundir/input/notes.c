@@ -244,22 +244,21 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
 
 static int open_file(const cairn_input_notes *notes)
 {
+    if (cairn_rundir_has(notes->dir, RUNDIR_LOG)) { /* a DIR that was removed is not made again */
+        (void)cairn_make_directories_unsynced(notes->directory, &(unsigned){0}, NULL);
+    }
     return open(notes->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 }
 
 cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *error)
 {
-    unsigned made = 0;
-
     if (!cairn_pack_ok(&notes->lines)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
     }
     if (notes->lines.bytes == 0) {
         return CAIRN_OK;
     }
-    if (notes->fd < 0 && (notes->fd = open_file(notes)) < 0 && errno == ENOENT &&
-        cairn_rundir_has(notes->dir, RUNDIR_LOG)) { /* a DIR that was removed is not made again */
-        (void)cairn_make_directories_unsynced(notes->directory, &made, NULL);
+    if (notes->fd < 0) {
         notes->fd = open_file(notes);
     }
     if (notes->fd < 0 || !cairn_write_all(notes->fd, notes->lines.data, notes->lines.bytes)) {

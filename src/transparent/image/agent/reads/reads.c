@@ -37,7 +37,7 @@ static cairn_reads *find_reads(void)
 
 static __attribute__((noinline)) bool learn_working_directory(uint64_t moment)
 {
-    char path[sizeof working.path];
+    char path[sizeof working.path] = "";
     const long length = CAIRN_SYSTEM_CALL(SYS_getcwd, path, sizeof path);
 
     if (length <= 0 || path[0] != '/') {
@@ -131,7 +131,7 @@ uint64_t cairn_reads_now(void)
 static __attribute__((noinline)) void note_descriptor(cairn_reads *reads, int fd)
 {
     char link[48] = "/proc/thread-self/fd/";
-    char path[CAIRN_READ_LONG_BYTES];
+    char path[CAIRN_READ_LONG_BYTES] = "";
 
     *cairn_agent_digits(link + strlen(link), fd) = '\0';
     const long length = CAIRN_SYSTEM_CALL(SYS_readlink, link, path, sizeof path - 1);
