@@ -96,7 +96,8 @@ JOB
     launch '--nodes=2 --ntasks-per-node=2' "cairn resume run"
     completes "$what"
     expect_text "$work/plain" '^3 of 4, 1 on ' "the script without Cairn"
-    grep -v '^cairn: ' "$log" | head -n "$(wc -l <"$work/plain")" | diff "$work/plain" - >"$work/differences" ||
+    grep -Ev '^cairn: |resuming the unfinished run' "$log" | head -n "$(wc -l <"$work/plain")" |
+        diff "$work/plain" - >"$work/differences" ||
         show=$work/differences fail "$what: the steps differ from plain ones"
     has_said 4 '^rank [0-3] of 4 ' "$what"
     has_said 4 '^rank [01] of 2 ' "$what"

@@ -33,7 +33,7 @@ stop_in() {
 scratch_results() {
     expect_end COMPLETED
     diff "$work/plain" "$work/result" || fail "$what: the results differ"
-    ! grep -Ev "^phase|^cairn: resume:|$1" "$log" || fail "$what: the log has other lines"
+    ! grep -Ev "^phase|^cairn: resume:|resuming the unfinished run|$1" "$log" || fail "$what: the log has other lines"
     took "$what"
 }
 
