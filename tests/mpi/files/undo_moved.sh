@@ -7,7 +7,7 @@ writer=$tools/layer_writer
 reference plain 2 "$writer" 40
 
 expect_result() {
-    cat "$room/case.out" "$out" >"$PWD.out"
+    cp "$out" "$PWD.out"
     rm -r D
     expect_same plain "$1"
     expect_no_text "$err" warning "$1"

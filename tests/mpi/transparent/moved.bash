@@ -32,7 +32,7 @@ stop_run() {
     kill -TERM "$pid"
     finish
     expect_code 85 "$what: a stop"
-    cat "$out" >>"$room/shown"
+    cp "$out" "$room/shown"
 }
 
 # All that a write to a directory would change.
