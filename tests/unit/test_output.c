@@ -327,6 +327,12 @@ static void any_file_gets_all_output_in_its_order(void)
     redirect("other", O_APPEND);
     CU_ASSERT_STRING_EQUAL(last_words(), "");
     CU_ASSERT(file_has("other", all));
+
+    print(1, "later\n");
+    show();
+    redirect("log", O_APPEND); /* it has all but that line */
+    CU_ASSERT_STRING_EQUAL(last_words(), "");
+    CU_ASSERT(file_has("log", "b\na\nbb\nc\naa\nlater\n"));
     end();
 }
 
@@ -756,7 +762,7 @@ static void play_history(bool is_file)
         } else if (choice < 97) {
             show();
         } else if (is_file) {
-            redirect("log", below(3) == 0 ? O_TRUNC : O_APPEND);
+            redirect(below(3) == 0 ? "other" : "log", below(3) == 0 ? O_TRUNC : O_APPEND);
         } else {
             replace_supervisor();
         }

@@ -97,8 +97,7 @@ static void find_workdir(char workdir[static CAIRN_PATH_BYTES])
     }
 }
 
-/* Returns the path as a record has it, which lies in `path`. */
-static char *name_of(int fd, char path[static CAIRN_PATH_BYTES])
+char *cairn_output_file_name(int fd, char path[static CAIRN_PATH_BYTES])
 {
     char workdir[CAIRN_PATH_BYTES];
 
@@ -131,14 +130,14 @@ bool cairn_output_file_is_recorded(const cairn_output_file_record *record, int f
 {
     char path[CAIRN_PATH_BYTES];
 
-    return record->path[0] != '\0' && strcmp(record->path, name_of(fd, path)) == 0;
+    return record->path[0] != '\0' && strcmp(record->path, cairn_output_file_name(fd, path)) == 0;
 }
 
 void cairn_output_file_remember(const char *record_path, int fd, cairn_output_extent first)
 {
     char path[CAIRN_PATH_BYTES];
     char workdir[CAIRN_PATH_BYTES];
-    const stored_file stored = {name_of(fd, path), workdir, first.offset, first.bytes, first.hash};
+    const stored_file stored = {cairn_output_file_name(fd, path), workdir, first.offset, first.bytes, first.hash};
 
     find_workdir(workdir);
     (void)cairn_command_file_write(record_path, &layout, &stored, NULL);

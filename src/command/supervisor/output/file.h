@@ -33,6 +33,8 @@ typedef struct cairn_output_file_record {
     cairn_output_extent first; /* of a run that keeps no exact output: the first that it printed */
 } cairn_output_file_record;
 
+/* Returns the path of an open file as a record has it, which lies in `path`. */
+char *cairn_output_file_name(int fd, char path[static CAIRN_PATH_BYTES]);
 /* A record that is missing or damaged names no file. */
 void cairn_output_file_recall(const char *record_path, cairn_output_file_record *record);
 bool cairn_output_file_is_recorded(const cairn_output_file_record *record, int fd);

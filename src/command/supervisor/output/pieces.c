@@ -6,6 +6,8 @@
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 /* It is part of each checksum, so the pieces of another version count as damaged. */
@@ -28,6 +30,32 @@ void cairn_piece_list_open(cairn_piece_list *pieces, const char *directory, uint
 void cairn_piece_list_close(cairn_piece_list *pieces)
 {
     cairn_close(&pieces->fd);
+}
+
+static const char *path_aside(char path[static CAIRN_PATH_BYTES], const char *directory, const char *file)
+{
+    (void)cairn_rundir_child(path, directory, RUNDIR_LEFT_PIECES, cairn_digest_of(file, strlen(file)).low, NULL);
+    return path;
+}
+
+bool cairn_piece_list_is_aside(const char *directory, const char *file)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(path_aside(path, directory, file), F_OK) == 0;
+}
+
+void cairn_piece_list_exchange(cairn_piece_list *pieces, const char *directory, const char *left, const char *taken)
+{
+    char path[CAIRN_PATH_BYTES];
+    char aside[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_PIECES, 0, NULL);
+    (void)cairn_sync_descriptor(pieces->fd);
+    cairn_piece_list_close(pieces);
+    (void)rename(path, path_aside(aside, directory, left));
+    (void)rename(path_aside(aside, directory, taken), path);
+    cairn_piece_list_open(pieces, directory, pieces->ranks);
 }
 
 bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *piece)

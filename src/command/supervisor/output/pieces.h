@@ -32,6 +32,11 @@ typedef struct cairn_piece_list {
 void cairn_piece_list_open(cairn_piece_list *pieces, const char *directory, uint32_t ranks);
 void cairn_piece_list_close(cairn_piece_list *pieces);
 
+/* The output leaves one file for another. Sets the list aside, and takes up the one that the other
+ * file has had before, if any. */
+void cairn_piece_list_exchange(cairn_piece_list *pieces, const char *directory, const char *left, const char *taken);
+bool cairn_piece_list_is_aside(const char *directory, const char *file);
+
 /* False: that piece is damaged. */
 bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *piece);
 /* Replaces the pieces from `index` on, which are at most `count`. It sets their checksums. */

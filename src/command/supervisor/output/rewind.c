@@ -105,9 +105,50 @@ static finding examine(cairn_destination *d)
     return found;
 }
 
+static bool is_appended_to(const cairn_destination *d)
+{
+    return cairn_output_fd_appends(d->fd) && cairn_output_fd_size(d->fd) > 0;
+}
+
+/* The file is the one that the run last printed to, or nothing tells which that was. */
+static cairn_status continue_file(cairn_destination *d, finding found, bool is_optional, cairn_error *error)
+{
+    const bool has_all = !found.lacks_later && (found.is_intact || is_appended_to(d)) &&
+                         (cairn_destination_flags(d) & CAIRN_READER_DIFFERS_IN_PIPE) == 0;
+
+    d->was_changed = is_appended_to(d) && found.kept > 0 && !found.is_intact;
+    if (d->was_changed && is_optional) {
+        return CAIRN_E_MISMATCH;
+    }
+    if (found.is_intact) {
+        (void)lseek(d->fd, 0, SEEK_END);
+    }
+    if (has_all || d->was_changed || (cairn_destination_is_unused(d) && d->text.bytes == 0)) {
+        return cairn_destination_complete_batch(d, error);
+    }
+    return keep_pieces(d, found.is_intact ? found.kept : 0, error);
+}
+
+/* The run may have printed to this file before it went to the one that it now leaves. */
+static cairn_status change_file(cairn_destination *d, const char *left, const char *taken, cairn_error *error)
+{
+    plan_from(d, 0);
+    d->text.bytes = 0;
+    cairn_piece_list_exchange(&d->pieces, d->directory, left, taken);
+
+    const finding found = examine(d);
+
+    d->was_changed = is_appended_to(d) && found.kept > 0 && !found.is_intact;
+    if (found.is_intact) {
+        (void)lseek(d->fd, 0, SEEK_END);
+    }
+    return keep_pieces(d, found.is_intact || d->was_changed ? found.kept : 0, error);
+}
+
 cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    char own[CAIRN_PATH_BYTES];
     cairn_output_file_record record;
 
     if (!d->is_file || d->only_grows) {
@@ -118,27 +159,16 @@ cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_er
 
     const bool is_recorded = cairn_output_file_is_recorded(&record, d->fd);
     const finding found = examine(d);
-    /* Without a proof, only this says that the file has the earlier output. */
-    const bool is_appended_to =
-        (is_recorded || record.path[0] == '\0') && cairn_output_fd_appends(d->fd) && cairn_output_fd_size(d->fd) > 0;
-    const bool is_changed = is_appended_to && found.kept > 0 && !found.is_intact;
-    const bool has_all = !found.lacks_later && (found.is_intact || is_appended_to) &&
-                         (cairn_destination_flags(d) & CAIRN_READER_DIFFERS_IN_PIPE) == 0;
+    const char *const name = cairn_output_file_name(d->fd, own);
+    const bool is_renamed = found.is_intact && !cairn_piece_list_is_aside(d->directory, name);
+    const cairn_status status = is_recorded || record.path[0] == '\0' || is_renamed
+                                    ? continue_file(d, found, is_optional, error)
+                                    : change_file(d, record.path, name, error);
 
-    if (is_changed && is_optional) {
-        return CAIRN_E_MISMATCH;
-    }
-    if (found.is_intact) {
-        (void)lseek(d->fd, 0, SEEK_END);
-    }
-    if (!is_recorded || record.is_of_other_place) {
+    if (status == CAIRN_OK && (!is_recorded || record.is_of_other_place)) {
         cairn_output_file_remember(path, d->fd, (cairn_output_extent){0});
     }
-    d->was_changed = is_changed;
-    if (has_all || is_changed || (cairn_destination_is_unused(d) && d->text.bytes == 0)) {
-        return cairn_destination_complete_batch(d, error);
-    }
-    return keep_pieces(d, found.is_intact ? found.kept : 0, error);
+    return status;
 }
 
 /* ---------------------------------------------------------------- a repeat that differs */
