@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A moved run gets back a file outside its working directory, which it has removed since its snapshot.
+# A moved run gets back a file outside its directory, which it has removed since its snapshot.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define ROUNDS 6
+#define ROUNDS          6
 #define BYTES_PER_ROUND 16 /* the last round reads the rest */
 
 static void require(bool holds, const char *what)

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with seed.sh and generate.bash
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with seed.sh
 # Chooses the options of a run, and what happens at each gate of its script.
 
 options=()  # of `cairn run`
@@ -23,7 +23,7 @@ plan_resume() {
     choose way overwriting overwriting appending appending terminal pipe
     if one_in 2; then
         add_action move "$tool" "$old_place"
-        # A file outside of the directory belongs to the old place, unless the command names it again.
+        # A file outside the directory belongs to the old place, unless the command names it.
         [[ $output_name != ../* || $way == overwriting ]] || way=appending
     fi
     add_action resume "$way" || plan+=('resume appending')
