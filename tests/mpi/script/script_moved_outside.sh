@@ -12,15 +12,26 @@ cat "$data" >result && rm "$data"
 echo removed
 until [ -e "$open.2" ]; do sleep 0.05; done
 EOF
-dir=$work/run
-begin_transparent --script --interval off -- "$job"
-await_text "$out" written && take_snapshot
-: >"$open.1"
-await_text "$out" removed && kill_job
-mv "$work" "$room/home/moved"
-: >"$open.2"
-run "${ordinary[@]}" env -C "$room/home/moved" "TEST_OWNER=$room" "$cairn" resume run
-expect_code 0 "the resume"
-expect_lines "$room/home/moved/result" "the contents of the removed file" kept
-[ ! -e "$data" ] || fail "the file was not removed again"
+
+# move_to DIRECTORY
+move_to() {
+    fresh
+    rm -f "$open".*
+    dir=$work/run
+    begin_transparent --script --interval off -- "$job"
+    await_text "$out" written && take_snapshot
+    : >"$open.1"
+    await_text "$out" removed && kill_job
+    mv "$work" "$1/moved"
+    : >"$open.2"
+    run "${ordinary[@]}" env -C "$1/moved" "TEST_OWNER=$room" "$cairn" resume run
+    expect_code 0 "the resume in $1"
+    expect_lines "$1/moved/result" "the contents of the removed file" kept
+    [ ! -e "$data" ] || fail "the file was not removed again"
+}
+
+move_to "$room"
+if small_disk 256m; then
+    move_to "$room/small"
+fi
 report

@@ -196,6 +196,35 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
     return ok;
 }
 
+/* A moved run has taken the journal's link to a removed file along, and the file's name may now be
+ * on another mount. A copy can stand for the file unless that would split it from other names. */
+static bool may_copy_back(const jn_plan *plan, const jn_node *node)
+{
+    return plan->name_count > 0 && S_ISREG(node->state.mode) && node->state.links <= node->names;
+}
+
+/* Returns an errno. */
+static int copy_back(jn_plan *plan, uint32_t index, const char *source, const char *goal)
+{
+    const jn_files *files = plan->files;
+    jn_node *node = &plan->nodes[index];
+    int failure = files->make(files->context, goal, S_IFREG | 0600, NULL);
+    size_t got = 1;
+
+    for (uint64_t offset = 0; failure == 0 && got > 0; offset += got) {
+        failure = files->read(files->context, source, offset, plan->buffer, plan->sample, &got);
+        failure = failure != 0 ? failure : files->write(files->context, goal, offset, plan->buffer, got);
+    }
+    failure = failure != 0 ? failure : files->set_time(files->context, goal, node->state.mtime);
+    failure = failure != 0 ? failure : files->sync(files->context, goal);
+    failure = failure != 0 ? failure : files->set_mode(files->context, goal, node->state.mode & 07777);
+    failure = failure != 0 ? failure : files->look(files->context, goal, true, &node->state);
+    if (failure == 0 && jn_add_adoption(plan, node->id, (jn_id){node->id.volume, node->state.inode}, 0)) {
+        put_adoptions(plan);
+    }
+    return failure;
+}
+
 /* Gives a node the name of a slot: by a rename from the slot `from`, or else by a hard link. */
 static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
 {
@@ -209,6 +238,9 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
         failure = files->replace(files->context, source, goal);
     } else if (may && failure == 0) {
         failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
+    }
+    if (failure == EXDEV && from == 0 && may_copy_back(plan, &plan->nodes[index])) {
+        failure = copy_back(plan, index, source, goal);
     }
     if (from != 0) {
         plan->slots[from].occupant = 0;
