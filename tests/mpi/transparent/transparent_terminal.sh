@@ -134,7 +134,7 @@ what="a pause that is longer than the timeouts of a job with named state"
 echo "- $what"
 known=$(wc -l <"$screen")
 start "cairn run -n 2 --spares 1 --hang-timeout 3 --wait-timeout 3 --interval off --dir \$D-heat -- $heat" \
-    '--steps 10000000 --work 1000'
+    '--steps 10000000 --work 200000'
 dir=$dir-heat
 await "the ranks" ranks_show "$dir" 2 ' step [1-9]'
 pause
