@@ -140,6 +140,7 @@ cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *erro
 
 void cairn_journal_unwatch(cairn_journal *journal)
 {
+    jn_check_view(journal); /* the program may have ended for lack of its files */
     cairn_journal_release(journal);
     (void)pthread_mutex_lock(&journal->syncing);
     (void)pthread_mutex_lock(&journal->lock);

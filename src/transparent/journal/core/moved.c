@@ -82,7 +82,7 @@ bool jn_find_workdir(jn_plan *plan)
 {
     bool ok = true;
 
-    for (uint32_t i = 1; ok && plan->name_count > 0 && i <= plan->node_count; i++) {
+    for (uint32_t i = 1; plan->name_count > 0 && i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
         if (jn_type(node->id) != S_IFDIR || plan->slots[node->hint].is_changed) {
@@ -90,8 +90,10 @@ bool jn_find_workdir(jn_plan *plan)
         }
         char *path = jn_node_path(plan, i);
 
-        ok = path != NULL || jn_no_memory(plan);
-        for (size_t k = 0; ok && k < plan->name_count; k++) {
+        if (path == NULL) {
+            return jn_no_memory(plan);
+        }
+        for (size_t k = 0; k < plan->name_count; k++) {
             node->is_workdir |= strcmp(path, plan->names[k]) == 0;
             node->is_above_workdir |= is_above(path, plan->names[k]);
         }

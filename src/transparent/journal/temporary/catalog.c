@@ -137,10 +137,10 @@ static cairn_status add(void *context, const jn_entry *entry, const char *payloa
         free(path);
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
     }
-    memcpy(path + strlen(present), payload + strlen(payload), rest);
+    memcpy(stpcpy(path, present), payload + entry->payload_bytes - rest, rest);
     catalog->items[catalog->count++] =
         (jn_copied){.entry = *entry,
-                    .path = memcpy(path, present, strlen(present)),
+                    .path = path,
                     .rank = r->rank,
                     .index = r->index++,
                     .origin = (entry->flags & JN_PRIVATE) != 0 ? r->old_hosts[r->rank] : 0};
