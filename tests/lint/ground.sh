@@ -57,6 +57,7 @@ variables src/command/cli/sbatch/usage.c names them in its man page
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
+paths src/transparent/journal/claims/sharing.c has a link of that name among the claims
 EXCEPTIONS
 
 # The code, without comments, as FILE:LINE:TEXT. A line that only closes or breaks is printed as
