@@ -17,7 +17,7 @@ seed=${SEED:-1}
 together=${TOGETHER:-10}
 every=
 [ "${1-}" != all ] || { every=yes && shift; }
-said=$room/said
+out=$room/out said=$room/said
 temporary=$TMPDIR/of-the-job
 gate="until [ -e $room/open ]; do sleep 0.2; done"
 heat=("$(reachable "$jobs/heat")" --size 64 --steps 200 --work 500)
@@ -48,7 +48,7 @@ reset() {
 }
 
 results() {
-    (cd "$work" && find . -type f -exec cksum {} + | sort -k 3) && cat "$room/log"
+    (cd "$work" && find . -type f -exec cksum {} + | sort -k 3) && cat "$out"
 }
 
 run_plainly() {
@@ -56,7 +56,7 @@ run_plainly() {
     [ "$subject" != script ] || words=("$job")
     [ "$subject" != transparent ] || words=(mpirun -n 2 sh -c "$ranks")
     reset && open_ranks
-    "${as_user[@]}" "${words[@]}" <"$input" >"$room/log" 2>"$said" || show=$said give_up "$subject: the plain run"
+    "${as_user[@]}" "${words[@]}" <"$input" >"$out" 2>"$said" || show=$said give_up "$subject: the plain run"
     results >"$room/expected"
 }
 
@@ -78,7 +78,7 @@ stop_a_run() {
     kill -TERM "$pid"
     finish
     [ "$code" = 85 ] || give_up "$subject: the stop has status $code"
-    mv "$out" "$room/log" && give "$room/log"
+    give "$out"
     find "$temporary" -mindepth 1 -delete
     open_ranks
     accepted=()
@@ -86,7 +86,7 @@ stop_a_run() {
 }
 
 resume() {
-    "${as_user[@]}" "$cairn" resume "$dir" --quiet >>"$room/log" 2>"$err" </dev/null &
+    "${as_user[@]}" "$cairn" resume "$dir" --quiet >>"$out" 2>"$err" </dev/null &
     pid=$!
     started+=("$pid")
     show=$err
@@ -259,6 +259,7 @@ fixed_script() {
     refused truncate invocation.json 50
     refused delete steps/000003
     refused delete steps/000003/request.json
+    refused delete "$(cd "$dir" && echo steps/000003/transparent/*/errors)"
     refused truncate steps/000003/run.json 50
     refused flip steps/000003/tasks/table 1000
     refused flip steps/000002/result 22

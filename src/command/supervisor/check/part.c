@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
+#include "protocols/snapshot/store/store.h"
 
 #if CAIRN_HAVE_TRANSPARENT
 #include "transparent/journal/undo/dry_run.h"
@@ -102,7 +103,7 @@ static void check_files(cairn_check *check, const checked_part *part)
 static void check_output(cairn_check *check, const checked_part *part)
 {
     char output[CAIRN_PATH_BYTES];
-    cairn_stream_layout layout;
+    cairn_stream_layout layout = {0};
     cairn_error error;
 
     (void)cairn_rundir_of_run(output, part->dir, part->record->run, RUNDIR_OUTPUT, NULL);
@@ -114,6 +115,14 @@ static void check_output(cairn_check *check, const checked_part *part)
     }
     if (status != CAIRN_OK) {
         check_refuse_file(check, part->point.step, &error);
+    }
+    /* These directories also have the record of what was shown, which would come a second time. */
+    for (unsigned i = 0; status == CAIRN_OK && part->record->transparent > 0 && i < 2; i++) {
+        (void)cairn_rundir_of_run(output, part->dir, part->record->run, i == 0 ? RUNDIR_OUTPUT : RUNDIR_ERRORS, NULL);
+        if ((i == 0 || layout.errors == CAIRN_ERRORS_APART) && cairn_store_has_committed(part->dir) &&
+            !cairn_files_are_forced(part->dir, part->record->run) && !check_require(check, part->point.step, output)) {
+            return;
+        }
     }
     /* A resume finds this when it opens the output. */
     for (unsigned i = 0; status == CAIRN_OK && check_reads_all(check) && i < 2; i++) {
