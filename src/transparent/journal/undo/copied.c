@@ -58,6 +58,7 @@ cairn_status jn_check_identity(jn_undo *u)
     const cairn_workdir *workdir = &u->journal->workdir;
     char path[CAIRN_PATH_BYTES];
     char text[IDENTITY_BYTES];
+    char what[sizeof u->error->text];
     const char *at = text;
     cairn_directory_id id = {0};
     uint64_t name = 0;
@@ -74,8 +75,8 @@ cairn_status jn_check_identity(jn_undo *u)
     for (size_t i = 0; i < workdir->names.count; i++) {
         has_name |= name == digest_of(u->journal, workdir->names.items[i]);
     }
-    if (!has_name && object(u, "the run has had another working directory than DIR/workdir tells", "Restore that file",
-                            "the programs may write to the old one") != CAIRN_OK) {
+    (void)snprintf(what, sizeof what, "%.300s names another working directory than DIR/workdir", path);
+    if (!has_name && object(u, what, "Restore them from a copy", "the programs may write to the old one") != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
     return check_origin(u);
