@@ -1,5 +1,6 @@
 /* The small files of DIR that have checksums: no flipped bit and no truncation changes what is read
  * from their samples. */
+#include "command/cli/sbatch/fields.h"
 #include "command/supervisor/check/parts.h"
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
@@ -11,6 +12,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 typedef enum outcome { RIGHT, REFUSED, WRONG } outcome;
@@ -74,6 +76,16 @@ static outcome read_tasks(void)
     return judge(status, is_right);
 }
 
+static outcome read_submission(void)
+{
+    cairn_strings fields = {0};
+    const cairn_status status = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &fields, NULL);
+    const bool is_right = fields_equal(&fields, "job", "41") && fields_equal(&fields, "script", "mpirun solver");
+
+    cairn_strings_free(&fields);
+    return judge(status, is_right);
+}
+
 /* The script has read the first of the two lines of its step. */
 static outcome read_output(void)
 {
@@ -132,6 +144,8 @@ static void damage(const char *name, outcome (*read_it)(void))
 
 static void survives_damage(void)
 {
+    (void)umask(S_IWGRP | S_IWOTH); /* a submission that others can write is refused */
+    damage("batch/submission", read_submission);
     damage("run.json", read_record);
     damage("result", read_result);
     damage("signal-1", read_signal);

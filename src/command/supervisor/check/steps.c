@@ -1,5 +1,5 @@
 /* The steps of a job script. Its snapshot names those that it waits for, and these must be intact.
- * Of any other step a resume needs to know only that it has ended, which it can write down again. */
+ * Of any other step a resume needs to know only that it has ended, which it can record again. */
 #include "command/supervisor/check/parts.h"
 
 #include "foundation/base/array.h"

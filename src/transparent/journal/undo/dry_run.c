@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* ---------------------------------------------------------------- the temporary files of a script */
+/* ---------------------------------------------------------------- temporary files of a script */
 
 static int skip_resize(void *context, const char *path, uint64_t size)
 {
