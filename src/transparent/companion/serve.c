@@ -86,7 +86,11 @@ static cairn_status tell_warning(companion *c)
     cairn_status status = CAIRN_OK;
 
     while (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && obstacles_take_warning(c, &n.warning)) {
-        status = cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n);
+        if (c->rank == 0) { /* it may leave before it would receive a note of its own */
+            obstacles_add_warning(c, &n.warning);
+        } else {
+            status = cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n);
+        }
     }
     return status;
 }
