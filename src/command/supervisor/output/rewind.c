@@ -16,25 +16,31 @@ static uint64_t end_of(const cairn_output_piece *piece)
     return piece->text.offset + piece->text.bytes;
 }
 
+/* Steps of one rank that follow each other are one. Without memory the order is lost, and no more. */
+static void add_step(cairn_output_plan *plan, cairn_output_plan_step step)
+{
+    if (plan->steps != NULL && plan->count > 0 && plan->steps[plan->count - 1].rank == step.rank) {
+        plan->steps[plan->count - 1] = step;
+    } else if (plan->count < PLAN_STEPS_MAX && CAIRN_RESERVE(plan->steps, plan->capacity, plan->count + 1) &&
+               plan->steps != NULL) {
+        plan->steps[plan->count++] = step;
+    }
+}
+
 /* The steps that are left of an earlier plan follow those of the pieces. */
 static void plan_from(cairn_destination *d, uint64_t first)
 {
     cairn_output_plan plan = {0};
     cairn_output_piece piece;
 
-    for (uint64_t i = first; i < d->pieces.count && plan.count < PLAN_STEPS_MAX; i++) {
-        if (!cairn_piece_list_get(&d->pieces, i, &piece)) {
-            continue;
-        }
-        plan.count -= plan.count > 0 && plan.steps[plan.count - 1].rank == piece.rank;
-        cairn_output_plan_step *const step = CAIRN_APPEND(plan.steps, plan.count, plan.capacity);
-
-        if (step != NULL) {
-            *step = (cairn_output_plan_step){(uint32_t)piece.rank, cairn_output_lines(&piece.to), piece.to.bytes};
+    for (uint64_t i = first; i < d->pieces.count; i++) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece)) {
+            add_step(&plan,
+                     (cairn_output_plan_step){(uint32_t)piece.rank, cairn_output_lines(&piece.to), piece.to.bytes});
         }
     }
-    for (size_t i = d->plan.next; i < d->plan.count && CAIRN_RESERVE(plan.steps, plan.capacity, plan.count + 1); i++) {
-        plan.steps[plan.count++] = d->plan.steps[i];
+    for (size_t i = d->plan.next; i < d->plan.count; i++) {
+        add_step(&plan, d->plan.steps[i]);
     }
     free(d->plan.steps);
     d->plan = plan;
