@@ -17,6 +17,7 @@
 
 typedef enum outcome { RIGHT, REFUSED, WRONG } outcome;
 
+static const char samples[] = CAIRN_SAMPLES "/checked/.";
 static char dir[CAIRN_PATH_BYTES];
 
 static outcome judge(cairn_status status, bool is_right)
@@ -120,7 +121,7 @@ static void damage(const char *name, outcome (*read_it)(void))
 
     (void)cairn_path_join(dir, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp", "cairn-checked-XXXXXX");
     CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
-    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", CAIRN_SAMPLES "/checked/.", dir)};
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", "-R", samples, dir)};
 
     CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
     CU_ASSERT_EQUAL(read_it(), RIGHT);

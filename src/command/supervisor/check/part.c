@@ -13,6 +13,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define NAME_BYTES 32
 
@@ -22,7 +23,8 @@ static const char *name_of(char name[NAME_BYTES], const checked_part *part)
     return part->point.step > 0 ? name : part->script != NULL ? "the script" : "the run";
 }
 
-/* Returns whether the snapshot of the part's point is the one whose files roll back. */
+/* Returns whether the part's point has a snapshot with a commit record, or its beginning, and no
+ * host may have a newer one. */
 static bool check_choice(cairn_check *check, checked_part *part)
 {
     cairn_resume_point *const point = &part->point;
@@ -39,7 +41,7 @@ static bool check_choice(cairn_check *check, checked_part *part)
             cairn_check_warn(check, "%s falls back from snapshot %" PRIu64 " to %" PRIu64 ": %s", name_of(name, part),
                              part->passed_over, point->snapshot, part->why.text);
         }
-        return !point->may_be_local && point->undecided == 0;
+        return !point->may_be_local;
     }
     if (point->undecided > 0 && point->undecided >= part->floor) {
         point->snapshot = point->undecided;
@@ -63,6 +65,25 @@ static bool check_choice(cairn_check *check, checked_part *part)
 static void warn(void *check, const char *text)
 {
     cairn_check_warn(check, "%s", text);
+}
+
+/* Sets the run's position to that of a snapshot without a commit record. */
+static bool read_undecided(const checked_part *part, cairn_dry_run *run)
+{
+    char snapshot[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_part *first = NULL;
+
+    (void)cairn_store_snapshot_path(snapshot, part->dir, part->point.undecided);
+    if (access(cairn_store_located_path(path, snapshot, 0, CAIRN_NO_HOST), F_OK) != 0) {
+        (void)cairn_store_located_path(path, snapshot, 0, 0);
+    }
+    const bool is_read = cairn_part_open_of(&first, path, 0, NULL, CAIRN_PART_FILE, NULL) == CAIRN_OK &&
+                         cairn_files_position(first, &run->position, NULL) == CAIRN_OK;
+
+    run->ranks = is_read ? cairn_part_get_head(first)->count : run->ranks;
+    cairn_part_close(first);
+    return is_read;
 }
 
 static void check_files(cairn_check *check, const checked_part *part)
@@ -93,9 +114,14 @@ static void check_files(cairn_check *check, const checked_part *part)
     }
     const cairn_status status = cairn_journal_dry_run(&run, &error);
 
-    if (status != CAIRN_OK) {
-        cairn_check_refuse(check, status, "the files of %s cannot be rolled back: %s. To discard the run: --start-over",
-                           name_of(name, part), error.text);
+    if (status != CAIRN_OK && part->point.undecided > 0 && read_undecided(part, &run) &&
+        cairn_journal_dry_run(&run, &(cairn_error){0}) == CAIRN_OK) {
+        cairn_check_warn(check, "%s can be resumed only if snapshot %" PRIu64 " was committed: %s", name_of(name, part),
+                         part->point.undecided, error.text);
+    } else if (status != CAIRN_OK) {
+        cairn_check_refuse(check, status,
+                           "the files of %s cannot be rolled back with %s: %s. To discard the run: --start-over",
+                           name_of(name, part), journal, error.text);
     }
 }
 #endif
