@@ -93,6 +93,15 @@ static cairn_sharing sharing_of(void *context, const char *path)
     const companion *const c = context;
     const cairn_part_change change = cairn_journal_changed_by_part(c->journal, path);
 
+    if (change == CAIRN_PART_CHANGED && cairn_journal_is_copy(c->journal)) {
+        char text[WARNING_BYTES];
+
+        (void)snprintf(text, sizeof text,
+                       "another part of the job has changed %.300s, which this one has open. If it has renamed that "
+                       "file, a copy of the run cannot follow it to its new name, and results may be wrong",
+                       path);
+        warn(context, text);
+    }
     if (change == CAIRN_PART_CHANGED && !c->is_script) { /* it would repeat its work on other input */
         return CAIRN_SHARING_NAME;
     }

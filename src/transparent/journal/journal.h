@@ -98,9 +98,11 @@ typedef enum cairn_part_change { CAIRN_PART_UNCHANGED, CAIRN_PART_APPENDED, CAIR
 /* After cairn_journal_undo, of a file that was open at the position: what another part of the job
  * script may have done to it since, or to a directory above it. */
 cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path);
+/* After cairn_journal_undo: whether that was the first in a copy of the run, with new inodes. */
+bool cairn_journal_is_copy(const cairn_journal *journal);
 
-/* The same for a job script or a step: whether another part was the last to change this temporary
- * file, and has removed it or has done so before the run was resumed. */
+/* After cairn_journal_undo in a job script or a step: whether another part was the last to change
+ * this temporary file, and has removed it or has done so before the run was resumed. */
 bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path);
 /* After cairn_journal_unwatch, when a step ends for good: saves the temporary files that the rank
  * has changed since its last cut. It does nothing in other runs. */

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A moved run gets back a file outside its directory, which it has removed since its snapshot.
+# A copy warns of an open file that it cannot follow.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -34,4 +35,20 @@ move_to "$room"
 if small_disk 256m; then
     move_to "$room/small"
 fi
+
+what="a copy of a script whose open file a step has renamed"
+write_job <<'EOF'
+exec 3>>log
+mpirun -n 1 sh -c 'mv log log.1; : >log'
+echo renamed
+until [ -e "$open.3" ]; do sleep 0.05; done
+EOF
+fresh
+begin_transparent --script --interval off -- "$job"
+await_text "$out" renamed && kill_job
+cp -a "$work" "$room/copy"
+: >"$open.3"
+run "${ordinary[@]}" env -C "$room/copy" "TEST_OWNER=$room" "$cairn" resume run
+expect_code 0 "$what"
+expect_text "$err" 'warning: .*/log, which this one has open' "$what"
 report

@@ -206,3 +206,8 @@ void jn_sharing_review_guard(const jn_sharing *sharing, jn_plan *plan)
     }
     free(path);
 }
+
+bool cairn_journal_is_copy(const cairn_journal *journal)
+{
+    return journal->is_copy;
+}
