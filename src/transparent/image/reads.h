@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #define CAIRN_READS_SHORT      8192
+#define CAIRN_READS_PER_BELL   2048 /* an agent rings after so many */
 #define CAIRN_READS_LONG       64
 #define CAIRN_READ_SHORT_BYTES 248
 #define CAIRN_READ_LONG_BYTES  4096

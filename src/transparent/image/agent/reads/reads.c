@@ -14,7 +14,6 @@
 #include <xxhash.h>
 
 #define RECENT_PATHS 1024
-#define BELL_PERIOD  (CAIRN_READS_SHORT / 4)
 
 /* The hashes of paths that the owner knows. It drops the repetitions that pass. */
 static _Atomic uint64_t recent[RECENT_PATHS];
@@ -86,7 +85,7 @@ static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t leng
             memcpy(mempcpy(slot.path, working.path, prefix), path, length + 1);
             atomic_store_explicit(&reads->states[index], CAIRN_READ_FULL, memory_order_release);
         }
-        if (is_put && first % BELL_PERIOD == BELL_PERIOD - 1) {
+        if (is_put && first % CAIRN_READS_PER_BELL == CAIRN_READS_PER_BELL - 1) {
             ring(reads);
         }
     }
