@@ -234,7 +234,7 @@ static void *follow(void *context)
     _Atomic uint32_t *const bell = &inputs->reads->bell;
     const struct timespec pause = cairn_timespec(PAUSE_SECONDS);
 
-    /* A read allocates the pages that are mostly used, which would slow the program's opens down. */
+    /* A read allocates the pages that are mostly used, so that no open has to. */
     for (uint32_t i = 0; i < CAIRN_READS_PER_BELL; i++) {
         (void)*(volatile const char *)cairn_read_slot_at(inputs->reads, i).path;
     }

@@ -19,10 +19,10 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 /* The rest is thread-safe. */
 /* The program is about to create, change, move or remove what has this real path. */
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
-/* The program is about to open this absolute path for reading. The journal of a job script or a step
+/* The program is about to open this absolute path for reading. The journal of a script or a step
  * sees that also in a program without an agent. */
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);
-/* Whether the real path is that of a small input file which this rank has never written. Fortran
+/* Whether the real path is that of a small input that this rank has never written. Fortran
  * opens such a deck for writing too, and seldom closes it. The journal would then refuse a resume
  * even if the file was only saved again. */
 bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path);

@@ -16,7 +16,7 @@ refuses() {
     expect_text "$err" "add --start-over; .* resume $dir\$" "$2"
 }
 
-# refuses_edit FILE [NAME]: afterwards the file has its old contents again, with a new inode and time.
+# refuses_edit FILE [NAME]: then puts the old contents back, with a new inode and time.
 refuses_edit() {
     cp "$work/$1" "$room/saved"
     printf X | dd of="$work/$1" conv=notrunc status=none

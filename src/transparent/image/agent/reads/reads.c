@@ -81,6 +81,7 @@ static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t leng
         if (is_put) {
             const cairn_read_slot slot = cairn_read_slot_at(reads, index);
 
+            (void)*(volatile uint64_t *)slot.time; /* unlike a write, this maps many pages at once */
             *slot.time = time;
             memcpy(mempcpy(slot.path, working.path, prefix), path, length + 1);
             atomic_store_explicit(&reads->states[index], CAIRN_READ_FULL, memory_order_release);
