@@ -40,7 +40,7 @@ proc src/extras/tables/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/transparent/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
 proc src/transparent/journal/tracer/main.c examines the descriptor of an interrupted write
 proc src/transparent/image/descriptors/named.c recognises the files of /proc that a program has open
-proc src/foundation/rundir/input/notes.c takes no file of /proc for an input
+proc src/foundation/rundir/input_files/notes.c takes no file of /proc for an input
 children src/transparent/image/agent/ids/children.c wraps the C library's fork and posix_spawn
 children src/transparent/image/agent/exec.c wraps the C library's exec functions
 children src/transparent/image/agent/shell.c replaces the C library's system and popen

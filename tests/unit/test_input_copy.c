@@ -2,9 +2,9 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/input/check.h"
-#include "foundation/rundir/input/feed.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/check.h"
+#include "foundation/rundir/stdin/feed.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

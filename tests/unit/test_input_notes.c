@@ -2,7 +2,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/run_record.h"
 #include "released/input_notes.h"
 #include "support/unit.h"

@@ -18,7 +18,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input/reference.h"
+#include "foundation/rundir/stdin/reference.h"
 
 #include <poll.h>
 #include <stdio.h>

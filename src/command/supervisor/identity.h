@@ -1,7 +1,7 @@
 /* What a run is computed from: its arguments, its standard input and its program. DIR/run.json has
  * the arguments, and checksums of the other two. A snapshot that is resumed with different input
  * gives an answer that belongs to neither input, so that is refused. A rebuilt program is usually
- * intended (a bug was fixed), and gets a warning. inputs/ deals with the files that a job reads.
+ * intended (a bug was fixed), and gets a warning. input_files/ has the files that a job reads.
  *
  * A transparent run has copies of its input and its program, and needs neither to be resumed. Its
  * identity includes the number of ranks. */

@@ -1,6 +1,6 @@
 #include "command/supervisor/lock.h"
 
-#include "command/supervisor/inputs/review.h"
+#include "command/supervisor/input_files/review.h"
 #include "command/supervisor/monitor/processes.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"

@@ -1,6 +1,6 @@
 #include "command/supervisor/record.h"
 
-#include "command/supervisor/inputs/review.h"
+#include "command/supervisor/input_files/review.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/branch.h"

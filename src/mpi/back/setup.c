@@ -14,8 +14,8 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input/reference.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/reference.h"
 #include "rank/snapshot/checkpoint.h"
 
 #include <cairn/status.h>

@@ -6,7 +6,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input/reference.h"
+#include "foundation/rundir/stdin/reference.h"
 
 #include <signal.h>
 #include <stdlib.h>

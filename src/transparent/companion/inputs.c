@@ -6,7 +6,7 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/steps/step.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/core/sets.h"

@@ -1,5 +1,5 @@
 /* Notes the files below the run's working directory that the rank's program reads, and all that it
- * writes (foundation/rundir/input/notes.h). Its agents report the first, and the journal the
+ * writes (foundation/rundir/input_files/notes.h). Its agents report the first, and the journal the
  * second. A thread examines the files, so the program does not wait for that. */
 #ifndef CAIRN_COMPANION_INPUTS_H
 #define CAIRN_COMPANION_INPUTS_H

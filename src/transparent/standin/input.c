@@ -1,12 +1,12 @@
-/* Appends standard input to the step's copy (rundir/input/copy.h). Like a launcher, it reads ahead
+/* Appends standard input to the step's copy (rundir/stdin/copy.h). Like a launcher, it reads ahead
  * of the program, but only so far. After a rollback of the script the same bytes come again, and
  * are compared. */
 #include "transparent/standin/standin.h"
 
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
-#include "foundation/rundir/input/arrival.h"
-#include "foundation/rundir/input/copy.h"
+#include "foundation/rundir/stdin/arrival.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include <unistd.h>
 

@@ -9,8 +9,8 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
-#include "foundation/rundir/input/copy.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include <errno.h>
 #include <fcntl.h>

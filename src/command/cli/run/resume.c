@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 typedef struct resumption {
@@ -169,6 +170,18 @@ static bool begins_elsewhere(const resumption *r)
     return is_given(r, "start-over") || is_given(r, "from") || is_given(r, "from-finished");
 }
 
+/* `cairn resume > FILE` has just emptied that file. */
+static void name_output(const resumption *r)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat out;
+
+    if (fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0 &&
+        cairn_rundir_of_run(path, r->dir, r->record->run, RUNDIR_OUTPUT, NULL) == CAIRN_OK && access(path, F_OK) == 0) {
+        (void)report(0, "the run's output is not written again; each rank's is in %s", path);
+    }
+}
+
 static int check_state(resumption *r)
 {
     const char *const from = value_of(cairn_strings_find(&r->settings.given, "from"));
@@ -193,6 +206,7 @@ static int check_state(resumption *r)
             r->record->finished ? "--from-finished or " : "", cairn, r->quoted_dir);
     }
     if (r->record->finished) {
+        name_output(r);
         return report(CAIRN_EXIT_OK,
                       "the run in %s is finished: not started again. --from N goes back to a snapshot, --start-over "
                       "runs it again%s",

@@ -4,7 +4,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
-#include "foundation/rundir/input/check.h"
+#include "foundation/rundir/stdin/check.h"
 #include "foundation/rundir/steps/allocations.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"

@@ -7,10 +7,10 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
-#include "foundation/rundir/input/changes.h"
-#include "foundation/rundir/input/check.h"
-#include "foundation/rundir/input/copy.h"
+#include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/invocation.h"
+#include "foundation/rundir/stdin/check.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include <fcntl.h>
 #include <unistd.h>

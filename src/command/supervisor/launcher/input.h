@@ -1,14 +1,14 @@
 /* Standard input for rank 0. Every launch reads it from the beginning, and so does a replacement of
  * rank 0. It is a file, which is reopened and so never consumed, or a copy in DIR that grows
- * (supervisor/input/stream.h). supervisor/input/choice.h decides which. */
+ * (supervisor/stdin/stream.h). supervisor/stdin/choice.h decides which. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 
-#include "command/supervisor/input/stream.h"
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/stdin/stream.h"
 #include "foundation/base/checksum.h"
-#include "foundation/rundir/input/reference.h"
 #include "foundation/rundir/invocation.h"
+#include "foundation/rundir/stdin/reference.h"
 
 #include <sys/types.h>
 

@@ -8,9 +8,9 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/input/check.h"
-#include "foundation/rundir/input/copy.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/check.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/os/rank/mpi_family.h"
-#include "foundation/rundir/input/feed.h"
 #include "foundation/rundir/output.h"
+#include "foundation/rundir/stdin/feed.h"
 
 #include <stdatomic.h>
 

@@ -1,4 +1,4 @@
-#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/input_files/changes.h"
 
 #include "foundation/base/array.h"
 #include "foundation/rundir/run_record.h"

@@ -5,8 +5,8 @@
  * it. A terminal is read only while the job is in its foreground.
  *
  * There is one source in a process, which outlasts a second start in the other mode. */
-#ifndef CAIRN_SUPERVISOR_INPUT_SOURCE_H
-#define CAIRN_SUPERVISOR_INPUT_SOURCE_H
+#ifndef CAIRN_SUPERVISOR_STDIN_SOURCE_H
+#define CAIRN_SUPERVISOR_STDIN_SOURCE_H
 
 #include <cairn/status.h>
 #include <stdbool.h>

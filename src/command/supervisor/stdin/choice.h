@@ -1,7 +1,7 @@
 /* Chooses what rank 0 reads: a file, a new copy of what arrives (stream.h), or the copy that the
  * run has already. A terminal continues that copy; any other input must repeat it first. */
-#ifndef CAIRN_SUPERVISOR_INPUT_CHOICE_H
-#define CAIRN_SUPERVISOR_INPUT_CHOICE_H
+#ifndef CAIRN_SUPERVISOR_STDIN_CHOICE_H
+#define CAIRN_SUPERVISOR_STDIN_CHOICE_H
 
 #include "command/supervisor/record.h"
 

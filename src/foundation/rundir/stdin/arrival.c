@@ -1,4 +1,4 @@
-#include "foundation/rundir/input/arrival.h"
+#include "foundation/rundir/stdin/arrival.h"
 
 #include <errno.h>
 #include <fcntl.h>

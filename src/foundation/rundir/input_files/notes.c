@@ -1,4 +1,4 @@
-#include "foundation/rundir/input/notes.h"
+#include "foundation/rundir/input_files/notes.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"

@@ -1,8 +1,8 @@
 /* CONFIG_INPUT names rank 0's standard input for a process that no launcher gives it to. It is
  * "OFFSET:INODE:PATH"; the inode tells the file from another host's at the same path. For a copy
  * that may grow (copy.h) it is "copy:DIRECTORY". */
-#ifndef CAIRN_RUNDIR_INPUT_REFERENCE_H
-#define CAIRN_RUNDIR_INPUT_REFERENCE_H
+#ifndef CAIRN_RUNDIR_STDIN_REFERENCE_H
+#define CAIRN_RUNDIR_STDIN_REFERENCE_H
 
 #include "foundation/base/limits.h"
 

@@ -1,9 +1,9 @@
-#include "foundation/rundir/input/reference.h"
+#include "foundation/rundir/stdin/reference.h"
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/input/feed.h"
+#include "foundation/rundir/stdin/feed.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -2,8 +2,8 @@
  * of a host append lines to one file there. docs/internals/inputs.md has the format.
  *
  * A name is relative to the run's working directory, or absolute if the file is elsewhere. */
-#ifndef CAIRN_RUNDIR_INPUT_NOTES_H
-#define CAIRN_RUNDIR_INPUT_NOTES_H
+#ifndef CAIRN_RUNDIR_INPUT_FILES_NOTES_H
+#define CAIRN_RUNDIR_INPUT_FILES_NOTES_H
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/pack.h"

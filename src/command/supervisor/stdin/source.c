@@ -1,9 +1,9 @@
-#include "command/supervisor/input/source.h"
+#include "command/supervisor/stdin/source.h"
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/input/arrival.h"
+#include "foundation/rundir/stdin/arrival.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
-#include "command/supervisor/inputs/review.h"
+#include "command/supervisor/input_files/review.h"
 
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
-#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/input_files/changes.h"
 
 #define NAMED_MAX 10
 

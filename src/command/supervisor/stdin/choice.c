@@ -1,13 +1,13 @@
-#include "command/supervisor/input/choice.h"
+#include "command/supervisor/stdin/choice.h"
 
-#include "command/supervisor/input/stream.h"
+#include "command/supervisor/stdin/stream.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/input/check.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/check.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,6 +1,6 @@
 /* Checks the copies of standard input in DIR. Nothing is written, and no lock is needed. */
-#ifndef CAIRN_RUNDIR_INPUT_CHECK_H
-#define CAIRN_RUNDIR_INPUT_CHECK_H
+#ifndef CAIRN_RUNDIR_STDIN_CHECK_H
+#define CAIRN_RUNDIR_STDIN_CHECK_H
 
 #include "foundation/rundir/run_record.h"
 

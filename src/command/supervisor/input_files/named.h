@@ -1,7 +1,7 @@
-/* The supervisor's notes (foundation/rundir/input/notes.h): the files that the job's command names,
+/* The supervisor's notes (foundation/rundir/input_files/notes.h): the files that the job's command names,
  * and those to which Cairn writes the job's output. */
-#ifndef CAIRN_SUPERVISOR_INPUTS_NAMED_H
-#define CAIRN_SUPERVISOR_INPUTS_NAMED_H
+#ifndef CAIRN_SUPERVISOR_INPUT_FILES_NAMED_H
+#define CAIRN_SUPERVISOR_INPUT_FILES_NAMED_H
 
 #include "command/supervisor/record.h"
 

@@ -1,4 +1,4 @@
-#include "command/supervisor/inputs/named.h"
+#include "command/supervisor/input_files/named.h"
 
 #include "command/supervisor/output/pattern.h"
 #include "foundation/base/array.h"
@@ -6,7 +6,7 @@
 #include "foundation/os/elf.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
-#include "foundation/rundir/input/changes.h"
+#include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <sys/stat.h>

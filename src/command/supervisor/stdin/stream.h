@@ -1,13 +1,13 @@
 /* Standard input that is no file, while the job runs: what arrives is appended to the run's copy in
- * DIR (rundir/input/copy.h), or compared with it if the copy has those bytes already. Where the
+ * DIR (rundir/stdin/copy.h), or compared with it if the copy has those bytes already. Where the
  * launcher passes input on to rank 0, it is fed from that copy. choice.h sets the stream up. */
-#ifndef CAIRN_SUPERVISOR_INPUT_STREAM_H
-#define CAIRN_SUPERVISOR_INPUT_STREAM_H
+#ifndef CAIRN_SUPERVISOR_STDIN_STREAM_H
+#define CAIRN_SUPERVISOR_STDIN_STREAM_H
 
 #include "command/supervisor/console.h"
-#include "command/supervisor/input/source.h"
 #include "command/supervisor/options.h"
-#include "foundation/rundir/input/feed.h"
+#include "command/supervisor/stdin/source.h"
+#include "foundation/rundir/stdin/feed.h"
 
 #include <poll.h>
 

@@ -1,9 +1,9 @@
 /* Fills a pipe from a copy of standard input (copy.h), and follows the copy as it grows. No byte is
  * passed on before its block has been checked. */
-#ifndef CAIRN_RUNDIR_INPUT_FEED_H
-#define CAIRN_RUNDIR_INPUT_FEED_H
+#ifndef CAIRN_RUNDIR_STDIN_FEED_H
+#define CAIRN_RUNDIR_STDIN_FEED_H
 
-#include "foundation/rundir/input/copy.h"
+#include "foundation/rundir/stdin/copy.h"
 
 typedef struct cairn_input_feed {
     cairn_input_copy copy;

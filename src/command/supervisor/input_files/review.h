@@ -1,7 +1,7 @@
 /* A run is resumed only if the user means that. A repeated `cairn run` does not show it once an
- * input file has changed (foundation/rundir/input/changes.h), so it is refused then. */
-#ifndef CAIRN_SUPERVISOR_INPUTS_REVIEW_H
-#define CAIRN_SUPERVISOR_INPUTS_REVIEW_H
+ * input file has changed (foundation/rundir/input_files/changes.h), so it is refused then. */
+#ifndef CAIRN_SUPERVISOR_INPUT_FILES_REVIEW_H
+#define CAIRN_SUPERVISOR_INPUT_FILES_REVIEW_H
 
 #include "command/supervisor/identity.h"
 

@@ -1,4 +1,4 @@
-#include "foundation/rundir/input/copy.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"

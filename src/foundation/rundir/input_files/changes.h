@@ -1,8 +1,8 @@
 /* Which input files of a run differ from its notes (notes.h). Nothing here writes. */
-#ifndef CAIRN_RUNDIR_INPUT_CHANGES_H
-#define CAIRN_RUNDIR_INPUT_CHANGES_H
+#ifndef CAIRN_RUNDIR_INPUT_FILES_CHANGES_H
+#define CAIRN_RUNDIR_INPUT_FILES_CHANGES_H
 
-#include "foundation/rundir/input/notes.h"
+#include "foundation/rundir/input_files/notes.h"
 
 typedef struct cairn_input_change {
     const char *name;

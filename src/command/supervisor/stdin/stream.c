@@ -1,4 +1,4 @@
-#include "command/supervisor/input/stream.h"
+#include "command/supervisor/stdin/stream.h"
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"

@@ -11,8 +11,8 @@
  *     cairn-input 1 bytes LENGTH typed 0|1 last CHECKSUM sum CHECKSUM
  * "last" covers the incomplete block at the end, and "sum" the line. The stand-in in an image of an
  * earlier release writes no stdin-sums, and its copy is read without a check. */
-#ifndef CAIRN_RUNDIR_INPUT_COPY_H
-#define CAIRN_RUNDIR_INPUT_COPY_H
+#ifndef CAIRN_RUNDIR_STDIN_COPY_H
+#define CAIRN_RUNDIR_STDIN_COPY_H
 
 #include "foundation/base/limits.h"
 

@@ -1,10 +1,10 @@
-#include "foundation/rundir/input/check.h"
+#include "foundation/rundir/stdin/check.h"
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/input/copy.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/stdin/copy.h"
 
 #include <fcntl.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "foundation/rundir/input/feed.h"
+#include "foundation/rundir/stdin/feed.h"
 
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"

@@ -1,6 +1,6 @@
 /* Reading standard input as it arrives, for the writers of its copy (copy.h). */
-#ifndef CAIRN_RUNDIR_INPUT_ARRIVAL_H
-#define CAIRN_RUNDIR_INPUT_ARRIVAL_H
+#ifndef CAIRN_RUNDIR_STDIN_ARRIVAL_H
+#define CAIRN_RUNDIR_STDIN_ARRIVAL_H
 
 #include <stdbool.h>
 #include <stddef.h>
