@@ -17,26 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id)
-{
-    cairn_restart_point point = {0};
-    cairn_entry *entries = NULL;
-    size_t count = 0;
-
-    if (cairn_store_list(dir, run_id, CAIRN_DEPTH_SEALS, &entries, &count, NULL) != CAIRN_OK) {
-        return point;
-    }
-    for (size_t i = 0; i < count && point.snapshot == 0; i++) {
-        const cairn_entry *const entry = &entries[i];
-
-        point.snapshot = entry->use == CAIRN_USE_YES ? entry->number : 0;
-        point.may_exist = point.may_exist || entry->use == CAIRN_USE_YES || entry->use == CAIRN_USE_DAMAGED ||
-                          entry->use == CAIRN_USE_UNREADABLE || entry->use == CAIRN_USE_NEWER || entry->undecided;
-    }
-    cairn_store_list_free(entries, count);
-    return point;
-}
-
 const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point)
 {
     if (point.may_exist) {

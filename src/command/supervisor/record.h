@@ -4,6 +4,7 @@
 #define CAIRN_SUPERVISOR_RECORD_H
 
 #include "command/supervisor/identity.h"
+#include "command/supervisor/restart/point.h"
 
 /* The run as it was before --from N. */
 typedef struct cairn_run_before {
@@ -45,13 +46,6 @@ static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)
     return run->has_started && run->options->resume_arguments != NULL;
 }
 
-typedef struct cairn_restart_point {
-    uint64_t snapshot; /* the newest usable one; 0: none */
-    bool may_exist;    /* also if all are unusable, or if only the ranks can decide which are committed */
-} cairn_restart_point;
-
-/* Lists the snapshots of a run, which takes some time. */
-cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id);
 /* For the end of a message: what the next launch begins with, or "" if that is a snapshot. */
 const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point);
 

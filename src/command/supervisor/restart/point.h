@@ -1,0 +1,16 @@
+/* What a run would resume from. */
+#ifndef CAIRN_SUPERVISOR_RESTART_POINT_H
+#define CAIRN_SUPERVISOR_RESTART_POINT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct cairn_restart_point {
+    uint64_t snapshot; /* the newest usable one; 0: none */
+    bool may_exist;    /* also if all are unusable, or if only the ranks can decide which are committed */
+} cairn_restart_point;
+
+/* Lists the snapshots of a run, which takes some time. */
+cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id);
+
+#endif
