@@ -157,6 +157,7 @@ static void run_rank(void)
     CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, rank == 1 ? "own/scratch has another size" : ""));
     CU_ASSERT_TRUE(rank == 1 || bed.error.text[0] == '\0');
     USER(rank == 1 ? "truncate -s -5 own/scratch; touch $JOURNAL/force" : "");
+    meet();
     bed_resume(START);
     CU_ASSERT_TRUE(bed_shows(picture));
     meet();

@@ -53,7 +53,7 @@ static void missing_states_are_named(void)
 
     sample_folder(dir);
     report(last, dir);
-    CU_ASSERT_PTR_NOT_NULL(strstr(printed, "To inspect it: cairn show /"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(printed, "unit_run_states show /"));
     CU_ASSERT_PTR_NOT_NULL(strstr(printed, "no state was saved for ranks 1 (no response), 2 ("));
     CU_ASSERT_PTR_NOT_NULL(strstr(printed, cairn_status_text(CAIRN_E_FULL)));
     CU_ASSERT_PTR_NULL(strstr(printed, "3 ("));

@@ -31,8 +31,8 @@ limited() {
 }
 
 begin_lasting 100 "$cairn" run -n 1 --dir "$dir" --interval 0.5 -- "$jobs/heat" --size 16 --steps 2000 --work 100
-mv "$err" "$room/job.err" && mv "$out" "$room/job.out"
 until_true 30 has_committed "$dir" || give_up "the job takes no snapshot"
+mv "$err" "$room/job.err" && mv "$out" "$room/job.out" # only now has the job opened them for certain
 prefix=(env "CAIRN_DIR=$dir")
 check "all is ok, in a DIR that holds a run" --memory 2M
 for topic in launcher mpi memory processors ports visibility lock space speed; do

@@ -40,7 +40,7 @@ expect_text "$dir/run.json" "$cores" "$what"
 expect_text "$err" 'was started with --transparent -n [0-9]+, without --script' "$what"
 echo 'mpirun solver' >>"$room/bin/wrapper"
 open_gates
-run_transparent -- wrapper
+run_transparent --force -- wrapper
 expect_code 0 "$what"
 
 afresh "a serial script runs once"

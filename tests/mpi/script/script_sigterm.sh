@@ -70,5 +70,5 @@ done
 open_ranks
 run_transparent --script --interval off -- "$job"
 expect_code 0 "the last resume"
-expect_lines "$out" "the output of the last resume" "step ends" after
+expect_lines "$out" "the output of the last resume" "step begins" "step ends" after
 report

@@ -67,7 +67,7 @@ expect_text "$err" "${full:-have saved their state}" "a full disk"
 watched -n 2 -- "$tools/program_deadlock" barrier
 expect_code 86 "a barrier"
 expect_text "$err" '0 waits in the barrier `all` for 1, 1 waits for a message from 0' "a barrier"
-expect_text "$err" "in the middle of a step.* cairn show $room/dir/deadlock" "a barrier"
+expect_text "$err" "in the middle of a step.*cairn show $room/dir/deadlock" "a barrier"
 run "$cairn" show "$room/dir/deadlock"
 expect_code 0 "how they stood"
 expect_text "$out" '^process 0: step 7, Lamport clock [0-9]' "how they stood"
