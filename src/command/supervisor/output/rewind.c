@@ -252,12 +252,14 @@ static bool may_shorten(const cairn_destination *d, int fd, const cairn_pack *ot
            (other->bytes == 0 || getenv("SLURM_ARRAY_TASK_ID") == NULL);
 }
 
-/* The other text is in its new place before the old one goes. */
+/* The other text is in its new place before the old one goes. If there is none, `fd` need not be
+ * writable, which it is not if another user has opened the file for the run. */
 static bool shorten(cairn_destination *d, int fd, uint64_t start, const cairn_pack *other)
 {
     const off_t size = (off_t)(start + other->bytes);
 
-    if (cairn_write_at(fd, other->data, other->bytes, start, d->name, NULL) != CAIRN_OK || ftruncate(fd, size) != 0) {
+    if (cairn_write_at(fd, other->data, other->bytes, start, d->name, NULL) != CAIRN_OK ||
+        ftruncate(d->fd, size) != 0) {
         return false;
     }
     (void)lseek(d->fd, size, SEEK_SET);
