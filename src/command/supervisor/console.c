@@ -10,9 +10,11 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define SOURCE     "run"
 #define OWN_PREFIX CAIRN_NOTIFY_PREFIX SOURCE ": "
@@ -76,6 +78,14 @@ static bool write_to(const cairn_console *console, int fd, const char *data, siz
 
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return is_written;
+}
+
+bool cairn_console_has_hung_up(const cairn_console *console)
+{
+    struct pollfd out = {.fd = console->out};
+    struct stat about;
+
+    return fstat(out.fd, &about) == 0 && S_ISCHR(about.st_mode) && poll(&out, 1, 0) > 0 && (out.revents & POLLHUP) != 0;
 }
 
 bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes)

@@ -49,6 +49,8 @@ void cairn_console_event(cairn_console *console, const cairn_run_event *event, c
 /* Prints a note without the log. */
 void cairn_console_print_unlogged(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
 
+/* Whether standard output is a terminal that has been closed. */
+bool cairn_console_has_hung_up(const cairn_console *console);
 /* Writes to standard output. Returns false with errno set. */
 bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes);
 /* Writes to standard error. A failure is ignored, since it cannot be reported anywhere. */

@@ -1,5 +1,6 @@
 #include "command/supervisor/transparent.h"
 
+#include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
@@ -123,7 +124,7 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **outp
     if (status == CAIRN_OK && inherits) {
         cairn_output_allow_repeats(*output, false);
     }
-    if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
+    if (status == CAIRN_OK && !run->options->quiet && isatty(run->console->out) && cairn_output_has_shown(*output)) {
         cairn_console_print(run->console, CAIRN_NOTE, "the run's earlier output is in %s", path);
     }
     return status;
@@ -236,7 +237,10 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
         verdict.is_own = true;
     }
     (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
-    if (status == CAIRN_E_STOPPED) {
+    const bool is_unread = status != CAIRN_OK && verdict.outcome == CAIRN_OUTCOME_STOPPED &&
+                           !cairn_output_fd_is_file(control->console->out);
+
+    if (status == CAIRN_E_STOPPED || is_unread) {
         return (cairn_verdict){.outcome = CAIRN_OUTCOME_STOPPED,
                                .text = "standard output is not being read; the resumed run shows the rest"};
     }

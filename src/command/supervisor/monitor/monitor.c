@@ -14,6 +14,7 @@
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
 #include "command/supervisor/output.h"
+#include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/crashes.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
@@ -416,10 +417,41 @@ static size_t read_pipe(int *pipe, char data[CHUNK_BYTES])
     return bytes > 0 ? (size_t)bytes : 0;
 }
 
-/* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. */
+/* Reaps orphaned ranks and helpers too. */
+static void reap_children(cairn_monitor *m)
+{
+    int status;
+
+    for (pid_t pid; (pid = cairn_monitor_control_reap(m->control, &status)) > 0;) {
+        if (pid == m->launch->pid) {
+            m->has_ended = true;
+            m->evidence.wait_status = status;
+            m->control->suspension.launcher = 0;
+            cairn_steps_set_script(m->control->steps, 0);
+        } else if (pid == m->module_child) {
+            m->module_child = 0;
+        }
+    }
+}
+
+/* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. But Ctrl-C also
+ * ends the reader of a pipe, and a terminal may be gone before its SIGHUP arrives. Such a stop keeps
+ * its last snapshot. */
 static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
 {
     m->output_has_failed = true;
+    if (cairn_console_has_hung_up(m->console)) {
+        (void)kill(getpid(), SIGUSR2);
+    }
+    if (cairn_monitor_control_read_signals(m->control, now)) {
+        announce_shutdown(m);
+    }
+    reap_children(m);
+    if (m->control->shutdown.phase != CAIRN_SHUTDOWN_NONE && !cairn_output_fd_is_file(m->console->out)) {
+        cairn_console_print(m->console, m->evidence.plan->output != NULL ? CAIRN_NOTE : CAIRN_WARNING,
+                            "%s; what the job prints until it has stopped is not shown", error->text);
+        return;
+    }
     m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error->text);
     m->verdict.is_of_output = true;
     abort_launch(m, now);
@@ -466,23 +498,6 @@ static void pass_output(cairn_monitor *m, double now)
         } else if (bytes > 0 && !m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
             (void)cairn_fail(&error, CAIRN_E_IO, "standard output: %s", strerror(errno));
             fail_output(m, &error, now);
-        }
-    }
-}
-
-/* Reaps orphaned ranks and helpers too. */
-static void reap_children(cairn_monitor *m)
-{
-    int status;
-
-    for (pid_t pid; (pid = cairn_monitor_control_reap(m->control, &status)) > 0;) {
-        if (pid == m->launch->pid) {
-            m->has_ended = true;
-            m->evidence.wait_status = status;
-            m->control->suspension.launcher = 0;
-            cairn_steps_set_script(m->control->steps, 0);
-        } else if (pid == m->module_child) {
-            m->module_child = 0;
         }
     }
 }
