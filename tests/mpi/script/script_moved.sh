@@ -79,7 +79,7 @@ expect_text "$err" 'progress was removed.*add --force' "$what"
 begin_resume --force
 : >"$gates/2"
 await "step 3" has_begun 3
-expect_text "$err" 'warning: .*progress; the program has it open, so it is made anew' "$what"
+expect_text "$err" 'warning: .*progress is gone; the program has it open, so it is made anew' "$what"
 stop_run
 
 what="a third move, without the link, by the repeated command"

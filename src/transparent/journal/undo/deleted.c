@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
 /* A store beyond the end of a mapped file would kill the program. */
@@ -35,7 +36,10 @@ static cairn_status make(jn_undo *u, const char *path, uint64_t size)
     if (failure != 0) {
         return cairn_fail_errno(u->error, failure, path, "create");
     }
-    jn_warn(u, path, "the program has it open, so it is made anew, without its earlier contents");
+    char text[CAIRN_PATH_BYTES + 20];
+
+    (void)snprintf(text, sizeof text, "%s is gone", path);
+    jn_warn(u, text, "the program has it open, so it is made anew, without its earlier contents");
     return CAIRN_OK;
 }
 

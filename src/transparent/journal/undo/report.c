@@ -46,7 +46,7 @@ cairn_status jn_explain(const jn_undo *u)
     }
     return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume %s", text,
                       fault->source != 0 ? "Run on that host" : "Take that change back",
-                      u->plan.lost.count > 0 ? "without what is lost, which does no harm to a log or an exact copy"
+                      u->plan.lost.count > 0 ? "without what is lost, which is harmless if the job never reads it"
                                              : "all the same, as is right if the storage has lost writes");
 }
 
@@ -104,7 +104,9 @@ void jn_warn_of_plan(const jn_undo *u)
 
     if (u->plan.fault.count > 0) {
         describe(u, &u->plan.fault, text, sizeof text);
-        jn_warn(u, text, "that is rolled back all the same; a foreign file in the way becomes NAME.cairn-aside-*");
+        jn_warn(u, text,
+                "what the job has written is rolled back all the same; a foreign file in the way becomes "
+                "NAME.cairn-aside-*");
     }
     if (u->plan.lost.count > 0) {
         describe(u, &u->plan.lost, text, sizeof text);
