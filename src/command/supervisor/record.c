@@ -75,10 +75,28 @@ static cairn_status replace_record(cairn_run *run, const cairn_identity *identit
     return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 
+/* Whether a transparent run was stopped or killed, so that its program has not cleaned up. */
+static bool was_interrupted(const cairn_run *run)
+{
+    cairn_run_events events = {0};
+
+    if (run->record == NULL || run->record->finished || run->record->transparent == 0) {
+        return false;
+    }
+    (void)cairn_run_events_read(run->options->dir, run->record->run, &events, NULL);
+    const cairn_run_event *const end = cairn_run_events_last(&events, RUN_EVENT_END);
+    const bool has_failed =
+        end != NULL && end->state == RUN_FAILED && end > cairn_run_events_last(&events, RUN_EVENT_START);
+
+    cairn_run_events_free(&events);
+    return !has_failed;
+}
+
 static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
     const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
+    const bool interrupts = options->start_over && was_interrupted(run);
     uint64_t own = 0;
     cairn_status status = cairn_origin_check(run, &own, error);
 
@@ -102,6 +120,11 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
                             options->dir, kept);
         run->newest_snapshot = kept;
         return cairn_store_adopt_here(options->dir, run->record->run, kept, error);
+    }
+    if (interrupts && !options->quiet) {
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "the files of the discarded run stay as it has left them, perhaps half written; remove "
+                            "those that the job would take for complete, as make does");
     }
     if (follows_finished && kept > 0 && !options->transparent) {
         cairn_console_print(
@@ -140,10 +163,19 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     const cairn_run_options *const options = run->options;
     cairn_diversion *const diversion = &run->console->diversion;
     const bool was_on = diversion->is_on;
+    char output[CAIRN_PATH_BYTES] = "";
+    struct stat out;
 
+    /* Its reader may begin a file anew, as tee does. */
+    if ((options->transparent || options->undo_files) && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
+        (void)cairn_rundir_of_run(output, options->dir, run->record->run, RUNDIR_OUTPUT, NULL);
+    }
     diversion->is_on = options->quiet || options->step > 0 || (was_on && cairn_identity_is_resubmitted(options));
-    cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s", options->dir,
-                        cairn_run_describe_start(run, point));
+    cairn_console_print(
+        run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s", options->dir,
+        cairn_run_describe_start(run, point),
+        output[0] != '\0' ? ". The pipe gets only new lines, so append them, as with `tee -a`; all output is in " : "",
+        output);
     diversion->is_on = was_on;
 }
 

@@ -38,6 +38,7 @@ struct cairn_inputs {
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
     jn_table written, decks; /* names */
+    jn_table rewritten;      /* those of `written` that existed before */
     jn_table seen;           /* the paths that have been queued */
     opened_file *queue;
     size_t first, count, capacity;
@@ -84,6 +85,7 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
         insert(&inputs->written, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
         if (exists) {
+            insert(&inputs->rewritten, name);
             (void)cairn_input_notes_flush(&inputs->notes, NULL);
         }
     }
@@ -118,6 +120,11 @@ static void examine(cairn_inputs *inputs, opened_file file)
     }
     (void)pthread_mutex_lock(&inputs->lock);
     const bool is_own = is_written(inputs, note.target);
+
+    /* The job has changed it before this thread came to it. The supervisor notes how it is left. */
+    if (contains(&inputs->rewritten, note.target, strlen(note.target))) {
+        cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_OVERTAKEN, .name = note.target});
+    }
     (void)pthread_mutex_unlock(&inputs->lock);
 
     if (is_own || !cairn_input_describe(&inputs->notes, paths[1], &note)) {

@@ -201,10 +201,24 @@ rm -r "$dir" && mv "$room/stopped" "$dir"
 command=(-n 1 --interval off -- sh -c 'cat first; exit 3')
 run_transparent --start-over "${command[@]}"
 expect_code 3 "--start-over"
+expect_text "$err" 'warning: the files of the discarded run stay' "--start-over"
 echo 2 >"$work/first"
 run_transparent "${command[@]}"
 expect_code 3 "no snapshot"
 expect_text "$out" '^2$' "no snapshot"
 expect_no_text "$err" 'input file' "no snapshot"
+
+echo "- a file that the job has rewritten counts as the job has left it"
+fresh
+input=/dev/null
+printf 'K=3\nN=0\n' >"$work/case" && give "$work/case"
+command=(-n 1 --interval off -- sh -c 'sed -i s/N=0/N=1/ case; . ./case; echo ready; until [ -e go ]; do sleep 0.1; done')
+begin_transparent "${command[@]}"
+await_text "$out" ready
+stop
+refuses_edit case
+touch "$work/go"
+run_transparent "${command[@]}"
+expect_code 0 "a rewritten file that is as it was left"
 
 report

@@ -182,5 +182,34 @@ done
 [ "$(grep -c 'warning: result was emptied' "$room/all")" -eq 1 ] || fail "named state: not just one warning"
 expect_text "$(sed -n 's/.*the end of that is in \(.*\)\. To keep.*/\1/p' "$err")" '^setup' "named state"
 
+echo "- a stop keeps its last snapshot if the reader is gone, and a resume tells a pipe of the rest"
+fresh
+write_program talk <<<'until [ -e done ]; do echo line; sleep 0.01; done; echo end'
+mkfifo -m 666 "$room/pipe"
+talk="run --transparent -n 1 --dir $dir --grace $patience --interval off -- ./talk"
+start "$talk >$room/pipe"
+exec {reader}<"$room/pipe"
+read -r -u "$reader"
+kill -STOP "$pid" # so that both happen at once, as with Ctrl-C
+exec {reader}<&-
+await "more output" has_lines "$dir"/transparent/*/output/rank-000000 line 50
+kill -TERM "$pid" && kill -CONT "$pid"
+finish
+expect_code 85 "a stop without a reader"
+expect_text "$err" 'stopped at snapshot 1' "a stop without a reader"
+start "$talk > >(cat >/dev/null)"
+await_text "$err" 'restarted from'
+stop_run
+expect_text "$err" 'The pipe gets only new lines.*/output$' "a resume into a pipe"
+
+echo "- a file that is emptied during the run gets a warning"
+start "$talk >result"
+await "the output" grep -qs line "$work/result"
+: >"$work/result"
+touch "$work/done"
+finish
+expect_code 0 "an emptied file"
+expect_text "$err" 'warning: something else has emptied .* the exact output is in' "an emptied file"
+
 expect_none_left "the end"
 report

@@ -1,16 +1,23 @@
 #include "command/supervisor/input_files/named.h"
 
+#include "command/supervisor/output/file.h"
 #include "command/supervisor/output/pattern.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/elf.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define EDITED_FILE_BYTES ((uint64_t)1 << 20)
+#define EDITED_FILES_MAX  1000 /* a batch job is requeued only after they have been read */
 
 /* ---------------------------------------------------------------- the command */
 
@@ -98,6 +105,15 @@ static void add_log(cairn_input_notes *notes)
     }
 }
 
+static bool is_log(const char *path)
+{
+    int fd = open(path, O_PATH | O_CLOEXEC);
+    const bool is_one = cairn_output_fds_are_one(fd, STDOUT_FILENO) || cairn_output_fds_are_one(fd, STDERR_FILENO);
+
+    cairn_close(&fd);
+    return is_one;
+}
+
 /* As of `srun --output`. No journal sees these files being written. */
 static void add_step_outputs(cairn_input_notes *notes, const cairn_run_options *options)
 {
@@ -143,16 +159,48 @@ static cairn_status note_step(const cairn_run_options *options, cairn_error *err
     return store(&notes, status, error);
 }
 
+/* A file that the job has read and changed, as by `sed -i`, is an input as the job has left it. Only
+ * small ones are noted, since those are what people edit. The job's log goes on growing. */
+static void note_left(const cairn_run *run)
+{
+    cairn_input_list list = {0};
+    cairn_input_notes notes;
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_input_notes_open(&notes, run->options->dir, run->record->run, false, NULL);
+
+    status = status == CAIRN_OK ? cairn_input_list_read(run->options->dir, run->record->run, &list, NULL) : status;
+    (void)cairn_rundir_child(notes.path, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
+    for (size_t i = 0, count = 0; i < list.count && count < EDITED_FILES_MAX; i++) {
+        cairn_input_note left = {.kind = CAIRN_NOTED_LEFT, .name = list.items[i].name};
+
+        if (left.name[0] == '/' || !cairn_input_is_rewritten(&list, &list.items[i])) {
+            continue;
+        }
+        count++;
+        if (!is_log(cairn_path_join(path, notes.workdir, left.name)) &&
+            cairn_input_measure(path, EDITED_FILE_BYTES, &left) == 0 && cairn_input_has_digest(&left)) {
+            cairn_input_notes_add(&notes, &left);
+        }
+    }
+    (void)store(&notes, status, NULL);
+    cairn_input_list_free(&list);
+}
+
 cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *program, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
     cairn_input_notes notes;
+    char left[CAIRN_PATH_BYTES];
 
     if (options->step > 0) {
         return note_step(options, error);
     }
     cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, error);
 
+    if (status == CAIRN_OK) { /* the job is about to change those files again */
+        (void)cairn_rundir_child(left, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
+        status = unlink(left) == 0 ? cairn_sync_directory(notes.directory, error) : status;
+    }
     if (status == CAIRN_OK && !(options->transparent && run->has_state)) {
         status = cairn_remove_tree(notes.directory, error);
         add_command(&notes, options, program);
@@ -169,6 +217,9 @@ void cairn_inputs_note_end(const cairn_run *run)
     cairn_input_changes changes = {0};
     cairn_input_notes notes;
 
+    if (options->transparent && options->step == 0 && !run->record->finished) {
+        note_left(run);
+    }
     if (options->transparent || run->record->finished) {
         return;
     }

@@ -90,6 +90,20 @@ static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_er
                       failure.text);
 }
 
+/* A second `cairn run ... >FILE` is refused, but its shell has emptied the file by then. */
+static bool has_lost_beginning(cairn_destination *d)
+{
+    cairn_output_piece piece;
+    int fd = d->is_file && !d->was_changed && cairn_destination_wait(d, NULL) == CAIRN_OK
+                 ? cairn_output_fd_reopen(d->fd)
+                 : -1;
+    const bool has_lost = fd >= 0 && d->pieces.count > 0 && cairn_piece_list_get(&d->pieces, 0, &piece) &&
+                          piece.text.offset != CAIRN_PIECE_IN_PIPE && !cairn_output_extent_is_in(&piece.text, fd);
+
+    cairn_close(&fd);
+    return has_lost;
+}
+
 cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
 {
     const uint64_t flags = cairn_destination_flags(cairn_stream_destination(slot->stream));
@@ -101,6 +115,11 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct,
         return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
     slot->has_warned = differs;
+    if (has_lost_beginning(cairn_stream_destination(slot->stream))) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                            "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,
+                            name_ranks(slot, path));
+    }
     if (differs && (flags & CAIRN_READER_IS_DATA) != 0) {
         return cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, name_ranks(slot, path));
     }

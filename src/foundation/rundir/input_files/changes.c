@@ -58,6 +58,12 @@ static bool is_input(const cairn_input_note *note)
     return note->kind != CAIRN_NOTED_WRITTEN && note->kind != CAIRN_NOTED_UNSETTLED && note->kind != CAIRN_NOTED_ENDED;
 }
 
+bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note)
+{
+    return is_input(note) &&
+           (is_written(notes, note->name) || (note->target != note->name && is_written(notes, note->target)));
+}
+
 /* A file as it is now. It is read only if a note requires that, and only once. */
 typedef struct present_file {
     const char *path;
@@ -110,9 +116,11 @@ static void compare_all(const cairn_input_list *notes, const cairn_input_note *f
     present_file file = look_at(path);
 
     for (const cairn_input_note *note = first; note < first + count; note++) {
-        const char *const what = is_input(note) ? compare(note, &file) : NULL;
+        const bool counts =
+            note->kind == CAIRN_NOTED_LEFT || (is_input(note) && !cairn_input_is_rewritten(notes, note));
+        const char *const what = counts ? compare(note, &file) : NULL;
 
-        if (what == NULL || (note->target != note->name && is_written(notes, note->target))) {
+        if (what == NULL) {
             continue;
         }
         change->is_standard_input =
@@ -136,7 +144,7 @@ static bool list_changes(const char *workdir, cairn_input_changes *changes)
         while (has_name(notes, end, change.name, strlen(change.name))) {
             end++;
         }
-        if (!is_written(notes, change.name)) {
+        if (!is_written(notes, change.name) || has_note(notes, CAIRN_NOTED_LEFT, change.name, strlen(change.name))) {
             compare_all(notes, &notes->items[first], end - first,
                         change.name[0] == '/' ? change.name : cairn_path_join(path, workdir, change.name), &change);
         }

@@ -25,6 +25,9 @@ cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_in
                                   cairn_error *error);
 void cairn_input_changes_free(cairn_input_changes *changes);
 
+/* Whether the note is of a file that the job has read, and has changed too. */
+bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note);
+
 /* Whether the notes prove that the file at `path` has the contents that the job has read under
  * `name`. */
 bool cairn_input_is_intact(const cairn_input_list *notes, const char *name, const char *path);

@@ -312,7 +312,7 @@ static bool parse(char *line, cairn_input_note *note)
 {
     const char *at = line;
 
-    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwaue", *at) == NULL) {
+    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwlaue", *at) == NULL) {
         return false;
     }
     *note = (cairn_input_note){.kind = (cairn_input_kind)*at++};
@@ -384,9 +384,10 @@ static int by_name(const void *left, const void *right)
     return strcmp(((const cairn_input_note *)left)->name, ((const cairn_input_note *)right)->name);
 }
 
-static bool is_of_host(const char *name)
+static bool is_of_notes(const char *name)
 {
-    return cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL);
+    return cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL) ||
+           cairn_rundir_match(name, RUNDIR_LEFT_INPUT_NOTES, NULL);
 }
 
 cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error)
@@ -397,7 +398,7 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
 
     *list = (cairn_input_list){0};
     (void)cairn_rundir_of_run(directory, dir, run_id, RUNDIR_INPUT_NOTES, NULL);
-    cairn_status status = cairn_dir_list(directory, is_of_host, &hosts, error);
+    cairn_status status = cairn_dir_list(directory, is_of_notes, &hosts, error);
 
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
     for (size_t i = 0; i < hosts.count; i++) {

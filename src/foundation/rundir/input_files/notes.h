@@ -15,6 +15,7 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_OVERTAKEN = 'o', /* the job has read it, and it has changed before it was examined */
     CAIRN_NOTED_STANDARD = 'i',  /* it is the job's standard input */
     CAIRN_NOTED_WRITTEN = 'w',   /* the job has changed it, so neither it nor anything below is an input */
+    CAIRN_NOTED_LEFT = 'l',      /* the job has read and changed it, and has left it so when it ended */
     /* The rest is for jobs whose writes are not seen. */
     CAIRN_NOTED_ARGUMENT = 'a',  /* the command names it */
     CAIRN_NOTED_UNSETTLED = 'u', /* it has changed while the job ran */
