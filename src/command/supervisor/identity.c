@@ -1,5 +1,6 @@
 #include "command/supervisor/identity.h"
 
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
@@ -69,6 +70,21 @@ void cairn_identity_print_other(const cairn_run_record *record, const char *dir,
     cairn_shell_join(&job, (const char *const *)record->arguments);
     cairn_console_print(console, CAIRN_NOTE, "%s %s with different arguments (%s)", dir, state, cairn_shell_text(&job));
     free(job.data);
+}
+
+void cairn_identity_advise_repeat(cairn_pack *text, const cairn_run_record *record, const char *dir)
+{
+    char command[CAIRN_SHELL_COMMAND_BYTES];
+
+    cairn_pack_printf(text, "To resume the run yourself, with any other options that it had: %s ",
+                      cairn_shell_command(command, "run --dir", dir));
+    if (record->script) {
+        cairn_pack_printf(text, "--script ");
+    } else if (record->transparent > 0) {
+        cairn_pack_printf(text, "--transparent -n %u ", record->transparent);
+    }
+    cairn_pack_printf(text, "-- ");
+    cairn_shell_join(text, (const char *const *)record->arguments);
 }
 
 /* Earlier versions recorded no checksums. */

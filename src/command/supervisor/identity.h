@@ -10,6 +10,7 @@
 
 #include "command/supervisor/launcher/input.h"
 #include "foundation/base/checksum.h"
+#include "foundation/base/pack.h"
 #include "foundation/rundir/run_record.h"
 
 typedef struct cairn_identity {
@@ -30,6 +31,8 @@ bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_r
 /* Prints that DIR, as `state` has it, has a run with other arguments, and all of those. */
 void cairn_identity_print_other(const cairn_run_record *record, const char *dir, const char *state,
                                 cairn_console *console);
+/* Appends advice for a run whose invocation cannot be used: the `cairn run` that resumes it. */
+void cairn_identity_advise_repeat(cairn_pack *text, const cairn_run_record *record, const char *dir);
 /* Describes how the input differs from the record's, or returns NULL. */
 const char *cairn_identity_input_difference(const cairn_identity *identity, const cairn_run_record *record);
 

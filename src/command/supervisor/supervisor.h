@@ -5,7 +5,11 @@
  *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
  *   monitor/       watches one launch, and gives a verdict on it
- *   steps/       runs the steps of a job script, each by a supervisor of its own
+ *   steps/         runs the steps of a job script, each by a supervisor of its own
+ *   check/         says whether a stopped run can be resumed
+ *   input_files/   notes what the job reads, and reports what has changed
+ *   stdin/         chooses standard input, and copies it into DIR
+ *   output/        shows each line of the ranks once, and keeps a regular file exact
  *   the others     own the lock, the record, the console, the final messages and --transparent */
 #ifndef CAIRN_SUPERVISOR_SUPERVISOR_H
 #define CAIRN_SUPERVISOR_SUPERVISOR_H

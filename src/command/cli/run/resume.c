@@ -119,7 +119,7 @@ static cairn_status use_record(resumption *r, cairn_error *error)
 
 static int load(resumption *r)
 {
-    cairn_pack job = {0};
+    cairn_pack advice = {0};
     cairn_error error;
     cairn_status status = cairn_check_record(r->dir, &r->record, &error);
 
@@ -135,18 +135,9 @@ static int load(resumption *r)
     if (status == CAIRN_OK) {
         return RUN_CONTINUE;
     }
-    if (r->record->script) {
-        cairn_pack_printf(&job, "--script ");
-    } else if (r->record->transparent > 0) {
-        cairn_pack_printf(&job, "--transparent -n %u ", r->record->transparent);
-    }
-    cairn_pack_printf(&job, "-- ");
-    cairn_shell_join(&job, (const char *const *)r->record->arguments);
-    (void)report(0,
-                 "%s, so its command is not executed. To resume the run yourself, with any other options that it "
-                 "had: %s run --dir %s %s",
-                 error.text, cairn_program_name(), r->quoted_dir, cairn_shell_text(&job));
-    free(job.data);
+    cairn_identity_advise_repeat(&advice, r->record, r->dir);
+    (void)report(0, "%s, so its command is not executed. %s", error.text, cairn_shell_text(&advice));
+    free(advice.data);
     return status == CAIRN_E_ACCESS ? CAIRN_EXIT_USAGE : cairn_exit_code(status);
 }
 

@@ -18,8 +18,7 @@
 /* Another user's is not read. */
 static bool read_invocation(cairn_check *check, const cairn_run_record *record, cairn_invocation *invocation)
 {
-    char quoted[CAIRN_PATH_BYTES];
-    cairn_pack job = {0};
+    cairn_pack advice = {0};
     cairn_error error;
     const cairn_status status = cairn_invocation_read(check->dir, invocation, &error);
 
@@ -28,45 +27,17 @@ static bool read_invocation(cairn_check *check, const cairn_run_record *record, 
                          status == CAIRN_E_ACCESS ? "accepts only a file that its user alone can write"
                                                   : "knows only the run's arguments");
     } else if (status != CAIRN_OK) {
-        (void)cairn_shell_quote(quoted, sizeof quoted, check->dir);
-        cairn_shell_join(&job, (const char *const *)record->arguments);
-        cairn_check_refuse(check, status, "%s. Resume the run yourself: cairn run --dir %s%s [OPTIONS] -- %s",
-                           error.text, quoted,
-                           record->script            ? " --script"
-                           : record->transparent > 0 ? " --transparent"
-                                                     : "",
-                           cairn_shell_text(&job));
-        free(job.data);
+        cairn_identity_advise_repeat(&advice, record, check->dir);
+        cairn_check_refuse(check, status, "%s. %s", error.text, cairn_shell_text(&advice));
+        free(advice.data);
     }
     return status == CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- the working directory */
 
-/* The ranks of a moved run get the old path mounted. Here the new one becomes its last name, to
- * which the journal translates the others. */
-static void follow_move(cairn_workdir *workdir, const char *dir, const char *place, const char *run)
-{
-    cairn_run_record *other = NULL;
-
-    if (strcmp(place, workdir->place) != 0) {
-        if (strcmp(dir, workdir->dir) != 0 && cairn_run_record_read(workdir->dir, &other, NULL) == CAIRN_OK &&
-            strcmp(other->run, run) == 0) {
-            memcpy(workdir->original, workdir->dir, sizeof workdir->dir);
-        }
-        cairn_run_record_free(other);
-        workdir->moves++;
-        (void)cairn_path_format(workdir->place, NULL, "%s", place);
-    }
-    if (workdir->moves > 0) {
-        cairn_strings_add(&workdir->names, "%s", place);
-    }
-    workdir->twin_launch = 0;
-}
-
 /* Returns whether the working directory is there. `invocation` may be NULL. */
-static bool find_workdir(cairn_check *check, const cairn_run_record *record, const cairn_invocation *invocation,
-                         cairn_workdir *workdir)
+static bool find_workdir(cairn_check *check, const cairn_invocation *invocation, cairn_workdir *workdir)
 {
     char dir[CAIRN_PATH_BYTES];
     char place[CAIRN_PATH_BYTES];
@@ -91,8 +62,7 @@ static bool find_workdir(cairn_check *check, const cairn_run_record *record, con
                          workdir->place);
         return false;
     }
-    follow_move(workdir, dir, place, record->run);
-    return true;
+    return cairn_move_assume(workdir, place, dir, &error) == CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- input */
@@ -167,7 +137,7 @@ bool check_surroundings(cairn_check *check, const cairn_run_record *record, cair
 {
     cairn_invocation invocation;
     const bool has_invocation = read_invocation(check, record, &invocation);
-    const bool is_found = find_workdir(check, record, has_invocation ? &invocation : NULL, workdir);
+    const bool is_found = find_workdir(check, has_invocation ? &invocation : NULL, workdir);
 
     if (is_found) {
         check_input_files(check, workdir->place);

@@ -207,6 +207,12 @@ static cairn_status locate(cairn_workdir *workdir, const cairn_run *run, cairn_e
     return chdir(place) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, place, "enter the run's working directory");
 }
 
+cairn_status cairn_move_assume(cairn_workdir *workdir, const char *place, const char *dir, cairn_error *error)
+{
+    add_name(&workdir->names, place);
+    return relocate(workdir, place, dir, error);
+}
+
 cairn_status cairn_move_foresee(const char *dir, cairn_workdir *workdir, cairn_error *error)
 {
     char real[CAIRN_PATH_BYTES];
@@ -220,10 +226,8 @@ cairn_status cairn_move_foresee(const char *dir, cairn_workdir *workdir, cairn_e
     /* Where `cairn resume` would ask, DIR has gone alone only if it has left the original. */
     const bool is_found = cairn_move_follow(workdir, real, found, beside) || beside[0] == '\0' ||
                           (is_original(workdir, found) && !holds_other_copy(workdir->dir, real));
-    const char *const place = is_found ? found : beside;
 
-    add_name(&workdir->names, place);
-    return relocate(workdir, place, real, error);
+    return cairn_move_assume(workdir, is_found ? found : beside, real, error);
 }
 
 /* ---------------------------------------------------------------- other copies */

@@ -28,6 +28,8 @@ void cairn_move_recall(cairn_workdir *last, const cairn_invocation *invocation);
  * its old relative path, or "". */
 bool cairn_move_follow(const cairn_workdir *last, const char *dir, char place[CAIRN_PATH_BYTES],
                        char beside[CAIRN_PATH_BYTES]);
+/* Without a view: makes `place` the last name, to which the journal translates the others. */
+cairn_status cairn_move_assume(cairn_workdir *workdir, const char *place, const char *dir, cairn_error *error);
 /* For a stopped run, of which nothing is changed: its working directory as if it were resumed
  * where it is now, with a link under each old name. Free it in any case. */
 cairn_status cairn_move_foresee(const char *dir, cairn_workdir *workdir, cairn_error *error);
