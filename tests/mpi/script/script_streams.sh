@@ -9,11 +9,11 @@ in_memory=yes
 program=$(reachable "$tools/plain_streams")
 log=$room/state/job.log
 
-# Like a batch system, appends both streams to $log.
+# Like a batch system, appends both streams to $log. With --quiet a resume adds no line to it.
 begin_logged() {
     out=$log err=$log
     touch "$log" && give "$log"
-    "${as_user[@]}" "$cairn" run --transparent --script --dir "$dir" --grace "$patience" --interval off -- "$job" \
+    "${as_user[@]}" "$cairn" run --quiet --script --dir "$dir" --grace "$patience" --interval off -- "$job" \
         >>"$log" 2>&1 </dev/null &
     pid=$!
     started+=("$pid")
