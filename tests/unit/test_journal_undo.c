@@ -213,7 +213,7 @@ static void force_with_copies(void)
         bed_kill_job(append_and_remove);
         USER(copies[i]);
         MUST(chdir("../work") == 0);
-        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "or an exact copy"));
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "no harm to an exact copy"));
         USER("touch $JOURNAL/force");
         CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "by a copy"));
         free(picture);

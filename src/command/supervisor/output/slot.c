@@ -115,7 +115,7 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct,
         return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
     slot->has_warned = differs;
-    if (has_lost_beginning(cairn_stream_destination(slot->stream))) {
+    if (!differs && has_lost_beginning(cairn_stream_destination(slot->stream))) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,
                             name_ranks(slot, path));

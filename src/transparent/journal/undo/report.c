@@ -46,8 +46,9 @@ cairn_status jn_explain(const jn_undo *u)
     }
     return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume %s", text,
                       fault->source != 0 ? "Run on that host" : "Take that change back",
-                      u->plan.lost.count > 0 ? "without what is lost, which is harmless if the job never reads it"
-                                             : "all the same, as is right if the storage has lost writes");
+                      u->plan.lost.count > 0
+                          ? "without what is lost, which does no harm to an exact copy, or a log that is not read"
+                          : "all the same, as is right if the storage has lost writes");
 }
 
 cairn_status jn_log_failure(const jn_undo *u, int failure)
