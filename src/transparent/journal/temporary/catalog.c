@@ -137,6 +137,7 @@ static cairn_status add(void *context, const jn_entry *entry, const char *payloa
         free(path);
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
     }
+    /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): calloc has left a NUL behind it */
     memcpy(stpcpy(path, present), payload + entry->payload_bytes - rest, rest);
     catalog->items[catalog->count++] =
         (jn_copied){.entry = *entry,
