@@ -204,7 +204,8 @@ bool cairn_survey_was_cut(const cairn_launcher_survey *survey)
 {
     const int signal = survey->status - SIGNAL_STATUS; /* mpirun has other statuses in that range */
 
-    return signal == SIGKILL || signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2 ||
+    /* Hydra dies of SIGPIPE if the tasks are gone before it has sent them the end of its input. */
+    return signal == SIGKILL || signal == SIGTERM || signal == SIGPIPE || signal == SIGUSR1 || signal == SIGUSR2 ||
            survey->status == CAIRN_EXIT_CANNOT_WRITE;
 }
 
