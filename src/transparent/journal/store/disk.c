@@ -363,19 +363,29 @@ static int link_once(const char *from, const char *to)
         linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
 }
 
-/* A link cannot cross mounts. A restored program opens its files in a mount namespace of its own,
- * and a moved run sees its DIR through a mount, which a file outside its directory is not on. */
-static int link_file(void *context, const char *from, const char *to)
+/* A moved run sees its working directory through a mount, which neither a link nor a rename can
+ * cross. At its real place the directory may be on the mount of the other path. */
+static int across_view(void *context, int (*call)(const char *from, const char *to), const char *from, const char *to)
 {
     const jn_disk *const disk = context;
-    char inside[CAIRN_PATH_BYTES];
-    char outside[CAIRN_PATH_BYTES];
+    char source[CAIRN_PATH_BYTES];
+    char goal[CAIRN_PATH_BYTES];
 
     jn_disk_forget(context);
-    const int failure = link_once(from, to);
-    if (failure == EXDEV && disk->workdir != NULL && !is_descriptor(from)) {
-        return link_once(cairn_workdir_outside(disk->workdir, from, outside), to);
-    }
+    const int failure = call(from, to);
+
+    return failure == EXDEV && disk->workdir != NULL && !is_descriptor(from)
+               ? call(cairn_workdir_outside(disk->workdir, from, source),
+                      cairn_workdir_outside(disk->workdir, to, goal))
+               : failure;
+}
+
+/* A restored program opens its files in a mount namespace of its own. */
+static int link_file(void *context, const char *from, const char *to)
+{
+    char inside[CAIRN_PATH_BYTES];
+    const int failure = across_view(context, link_once, from, to);
+
     if (failure != EXDEV || !is_descriptor(from) ||
         cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
         return failure;
@@ -384,9 +394,8 @@ static int link_file(void *context, const char *from, const char *to)
 }
 
 /* Never replaces anything, on file systems that can promise it. */
-static int rename_file(void *context, const char *from, const char *to)
+static int rename_once(const char *from, const char *to)
 {
-    jn_disk_forget(context);
     SPOT(source, from);
     SPOT(goal, to);
     const int failure =
@@ -397,13 +406,22 @@ static int rename_file(void *context, const char *from, const char *to)
                : failure;
 }
 
-static int replace_file(void *context, const char *from, const char *to)
+static int rename_file(void *context, const char *from, const char *to)
 {
-    jn_disk_forget(context);
+    return across_view(context, rename_once, from, to);
+}
+
+static int replace_once(const char *from, const char *to)
+{
     SPOT(source, from);
     SPOT(goal, to);
 
     return result_of(renameat(source.directory, source.rest, goal.directory, goal.rest));
+}
+
+static int replace_file(void *context, const char *from, const char *to)
+{
+    return across_view(context, replace_once, from, to);
 }
 
 /* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
