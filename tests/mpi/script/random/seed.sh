@@ -49,11 +49,13 @@ prepare() {
     : >"$err"
 }
 
-# Names, types, modes, targets of symbolic links, the first name of each file, and contents.
+# Names, types, modes, targets of symbolic links, the first name of each file, and contents. A
+# script that starts from the beginning after a move puts the new place into its links.
 describe_files() (
     cd "$work" || exit
     tree=(find . '(' -path "./${dir##*/}" -o -path "./$output_name" ')' -prune -o)
-    "${tree[@]}" -printf '%p %y %m %i %l\n' | sort | awk '{ if (!($4 in first)) first[$4] = $1; $4 = first[$4]; print }'
+    "${tree[@]}" -printf '%p %y %m %i %l\n' | sort | sed -E 's|/places/[0-9]+/|/places/first/|' |
+        awk '{ if (!($4 in first)) first[$4] = $1; $4 = first[$4]; print }'
     "${tree[@]}" -type f -print | sort | xargs cksum
 )
 
