@@ -73,7 +73,7 @@ cairn_status cairn_input_check_run(const char *dir, const cairn_run_record *reco
     return status;
 }
 
-/* The stand-in of a step that has ended needs only the header, and can mend the rest. */
+/* The stand-in of a step that has ended needs only the header, and can repair the rest. */
 cairn_status cairn_input_check_step(const char *step, cairn_error *error)
 {
     char result[CAIRN_PATH_BYTES];

@@ -213,7 +213,7 @@ static cairn_status fail_as_different(const cairn_input_copy *copy, cairn_error 
 }
 
 /* The checksum tells whether these were the right bytes, once the block's last one has come. */
-static cairn_status mend(cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset, cairn_error *error)
+static cairn_status repair(cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset, cairn_error *error)
 {
     const bool is_last = (offset + bytes) % BLOCK == 0 || offset + bytes == copy->bytes;
     char block[BLOCK];
@@ -236,7 +236,7 @@ cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, 
         cairn_status status = cairn_input_copy_read(copy, at, block, &(size_t){0}, &cause);
 
         if (status == CAIRN_E_CORRUPT) {
-            status = mend(copy, data + (at - offset), count, at, &cause);
+            status = repair(copy, data + (at - offset), count, at, &cause);
         } else if (status == CAIRN_OK && memcmp(block + within, data + (at - offset), count) != 0) {
             return fail_as_different(copy, error);
         }

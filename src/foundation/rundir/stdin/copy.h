@@ -50,7 +50,7 @@ void cairn_input_copy_close(cairn_input_copy *copy);
 cairn_status cairn_input_copy_read(const cairn_input_copy *copy, uint64_t offset,
                                    char block[static CAIRN_INPUT_BLOCK_BYTES], size_t *bytes, cairn_error *error);
 
-/* Compares input that has arrived again with the copy, as far as that reaches, and mends damaged
+/* Compares input that has arrived again with the copy, as far as that reaches, and repairs damaged
  * blocks with it. CAIRN_E_STATE: it differs, or goes beyond the end of a complete copy. */
 cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset,
                                       cairn_error *error);
