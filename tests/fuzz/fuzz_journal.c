@@ -175,7 +175,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const jn_log log = {.stamp = stamp, .put = put, .commit = commit};
     char kept[] = "/kept";
     jn_source sources[] = {{.generation = 1, .kept = kept},
-                           {.generation = 1, .rank = 1, .is_distant = true, .skips_syncs = true, .kept = kept},
+                           {.generation = 1, .rank = 1, .is_distant = true, .kept = kept},
                            {.generation = 2, .is_undo = true, .kept = kept},
                            {.generation = 2, .is_ended = true, .kept = kept}};
     jn_plan plan = {.files = &files,

@@ -39,7 +39,6 @@ static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t
     source->is_started = (header->flags & JN_STARTED) != 0;
     source->is_done = (header->flags & JN_FINISHED) != 0;
     source->is_ended = (header->flags & JN_ENDED) != 0;
-    source->skips_syncs = header->version >= 2;
     source->is_distant = true;
     for (size_t i = 0; i < boot_count; i++) {
         source->is_distant &= boots[i] != header->boot;

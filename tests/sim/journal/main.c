@@ -8,7 +8,8 @@
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
  *   foreign    it refuses what the user has changed, and touches no file then
- *   stranger   after a loss it takes a user's file only if its time fits, and has it saved first
+ *   stranger   after a loss it takes a user's file only from a name that the job has changed, and
+ *              only if its time fits; it has the file saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
@@ -16,7 +17,7 @@
  *
  * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
  * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
- * to 20 s. With lost hosts they are so only if no bytes are saved and no names reserved ahead. */
+ * to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
 #include "foundation/base/array.h"
 #include "world.h"
 
@@ -373,7 +374,7 @@ static void try_stranger(const snapshot *goal, bool is_late)
         const jn_node *found = &plan.nodes[slot->occupant];
 
         if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
-            ((is_old ? slot->first_item == 0 : is_late) ||
+            (slot->first_item == 0 || (is_late && !is_old) ||
              !(found->is_unclaimed || (found->is_assumed && slot->lost_until != 0)))) {
             fail("stranger", "%s/%s would be removed", path, text);
         }
@@ -502,8 +503,8 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
     the.has_series = one_in(2);
     the.has_tallies = seed % 3 == 0;
-    the.limits = (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100,
-                             saves_ahead ? 8 : 0};
+    the.limits =
+        (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100};
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }

@@ -20,11 +20,10 @@ static const struct form {
     {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_BY_PATH, "a mount point"},
     {JN_SEEN, BOTH, 0, 0, "a slot that leads to a node"},
     {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE, "the result of a creation"},
-    {JN_NAME, BOTH, 0, JN_ZEROS, "a slot changes, and no node is lost"},
+    {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},
     {JN_NAME, BOTH, JN_CREATES, JN_RESIZE, "a creation; RESIZE is `O_TRUNC`"},
-    {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_ZEROS | JN_BY_PATH, "a removal of a node that no link keeps"},
+    {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},
     {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
-    {JN_RESERVED, RANK, 0, 0, "the next names of a numbered series"},
     {JN_KEPT, RANK, 0, 0, "a hard link in the journal keeps a file"},
     {JN_MODE, BOTH, 0, JN_REMOVES, "the mode before `chmod` or a removal"},
     {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST, "a file before a rank's first change"},
@@ -47,8 +46,8 @@ static const struct form {
 };
 
 static const char *const kinds[JN_KINDS] = {
-    [JN_ROOT] = "ROOT", [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",     [JN_KEPT] = "KEPT",   [JN_MODE] = "MODE",
-    [JN_FILE] = "FILE", [JN_BYTES] = "BYTES", [JN_CHANGE] = "CHANGE", [JN_ALIAS] = "ALIAS", [JN_RESERVED] = "RESERVED"};
+    [JN_ROOT] = "ROOT", [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",     [JN_KEPT] = "KEPT",  [JN_MODE] = "MODE",
+    [JN_FILE] = "FILE", [JN_BYTES] = "BYTES", [JN_CHANGE] = "CHANGE", [JN_ALIAS] = "ALIAS"};
 
 bool page_allows(const jn_entry *entry, bool is_undo)
 {

@@ -76,7 +76,6 @@ source *source_new(jn_source about, uint32_t host, uint64_t *clock)
     *s = (source){.log = {s, stamp, put, commit, keep}, .about = about, .host = host, .clock = clock};
     (void)snprintf(s->kept, sizeof s->kept, "/k%u", the.source_count++);
     s->about.kept = s->kept;
-    s->about.skips_syncs = true;
     return s;
 }
 

@@ -36,7 +36,7 @@ typedef enum jn_kind {
      * time. JN_PRIVATE: on the host's own disk. JN_WRITE: open or mapped for writing. JN_LINKED: it
      * has several names. JN_MAPPED: no temporary file, but one that is mapped for writing. */
     JN_TEMPORARY,
-    JN_RESERVED, /* the slot is empty, and the rank may fill it without a sync */
+    JN_RESERVED, /* no longer written, and ignored: its rank might fill the slot without a sync */
     JN_KINDS
 } jn_kind;
 
@@ -50,7 +50,7 @@ enum {
     JN_STILL = 1 << 6,     /* a guard that was taken while no program ran */
     JN_NAMELESS = 1 << 7,  /* the program has removed the name by which it opened the file */
     JN_DIGEST = 1 << 8,    /* `digest` is valid */
-    JN_ZEROS = 1 << 9,     /* there is no payload; JN_NAME: the directory is empty */
+    JN_ZEROS = 1 << 9,     /* there is no payload */
     JN_WRITE = 1 << 10,    /* the file grows to the end of the range */
     JN_APPEND = 1 << 11,   /* `offset` is right only if nobody else appends */
     JN_POSITION = 1 << 12, /* `offset` is a file position, which threads may share */

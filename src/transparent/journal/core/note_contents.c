@@ -290,8 +290,6 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     change.flags |= shrinks ? JN_SHRINKS : 0;
     recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
     known->has_shrunk |= shrinks;
-    /* The undo knows a file in an open slot by its time. */
-    recorder->must_sync |= known->is_born && (change.flags & JN_UNTIMED) != 0;
     *file = (uint32_t)(known - recorder->known);
     if (failure == 0 && !known->is_listed) {
         uint32_t *listed = CAIRN_APPEND(recorder->unsettled, recorder->unsettled_count, recorder->unsettled_capacity);

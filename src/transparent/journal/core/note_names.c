@@ -76,23 +76,8 @@ static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
     return known;
 }
 
-static bool stop_at_name(void *is_empty, const char *name)
-{
-    (void)name;
-    *(bool *)is_empty = false;
-    return false;
-}
-
-static bool is_empty_directory(const jn_recorder *recorder, const slot *found)
-{
-    const jn_files *files = recorder->files;
-    bool is_empty = S_ISDIR(found->state.mode) && !is_by_path(found);
-
-    return is_empty && files->list(files->context, found->path, stop_at_name, &is_empty) == 0 && is_empty;
-}
-
-/* Only a slot's first entry says what it held at the cut, so only that one must be durable. The
- * undo needs none for a slot that is reserved, or in a new directory (unrecorded.c). */
+/* Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
+ * the only proof that a new name is the job's. */
 static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
@@ -112,24 +97,10 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     if (parent == NULL) {
         return ENOMEM;
     }
-    if (parent->is_new || jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
-        return 0;
-    }
-    recorder->must_sync = true;
-    if (!jn_table_set(&recorder->slots, key, found->parent.inode, 1)) {
-        return ENOMEM;
-    }
-    return found->state.mode != 0 || is_by_path(found)
-               ? 0
-               : jn_note_series(recorder, &(jn_spot){found->path, found->state, found->directory}, found->parent,
-                                parent->is_remote);
-}
+    const bool is_first = jn_table_get(&recorder->slots, key, found->parent.inode) == 0;
 
-/* JN_ZEROS for a directory that holds nothing of a snapshot from now on. A rank may take it for a
- * new one: if a new one gets its inode, or if it is moved to where that rank has just made one. */
-static uint32_t emptiness(const jn_recorder *recorder, const slot *found, const jn_known *known)
-{
-    return (known == NULL || !known->is_new) && is_empty_directory(recorder, found) ? JN_ZEROS : 0;
+    recorder->must_sync |= is_first || (flags & JN_APPEND) != 0;
+    return !is_first || jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? 0 : ENOMEM;
 }
 
 static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
@@ -137,7 +108,7 @@ static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uin
     if (flags == JN_REMOVES ? !known->has_mode : !known->has_new_mode) {
         known->has_mode = true;
         known->has_new_mode |= flags != JN_REMOVES;
-        recorder->must_sync |= !known->is_born && !(known->is_new && flags == JN_REMOVES);
+        recorder->must_sync |= !known->is_born;
         jn_put(recorder, (jn_entry){.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777}, NULL, 0);
     }
 }
@@ -171,7 +142,7 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
                            ? log->keep(log->context, found->path, found->state.inode)
                            : NULL;
 
-    recorder->must_sync |= !known->is_born && !known->is_new;
+    recorder->must_sync |= !known->is_born;
     if (kept != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
         if (!known->is_touched && !known->is_kept) {
@@ -195,7 +166,6 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
         failure = copy_target(recorder, found);
     }
     *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
-    *flags |= emptiness(recorder, found, &recorder->known[index]);
     recorder->known[index].needs_name = true;
     if (is_by_path(found) && (stays || (*flags & JN_FREES) == 0)) {
         jn_renew(&recorder->known[index], found->node);
@@ -239,7 +209,6 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
     }
     known->is_born |= is_regular && found->state.size == 0;
     recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
-    known->is_new |= is_empty_directory(recorder, found);
     if (is_regular && !known->is_touched) {
         flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
         jn_put(recorder, jn_entry_of(JN_CHANGE, flags, found->node, &found->state), NULL, 0);
@@ -277,13 +246,12 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot)
 static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
 {
     const jn_known *known = jn_know(recorder, NULL, &found->state, found->node, 0);
-    const uint32_t flags = emptiness(recorder, found, known);
 
     recorder->must_sync |= known == NULL || !known->is_born;
     if (known != NULL && jn_know(recorder, to, &found->state, found->node, found->flags) == NULL) {
         return ENOMEM;
     }
-    return note_slot(recorder, found, flags, incoming);
+    return note_slot(recorder, found, 0, incoming);
 }
 
 /* ---------------------------------------------------------------- moves with JN_BY_PATH
@@ -415,10 +383,6 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         jn_put(recorder, entry, NULL, 0);
         failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;
     }
-    const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
-
-    /* The undo would not take a file from an open slot if it has an old time. */
-    recorder->must_sync |= known == NULL || !known->is_born;
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 

@@ -18,8 +18,6 @@ typedef struct jn_source {
     bool is_started, is_done; /* the undo may have touched files; it is complete on all hosts */
     bool is_ended;            /* its writer has closed it, and all its entries are durable */
     bool is_distant;          /* its host or storage may have failed, and lost what was not synced */
-    bool skips_syncs;         /* its writer has used open slots, as those of version 1 have not */
-    uint64_t last_stamp;      /* of the entries that have replaced no other; jn_plan_add sets it */
     int64_t mtime;            /* of the file; jn_plan_add raises it to its last stamp */
     char *kept;               /* the directory of its hard links */
 } jn_source;
@@ -42,7 +40,6 @@ typedef struct jn_item {
     uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
     bool is_ambiguous; /* it may be about either of two nodes with one id */
-    bool follows_loss; /* the first one of an open slot, which has found a node there */
     uint64_t era;      /* a generation has three: its undo, the guards after that, and the program */
 } jn_item;
 
@@ -56,14 +53,12 @@ typedef struct jn_slot {
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     uint32_t first_item;       /* its oldest JN_SEEN or JN_NAME */
     uint32_t last_item;        /* and its newest */
-    uint32_t reserved;         /* its oldest JN_RESERVED that counts */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
     bool is_empty;             /* it was examined, and nothing has this name */
     bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
     bool is_aside;             /* this undo has made it, to move a node out of the way */
-    bool is_open;              /* a rank may have changed it, and lost all those entries */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
 
@@ -86,9 +81,6 @@ typedef struct jn_node {
     uint32_t hint;      /* a slot that has held it */
     bool is_target;     /* a changed slot held it at the snapshot */
     bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_old;        /* the snapshot has this directory; only jn_open_slots sets it */
-    uint32_t emptied;   /* its oldest JN_NAME with JN_ZEROS */
-    bool is_unrecorded; /* no entry says how it came into an open slot */
     bool is_kept, is_freed, is_born, is_nameless, is_guarded, is_contended, is_ambiguous;
     bool is_described; /* by a JN_FILE, other than the guard of a link */
     bool is_saved;     /* it has lost a name, and the journal has all to create it anew */
@@ -168,8 +160,6 @@ typedef struct jn_plan {
     uint32_t order_count, order_capacity;
     int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
     int64_t any_lost_until; /* the same for any source, and for the data that it has written */
-    /* When open slots may have been filled. The second is 0 if there are none. */
-    int64_t unrecorded_from, unrecorded_until;
     char *buffer, *payload;
     uint32_t payload_item; /* whose bytes `payload` holds */
     const jn_log *log;
@@ -190,13 +180,6 @@ void jn_plan_free(jn_plan *plan);
 bool jn_build_from_sources(jn_plan *plan);
 /* Returns whether stamps have changed, so that the history must be built again. */
 bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
-bool jn_may_lack_names(const jn_source *source);
-/* Returns whether an item has got `follows_loss`, so that the history must be built again. */
-bool jn_open_slots(jn_plan *plan);
-/* Adds open slots for the other names in a directory that was found, if it holds only new ones. */
-bool jn_list_open_slots(jn_plan *plan, uint32_t directory);
-/* Whether the job may have put this node into an open slot. */
-bool jn_fits_open_slot(const jn_plan *plan, jn_id id, const jn_state *state);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 /* When the roots have their paths: finds the nodes that are the working directory. */

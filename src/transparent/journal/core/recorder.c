@@ -6,7 +6,7 @@
 #include <errno.h>
 
 const jn_limits jn_default_limits = {
-    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .names_ahead = 1024};
+    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096};
 
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {
@@ -253,8 +253,6 @@ void jn_recorder_reset(jn_recorder *recorder)
     free(recorder->known);
     free(recorder->by_inode.cells);
     free(recorder->slots.cells);
-    free(recorder->series);
-    free(recorder->series_by_key.cells);
     free(recorder->unsettled);
     free(recorder->buffer);
     *recorder = (jn_recorder){.files = recorder->files,

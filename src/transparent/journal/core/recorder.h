@@ -14,7 +14,6 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
     uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
-    uint32_t names_ahead;          /* of JN_RESERVED entries at once */
 } jn_limits;
 
 extern const jn_limits jn_default_limits;
@@ -26,7 +25,6 @@ typedef struct jn_known {
     char *path;
     bool is_remote, is_by_path;
     bool is_born; /* no snapshot has it */
-    bool is_new;  /* a directory that the rank has created; the undo lists it if entries are lost */
     bool is_kept, is_removed, has_mode, has_shrunk;
     bool has_new_mode;  /* its JN_MODE is not just that of a removal, which may fail */
     bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
@@ -44,13 +42,6 @@ typedef struct jn_known {
     uint64_t unfinished_bytes;
 } jn_known;
 
-/* The names in one directory that differ only in one number. */
-typedef struct jn_series {
-    uint64_t last, stride; /* the last number that was used or reserved */
-    uint64_t stamp;
-    uint32_t batch;
-} jn_series;
-
 /* Set the first four, and leave the rest zero. */
 typedef struct jn_recorder {
     const jn_files *files;
@@ -62,9 +53,6 @@ typedef struct jn_recorder {
     uint32_t known_count, known_capacity;
     jn_table by_inode; /* the index in `known`, plus 1 */
     jn_table slots;    /* roots and slots that have an entry */
-    jn_series *series;
-    uint32_t series_count, series_capacity;
-    jn_table series_by_key; /* the index in `series`, plus 1 */
     uint32_t *unsettled;
     uint32_t unsettled_count, unsettled_capacity;
     /* What jn_created has just found, so that the first write needs no look. The driver clears it
@@ -145,10 +133,8 @@ void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t b
 int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
 /* Looks at the directory of `path`. */
 int jn_look_above(const jn_files *files, const char *path, jn_state *state);
-/* With the parent's inode, the key in `slots` of one that has a durable JN_NAME or needs none. */
+/* With the parent's inode, the key in `slots` of one that has a JN_NAME. */
 uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name);
-/* An empty slot gets its first JN_NAME, and a sync. Reserves the names that seem to come next. */
-int jn_note_series(jn_recorder *recorder, const jn_spot *spot, jn_id parent, bool is_remote);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
 /* The next entries repeat their roots and slots. */

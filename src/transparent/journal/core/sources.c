@@ -61,7 +61,6 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
     char *text = NULL;
 
     from->mtime = (int64_t)jn_min(jn_max(from->mtime > 0 ? (uint64_t)from->mtime : 0, entry->stamp), JN_END);
-    from->last_stamp = entry->replaced.to == 0 ? jn_max(from->last_stamp, entry->stamp) : from->last_stamp;
     if (plan->item_count == UINT32_MAX - 1 || !CAIRN_RESERVE(plan->items, plan->item_capacity, plan->item_count + 2)) {
         return jn_no_memory(plan);
     }
@@ -221,12 +220,6 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
 
     slot->first_item = slot->first_item != 0 ? slot->first_item : (uint32_t)(item - plan->items);
     slot->last_item = (uint32_t)(item - plan->items);
-    if (item->follows_loss) { /* as after the JN_NAME that is lost */
-        slot->is_changed = plan->nodes[parent].has_changed_slot = true;
-    }
-    if ((entry->flags & JN_ZEROS) != 0 && node->emptied == 0) {
-        node->emptied = (uint32_t)(item - plan->items);
-    }
     slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
     if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
         *(index != 0 ? &slot->left : &slot->arrived) = (uint32_t)(item - plan->items);
@@ -249,23 +242,6 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     node->is_saved |= (entry->flags & JN_REMOVES) != 0;
     node->is_freed |= (entry->flags & JN_FREES) != 0;
     return true;
-}
-
-/* A source that is complete has a JN_NAME for each reserved slot that was used. */
-static bool add_reservation(jn_plan *plan, uint32_t at)
-{
-    const jn_item *item = &plan->items[at];
-
-    if (!jn_may_lack_names(&plan->sources[item->source])) {
-        return true;
-    }
-    const uint32_t parent = jn_node_of(plan, item->entry.parent);
-    const uint32_t slot = parent == 0 ? 0 : jn_slot_of(plan, parent, item->text, true);
-
-    if (slot != 0 && plan->slots[slot].reserved == 0) {
-        plan->slots[slot].reserved = at;
-    }
-    return slot != 0;
 }
 
 /* `saved` has the newest JN_BYTES of each node and source, and what link_to_birth adds. */
@@ -365,11 +341,7 @@ static bool build(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        if (entry->kind == JN_RESERVED) {
-            ok = add_reservation(plan, at);
-        } else {
-            ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved) && retire(plan, at);
-        }
+        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved) && retire(plan, at);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -391,21 +363,11 @@ static bool build_again(jn_plan *plan)
     return build(plan);
 }
 
-static bool open_slots(jn_plan *plan)
-{
-    bool ok = true;
-
-    while (ok && jn_open_slots(plan)) {
-        ok = build_again(plan);
-    }
-    return ok;
-}
-
 bool jn_build_from_sources(jn_plan *plan)
 {
     bool is_reordered = false;
 
-    if (!build(plan) || !open_slots(plan)) {
+    if (!build(plan)) {
         return false;
     }
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -415,13 +377,7 @@ bool jn_build_from_sources(jn_plan *plan)
                         (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE &&
                         jn_reorder_reuse(plan, i);
     }
-    if (!is_reordered) {
-        return true;
-    }
-    for (uint32_t at = 1; at <= plan->item_count; at++) { /* the old order has decided that */
-        plan->items[at].follows_loss = false;
-    }
-    return build_again(plan) && open_slots(plan);
+    return !is_reordered || build_again(plan);
 }
 
 void jn_plan_free(jn_plan *plan)

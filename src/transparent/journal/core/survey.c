@@ -166,19 +166,11 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     const jn_node *parent = &plan->nodes[slot->parent];
     const jn_id id = jn_id_in(plan->files, jn_volume_flags(plan, parent), parent->id, slot->name, &state);
-
-    const bool is_unrecorded = slot->is_open && slot->first_item == 0;
     const bool leads_on = !slot->is_changed && S_ISDIR(state.mode) && slot->seen != 0 &&
                           jn_table_get(&plan->by_id, id.volume, id.inode) == slot->seen;
 
     if (!leads_on && supersede(plan, at)) {
         return true;
-    }
-    if (is_unrecorded) {
-        if (state.mode == 0 || !jn_fits_open_slot(plan, id, &state)) {
-            return true;
-        }
-        slot->is_changed = plan->nodes[slot->parent].has_changed_slot = true;
     }
     slot->is_empty = state.mode == 0;
     slot->has_socket = S_ISSOCK(state.mode);
@@ -208,11 +200,6 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     node->is_born |= has_arrived(plan, slot, &state);
     node->may_be_new |= slot->creating > 0;
     node->lost_until = jn_later(node->lost_until, slot->lost_until);
-    node->is_unrecorded |= is_unrecorded;
-    if (slot->is_open && node->lost_until < plan->unrecorded_until) {
-        node->is_unrecorded |= node->first_item == 0 && slot->lost_until == 0 && !node->may_be_new;
-        node->lost_until = plan->unrecorded_until;
-    }
     if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
         node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
     }
@@ -281,7 +268,6 @@ static bool locate(jn_plan *plan)
         ok = plan->nodes[i].state.mode == 0 || enqueue(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
-        ok = jn_list_open_slots(plan, plan->order[i]);
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
             ok = locate_in(plan, at);
         }
@@ -394,15 +380,6 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     return node->is_replaced;
 }
 
-/* Whether a file that differs from the journal's may be another one: only its open slot excuses
- * that, or the job has removed the file that had its inode. */
-static bool may_be_another(const jn_plan *plan, const jn_node *node)
-{
-    const jn_slot *slot = &plan->slots[node->slot];
-
-    return node->is_assumed && ((slot->is_open && slot->lost_until == 0) || (node->is_freed && !node->survives));
-}
-
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -434,8 +411,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
     const int64_t first_time =
         node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
 
-    if (why == NULL && is_unexplained &&
-        (first_time > node->lost_until || (node->is_unrecorded && is_regular && first_time < plan->unrecorded_from))) {
+    if (why == NULL && is_unexplained && first_time > node->lost_until) {
         why = "was created or replaced by something other than the job";
     }
     if (why == NULL && node->is_assumed && jn_is_in_copy(plan, node)) { /* the user may have edited it */
@@ -456,7 +432,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
-    } else if (node->slot != 0 && (is_unexplained || node->is_unrecorded || may_be_another(plan, node))) {
+    } else if (node->slot != 0 && (is_unexplained || (node->is_assumed && node->is_freed && !node->survives))) {
         node->is_unclaimed = true;
         report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
                jn_node_path(plan, index));

@@ -40,8 +40,10 @@
  * longer. */
 #define JN_FENCE_SECONDS 0.2
 
-/* JN_DROPPED: a sync has failed, so the storage may have dropped writes of this launch. */
-enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4, JN_DROPPED = 8 };
+/* JN_DROPPED: a sync has failed, so the storage may have dropped writes of this launch.
+ * JN_SYNCS_NAMES: a new name has its durable entry. In version 2 it may lack that without this flag,
+ * if it is in a new directory or in a numbered series. */
+enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4, JN_DROPPED = 8, JN_SYNCS_NAMES = 16 };
 
 typedef struct jn_header {
     char magic[8];

@@ -261,6 +261,7 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
         writer->files = files;
         writer->name = name;
         writer->header = (jn_header){.version = JN_VERSION,
+                                     .flags = JN_SYNCS_NAMES,
                                      .generation = name.generation,
                                      .attempt = name.attempt,
                                      .rank = name.rank,

@@ -86,6 +86,28 @@ static void warn_of_mappings(const jn_undo *u)
     }
 }
 
+/* Nothing tells the job's files without a record from those of others, so they all stay. */
+static void warn_of_lost_names(const jn_undo *u)
+{
+    char text[sizeof u->error->text];
+
+    for (uint32_t at = 1; u->rank == 0 && at <= u->plan.item_count; at++) {
+        const jn_item *item = &u->plan.items[at];
+        const jn_source *source = &u->sources.items[item->source];
+        const jn_header *header = &u->sources.headers[item->source];
+
+        if (source->is_distant && !source->is_ended && !source->is_undo && item->entry.kind == JN_NAME &&
+            header->version == 2 && (header->flags & JN_SYNCS_NAMES) == 0) {
+            (void)snprintf(text, sizeof text,
+                           "an earlier release of Cairn wrote the journal on host %.100s, and may have lost the "
+                           "last new names in new directories and in numbered series",
+                           header->host);
+            jn_warn(u, text, "files without a record stay where they are, and the program may find them there");
+            return;
+        }
+    }
+}
+
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
 {
     char text[sizeof u->error->text];
@@ -121,6 +143,7 @@ void jn_warn_of_plan(const jn_undo *u)
             "its time fits a failure of a host or of the storage, so it is taken for the job's, and is rolled back");
     }
     warn_of_mappings(u);
+    warn_of_lost_names(u);
     if (u->plan.skipped.count > 0) {
         describe(u, &u->plan.skipped, text, sizeof text);
         jn_warn(u, text, "what the job has created there after the snapshot is not removed");
