@@ -6,6 +6,7 @@
 #include "foundation/base/checksum.h"
 #include "transparent/journal/core/plan.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,6 +76,11 @@ static int clear(void *context, const char *path, jn_range range)
 static int resize(void *context, const char *path, uint64_t size)
 {
     return (void)size, use(context, path);
+}
+
+static int cut_back(void *context, const char *path, const jn_state *state, uint64_t size)
+{
+    return (void)size, state->size % 2 == 0 ? EAGAIN : use(context, path);
 }
 
 static int set_mode(void *context, const char *path, uint32_t mode)
@@ -164,6 +170,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .write = write_file,
                                    .clear = clear,
                                    .resize = resize,
+                                   .cut_back = cut_back,
                                    .set_mode = set_mode,
                                    .set_time = set_time,
                                    .make = make,

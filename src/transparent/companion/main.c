@@ -271,6 +271,9 @@ static void sync_if_finished(companion *c)
     const bool is_final = !c->is_ending || c->exit_status == 0 || (c->is_step && may_be_own);
     cairn_error error;
 
+    if (is_final) {
+        cairn_journal_warn_of_leftovers(c->journal);
+    }
     if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
         (is_final && c->is_step && cairn_inputs_sync(c->inputs, &error) != CAIRN_OK) ||
         cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {

@@ -139,7 +139,7 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
     }
 }
 
-typedef enum action { CREATE, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
+typedef enum action { CREATE, MAKE_DIRECTORY, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
 
 static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
 {
@@ -149,7 +149,9 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
         return;
     }
     if (what == CREATE) {
-        jn_create_place(request, &place, false);
+        jn_create_place(request, &place, (jn_creation){0});
+    } else if (what == MAKE_DIRECTORY) {
+        jn_mkdir_place(request, &place);
     } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
         if (S_ISDIR(place.state.mode) == (what == REMOVE_DIRECTORY)) { /* remove(3) tries both */
             jn_remove_place(request, &place);
@@ -175,7 +177,7 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
         path[0] != '\0' &&
         jn_succeeds(request,
                     jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &place))) {
-        jn_create_place(request, &place, false);
+        jn_create_place(request, &place, (jn_creation){0});
     }
 }
 
@@ -323,11 +325,15 @@ static void decode_names(jn_request *request, const uint64_t *a)
         truncate_file(request, a[0], a[1]);
         break;
     case SYS_mkdir:
+        act(request, MAKE_DIRECTORY, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
+        break;
     case SYS_mknod:
     case SYS_symlink:
         act(request, CREATE, AT_FDCWD, a[number == SYS_symlink], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_mkdirat:
+        act(request, MAKE_DIRECTORY, fd, a[1], AT_SYMLINK_NOFOLLOW);
+        break;
     case SYS_mknodat:
         act(request, CREATE, fd, a[1], AT_SYMLINK_NOFOLLOW);
         break;

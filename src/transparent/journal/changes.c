@@ -235,6 +235,17 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     }
 }
 
+static bool is_repeated(jn_request *request, const jn_target *target, const jn_entry *change, const jn_data *data)
+{
+    if (request->journal->ahead.count == 0 || (change->flags & JN_APPEND) == 0 || !is_active(request)) {
+        return false;
+    }
+    const jn_known *known = jn_know(&request->journal->recorder, NULL, &target->state, (jn_id){0}, 0);
+
+    return jn_repeat_append(request, target, target->path != NULL || known == NULL ? target->path : known->path, data,
+                            change->length);
+}
+
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
 {
     cairn_journal *journal = request->journal;
@@ -257,6 +268,9 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         ((flags & O_ACCMODE) == O_RDONLY && (change.flags & JN_UNTIMED) == 0)) {
         return;
     }
+    if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
+        return; /* the kernel copies into no such file; cat tries that first */
+    }
     if (jn_knows_id(&journal->recorder, &target.state) ||
         (jn_succeeds(request, jn_find_open_file(journal, link, &place)) && jn_rolls_back(journal, &place))) {
         target.path = place.path;
@@ -265,7 +279,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
             change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
             read_data(request, data, &change);
         }
-        if (data == NULL || change.length > 0) {
+        if (data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data))) {
             note_change(request, &target, change, (change.flags & JN_DIGEST) != 0);
         }
     }
@@ -361,7 +375,7 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
     }
 }
 
-void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
+void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation)
 {
     if (place->state.mode != 0 || !is_named(request, place)) {
         return;
@@ -370,7 +384,7 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
     jn_running running = {.thread = request->call->thread,
                           .number = request->call->number,
                           .path = jn_copy(place->path),
-                          .creation.truncates = truncates};
+                          .creation = creation};
     bool is_added = false;
     const bool is_known = jn_know(&request->journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
 
@@ -385,6 +399,17 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
     free(parent);
 }
 
+void jn_mkdir_place(jn_request *request, const jn_place *place)
+{
+    if (jn_repeat_mkdir(request, place)) {
+        return;
+    }
+    if (S_ISDIR(place->state.mode) && place->path != NULL) {
+        jn_announce_use(request->journal, place->path);
+    }
+    jn_create_place(request, place, (jn_creation){0});
+}
+
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 {
     if (request->journal->options.before_open != NULL && place->path != NULL) {
@@ -396,10 +421,17 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
         is_named(request, place) && claims(request, place->path, JN_CLAIM_PATH) && (flags & O_ACCMODE) != O_WRONLY) {
         (void)claims(request, place->path, JN_CLAIM_READ);
     }
-    if ((flags & O_CREAT) != 0) {
-        jn_create_place(request, place, (flags & O_TRUNC) != 0);
+    const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
+    const bool appends = (flags & O_APPEND) != 0 && !is_exclusive;
+
+    /* An empty file may be there for its lock. */
+    if (S_ISREG(place->state.mode) && place->path != NULL && (appends || (place->state.size == 0 && !is_exclusive))) {
+        jn_announce_use(request->journal, place->path);
     }
-    if ((flags & O_TRUNC) != 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL)) {
+    if ((flags & O_CREAT) != 0) {
+        jn_create_place(request, place, (jn_creation){.truncates = (flags & O_TRUNC) != 0, .appends = appends});
+    }
+    if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, place)) {
         jn_change_place(request, place, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
     }
 }

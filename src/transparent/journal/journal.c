@@ -1,5 +1,6 @@
 /* The life of a rank's journal between two undos: watching and cuts. */
 #include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
@@ -40,7 +41,8 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     journal->data = data;
     journal->caller = JN_CALLER_CACHE;
     jn_disk_init(&journal->disk, about.st_dev);
-    journal->recorder = (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits};
+    journal->recorder =
+        (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits, .is_only_rank = options->ranks == 1};
     for (int i = 0; i < 2; i++) {
         (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
     }
@@ -53,6 +55,7 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
         cairn_journal_close(journal);
         return status;
     }
+    jn_neighbours_open(journal);
     *out = journal;
     return CAIRN_OK;
 }
@@ -185,6 +188,8 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_named(&journal->read_files);
     jn_free_named(&journal->directories);
     jn_free_named(&journal->long_paths);
+    jn_ahead_free(&journal->ahead);
+    jn_neighbours_close(&journal->neighbours);
     jn_sharing_close(journal);
     (void)pthread_mutex_destroy(&journal->syncing);
     (void)pthread_mutex_destroy(&journal->lock);
@@ -243,6 +248,16 @@ static void inspect_directory(cairn_journal *journal, const char *link)
     jn_place_free(&place);
 }
 
+static bool appends(cairn_journal *journal, pid_t process, const char *descriptor)
+{
+    uint64_t position = 0;
+    uint64_t flags = 0;
+
+    return jn_read_position(&journal->caller, process, (int)cairn_leading_i64(descriptor, -1), &position, &flags) ==
+               0 &&
+           (flags & O_APPEND) != 0;
+}
+
 static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *error)
 {
     cairn_status status = jn_inspect_mappings(journal, process, error);
@@ -268,6 +283,8 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
                    !jn_add_named(writes ? &journal->open_files : &journal->read_files, place.path, &place.state,
                                  false)) {
             status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+        } else if (writes) {
+            journal->open_files.items[journal->open_files.count - 1].appends = appends(journal, process, entry.name);
         }
         jn_place_free(&place);
     }
@@ -332,6 +349,7 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     }
     if (status == CAIRN_OK) {
         jn_sharing_cut(journal, attempt);
+        status = jn_record_ahead(journal, error);
     }
     for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
         if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
@@ -368,7 +386,7 @@ void cairn_journal_release(cairn_journal *journal)
             const char *const path = journal->open_files.items[i].path;
 
             if (journal->options.is_input == NULL || !journal->options.is_input(journal->options.context, path)) {
-                (void)jn_note_guard(&journal->recorder, path, 0);
+                (void)jn_note_guard(&journal->recorder, path, journal->open_files.items[i].appends ? JN_APPEND : 0);
             }
         }
         if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */

@@ -120,6 +120,10 @@ cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *erro
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
+/* The program has ended for good: warns of each file or directory that a rollback has left in place
+ * for other jobs, and that the program has not written or made again. Thread-safe. */
+void cairn_journal_warn_of_leftovers(cairn_journal *journal);
+
 /* Whether a call has been recorded since the last cut or undo. */
 bool cairn_journal_has_changes(cairn_journal *journal);
 /* Whether the file of a descriptor of this process would roll back, and then its path. */

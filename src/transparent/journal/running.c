@@ -12,7 +12,7 @@ bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, 
         free(copy);
         return false;
     }
-    *added = (jn_named){copy, state->device, state->inode, may_be_gone};
+    *added = (jn_named){copy, state->device, state->inode, may_be_gone, false};
     return true;
 }
 

@@ -130,7 +130,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
             jn_forget_directories(&journal->disk);
         }
     } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 12);
-    if (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call)) {
+    if (request.is_answered || (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call))) {
         return true;
     }
     if (request.must_wait) {
@@ -238,6 +238,9 @@ void *jn_serve(void *argument)
 
             jn_finish_calls(journal, false);
             jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
+            if (journal->recorder.must_sync) {
+                (void)jn_commit(&journal->recorder); /* the next call meets a failure again */
+            }
             pause = is_writing ? FIRST_PAUSE_MS : pause < LAST_PAUSE_MS ? 2 * pause : pause;
         }
         if (events[2].revents != 0) {

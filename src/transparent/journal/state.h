@@ -6,6 +6,8 @@
  *   tallies.c   lets the agents count writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
+ *   neighbours.c finds out what other jobs use
+ *   repeats.c   answers the calls whose effect a rollback has left in place
  *   changes.c   turns a change of a file or a name into entries
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   calls.c     decodes system calls into such changes
@@ -49,6 +51,7 @@ typedef struct jn_named {
     char *path;
     uint64_t device, inode;
     bool may_be_gone;
+    bool appends; /* it is open with O_APPEND */
 } jn_named;
 
 typedef struct jn_named_list {
@@ -93,6 +96,13 @@ typedef struct jn_tallies {
     bool has_unlisted;
 } jn_tallies;
 
+typedef struct jn_neighbours {
+    char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
+    char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
+    jn_table announced, used;     /* digests of paths */
+    bool has_listed;
+} jn_neighbours;
+
 struct cairn_journal {
     cairn_journal_options options;
     char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES], unclaimed[CAIRN_PATH_BYTES];
@@ -131,6 +141,9 @@ struct cairn_journal {
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
 
+    jn_ahead ahead; /* of this rank */
+    jn_neighbours neighbours;
+
     jn_temporary temporary;
     jn_sharing *sharing; /* of a script or a step, and else NULL */
 
@@ -156,6 +169,7 @@ typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
     bool is_noted, must_wait;
+    bool is_answered;  /* so the kernel does not make it */
     int failure;       /* an errno that keeps the call from being recorded */
     char subject[256]; /* the end of the path that it is about */
 } jn_request;
@@ -209,13 +223,33 @@ void jn_forget_unsynced(cairn_journal *journal);
 /* Describes a failed sync of a program's file. If data may be lost, it halts the journal. */
 cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path, cairn_error *error);
 
-/* changes.c */
+/* neighbours.c */
+void jn_neighbours_open(cairn_journal *journal);
+void jn_neighbours_close(jn_neighbours *neighbours);
+/* The program relies on a file or a directory that another task may have made. */
+void jn_announce_use(cairn_journal *journal, const char *path);
+/* For the check of an undo, which jn_neighbours_forget ends. */
+bool jn_is_used_by_others(cairn_journal *journal, const char *path);
+void jn_neighbours_forget(jn_neighbours *neighbours);
+
 /* The data of a write, in the caller. */
 typedef struct jn_data {
     uint64_t address, count; /* of bytes, or of iovecs */
     bool is_vector, ignores_append;
 } jn_data;
 
+/* repeats.c */
+/* Takes this rank's part of what the log of an undo has as ahead. */
+cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *error);
+/* At a cut: makes what is still ahead durable in the new segment. */
+cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error);
+/* These return true if the call is not to be recorded: it is answered, or must wait. */
+bool jn_repeat_append(jn_request *request, const jn_target *target, const char *path, const jn_data *data,
+                      size_t length);
+bool jn_repeat_mkdir(jn_request *request, const jn_place *place);
+bool jn_refuse_truncation(jn_request *request, const jn_place *place);
+
+/* changes.c */
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
 /* Finds the file of a descriptor of the program. */
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place);
@@ -230,7 +264,8 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
 void jn_read_path(jn_request *request, int directory, uint64_t address);
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags);
-void jn_create_place(jn_request *request, const jn_place *place, bool truncates);
+void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation);
+void jn_mkdir_place(jn_request *request, const jn_place *place);
 void jn_remove_place(jn_request *request, const jn_place *place);
 void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags);
 void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to);

@@ -81,7 +81,7 @@ void jn_follow_name(cairn_journal *journal, const jn_state *state, const char *f
         const jn_known *known = &journal->recorder.known[i];
 
         if (!known->is_removed) {
-            follow_into(journal, &(jn_named){known->path, known->device, known->inode, false}, from, to);
+            follow_into(journal, &(jn_named){known->path, known->device, known->inode, false, false}, from, to);
         }
     }
     for (size_t i = 0; i < journal->unsynced.count; i++) {

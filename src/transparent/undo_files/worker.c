@@ -341,6 +341,7 @@ static void sync_journal(task *t)
 
 static void sync_all(task *t)
 {
+    cairn_journal_warn_of_leftovers(worker.journal);
     t->error.status = cairn_journal_sync_all(worker.journal, &t->error);
 }
 

@@ -457,6 +457,20 @@ static int remove_file(void *context, const char *path)
     return may_step() ? fs_remove(parent, text) : EIO;
 }
 
+static int cut_back(void *context, const char *path, const jn_state *state, uint64_t size)
+{
+    uint32_t inode;
+    const int failure = step_to_change(path, &inode);
+
+    if (failure != 0 || the.fs.nodes[inode].now.size != state->size) {
+        return failure != 0 ? failure : EAGAIN;
+    }
+    if (size != JN_END) {
+        fs_resize(inode, size);
+    }
+    return size == JN_END ? remove_file(context, path) : 0;
+}
+
 static int sync_file(void *context, const char *path)
 {
     uint32_t inode;
@@ -508,6 +522,7 @@ const jn_files model_files = {.digest = digest,
                               .list = list,
                               .write = write_file,
                               .resize = resize,
+                              .cut_back = cut_back,
                               .set_mode = set_mode,
                               .set_time = set_time,
                               .make = make,

@@ -7,7 +7,7 @@
  *
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
- *   foreign    it refuses what the user has changed, and touches no file then
+ *   foreign    it refuses what the user has changed, and touches no file then; or the file stays
  *   stranger   after a loss it takes a user's file only from a name that the job has changed, and
  *              only if its time fits; it has the file saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
@@ -39,6 +39,7 @@ static snapshot snapshots[SNAPSHOTS_MAX + 1]; /* the oldest first; one more for 
 static uint32_t snapshot_count;
 static uint64_t generation, last_attempt;
 static bool is_over;
+static bool has_lost_bytes; /* so an undo may be unable to prove whose the others are */
 
 void fail(const char *property, const char *format, ...)
 {
@@ -132,6 +133,7 @@ static void lose_hosts(uint32_t hosts)
 {
     tell("hosts %x are lost", hosts);
     the.totals->lost++;
+    has_lost_bytes = true;
     fs_lose(hosts);
     for (source *s = the.sources; s < the.sources + the.source_count; s++) {
         if ((hosts >> s->host & 1) != 0) {
@@ -194,7 +196,7 @@ void plan_load(jn_plan *plan, uint64_t attempt)
         abouts[index].is_distant &= use == JN_USE_ALL;
         plan->source_count += use != JN_USE_NOTHING;
         for (size_t i = 0; use != JN_USE_NOTHING && i < s->count; i++) {
-            if (use == JN_USE_ALL || s->records[i].entry.kind == JN_ALIAS) {
+            if (use == JN_USE_ALL || s->records[i].entry.kind == JN_ALIAS || s->records[i].entry.kind == JN_AHEAD) {
                 (void)jn_plan_add(plan, index, &s->records[i].entry, s->records[i].payload, i + 1);
             }
         }
@@ -205,6 +207,19 @@ static bool is_ambiguous(const jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         if (plan->nodes[i].is_ambiguous) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the node with this inode stays for other jobs; 0 stands for any file. */
+static bool stays(const jn_plan *plan, uint32_t inode)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *found = &plan->nodes[i];
+
+        if (found->stays && (inode == 0 ? S_ISREG(found->state.mode) : found->state.inode % MOUNT_STEP == inode)) {
             return true;
         }
     }
@@ -242,6 +257,9 @@ static bool undo(uint32_t index)
     if (!is_done && the.steps_left != 0 && plan.fault.error == 0 &&
         ((the.has_links && !the.can_keep && !the.is_by_path) || (the.hosts > 1 && is_ambiguous(&plan)))) {
         the.totals->ambiguous++;
+        is_over = true;
+    } else if (stays(&plan, 0) && has_lost_bytes) { /* neighbour.c follows such files further */
+        the.totals->left++;
         is_over = true;
     } else if (!is_done && the.steps_left != 0) {
         fail("alarm", "%s: %s (error %d)\n%s", plan.fault.path, plan.fault.why, plan.fault.error, picture);
@@ -291,12 +309,13 @@ static bool interfere(uint32_t inode, bool is_quiet)
     return true;
 }
 
-/* The user puts a file into a directory that is in no snapshot. */
+/* The user puts a file into a new directory, whose name a file of the snapshot needs. */
 static bool intrude(const snapshot *goal)
 {
     const name *found = fs_name(WORK, the.has_series ? "1" : "a");
 
-    return found != NULL && strstr(goal->picture, " 4") == NULL && S_ISDIR(the.fs.nodes[found->node].mode) &&
+    return found != NULL && strstr(goal->picture, " 4") == NULL &&
+           strstr(goal->picture, the.has_series ? "/1 " : "/a ") != NULL && S_ISDIR(the.fs.nodes[found->node].mode) &&
            fs_make(found->node, "mine", S_IFREG | 0644, NULL) == 0;
 }
 
@@ -329,14 +348,17 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
 
     before = the.fs;
     bool is_changed = (one_in(4) && intrude(goal)) || (the.can_keep && one_in(2) && damage_link(goal));
-    for (uint32_t inode = WORK + 1; !is_changed && inode < NODES_MAX; inode++) {
+    uint32_t inode = WORK;
+
+    while (!is_changed && ++inode < NODES_MAX) {
         is_changed = interfere(inode, is_quiet);
     }
     if (is_changed) {
         changed = the.fs;
         plan_load(&plan, goal->attempt);
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
-        if (jn_plan_check(&plan) || plan.fault.error != 0 || memcmp(&changed, &the.fs, sizeof changed) != 0) {
+        if ((jn_plan_check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0 ||
+            memcmp(&changed, &the.fs, sizeof changed) != 0) {
             fail("foreign", "the user's change is not refused");
         }
         the.totals->refused++;
@@ -488,6 +510,15 @@ static void create_files(void)
     }
 }
 
+static void end_sources(void)
+{
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        the.outcome->digest = (the.outcome->digest * 31) + s->count;
+        free(s->records);
+    }
+    the.source_count = 0;
+}
+
 static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
 {
     the = (world){.random = chance_begin(seed), .trace = trace, .totals = one, .outcome = outcome, .steps_left = -1};
@@ -503,8 +534,8 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
     the.has_series = one_in(2);
     the.has_tallies = seed % 3 == 0;
-    the.limits =
-        (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100};
+    the.limits = (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100,
+                             seed % 2 == 0 ? 0 : 100};
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }
@@ -512,7 +543,7 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
                    the.can_keep ? ", links" : "", the.reuses_inodes ? ", reuse" : "", the.loses_hosts ? ", losses" : "",
                    the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "");
     generation = last_attempt = 0;
-    is_over = false;
+    is_over = has_lost_bytes = false;
     create_files();
     snapshot_count = 1;
     snapshots[0] = (snapshot){0};
@@ -522,10 +553,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
         launch();
     }
     job_end(UINT32_MAX);
-    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
-        outcome->digest = (outcome->digest * 31) + s->count;
-        free(s->records);
-    }
+    end_sources();
+    neighbour_run();
+    end_sources();
 }
 
 static void add(void *sum, const void *one)
@@ -542,9 +572,10 @@ static void print(const void *sum)
     printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
            " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
            " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
-           " refusals for skew or hard links, %" PRIu64 " nodes without a record\n",
+           " refusals for skew or hard links, %" PRIu64 " nodes without a record, %" PRIu64
+           " files left for lack of proof, %" PRIu64 " undos that left something for a second job\n",
            t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
-           t->ambiguous, t->unrecorded);
+           t->ambiguous, t->unrecorded, t->left, t->shared);
 }
 
 int main(int argc, char **argv)

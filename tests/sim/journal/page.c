@@ -19,35 +19,39 @@ static const struct form {
 } forms[] = {
     {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_BY_PATH, "a mount point"},
     {JN_SEEN, BOTH, 0, 0, "a slot that leads to a node"},
-    {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE, "the result of a creation"},
+    {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "the result of a creation"},
     {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},
-    {JN_NAME, BOTH, JN_CREATES, JN_RESIZE, "a creation; RESIZE is `O_TRUNC`"},
+    {JN_NAME, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "a creation; RESIZE is `O_TRUNC`"},
     {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},
     {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
     {JN_KEPT, RANK, 0, 0, "a hard link in the journal keeps a file"},
     {JN_MODE, BOTH, 0, JN_REMOVES, "the mode before `chmod` or a removal"},
-    {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST, "a file before a rank's first change"},
-    {JN_FILE, RANK, JN_GUARD, JN_STILL | JN_DIGEST | JN_UNMAPPED, "a file that is open, or was mapped"},
+    {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST | JN_APPEND, "a file before a rank's first change"},
+    {JN_FILE, RANK, JN_GUARD, JN_STILL | JN_DIGEST | JN_UNMAPPED | JN_APPEND, "a file that is open, or was mapped"},
     {JN_FILE, RANK, JN_GUARD | JN_LINKED, JN_DIGEST, "a file that KEPT keeps"},
     {JN_BYTES, RANK, 0, 0, "old bytes, or a symbolic link's target"},
     {JN_BYTES, RANK, JN_ZEROS, JN_HOLE, "old zeros"},
-    {JN_CHANGE, RANK, JN_WRITE, JN_DIGEST | JN_APPEND | JN_POSITION | ANY_CALL, "a write, or `fallocate`"},
+    {JN_CHANGE, RANK, JN_WRITE, JN_DIGEST | JN_POSITION | ANY_CALL, "a write, or `fallocate`"},
+    {JN_CHANGE, RANK, JN_WRITE | JN_APPEND, JN_DIGEST | JN_POSITION | JN_PROMISES | JN_UNBROKEN | ANY_CALL,
+     "an append"},
     {JN_CHANGE, RANK, JN_RESIZE, ANY_CALL, "a truncation"},
     {JN_CHANGE, RANK, JN_ANY_SIZE, ANY_CALL, "`fallocate` that may shift bytes"},
     {JN_CHANGE, RANK, JN_UNTIMED, ANY_CALL, "a call that sets the time"},
     {JN_CHANGE, RANK, JN_REMOVES, ANY_CALL, "a file is copied before its removal"},
     {JN_CHANGE, RANK, 0, ANY_CALL, "a mapping, or a punched hole"},
-    {JN_CHANGE, RANK, JN_CREATES | JN_SETTLED, JN_RESIZE | JN_BORN, "a new file; BORN if it is still empty"},
+    {JN_CHANGE, RANK, JN_CREATES | JN_SETTLED, JN_RESIZE | JN_APPEND | JN_BORN,
+     "a new file; BORN if it is still empty"},
     {JN_CHANGE, RANK, JN_BORN | JN_SETTLED, 0, "a file without a name is given one"},
     {JN_CHANGE, UNDO, JN_UNTIMED, 0, "contents are being restored"},
     {JN_CHANGE, UNDO, JN_SETTLED, JN_BORN, "they are restored, or were accepted"},
     {JN_ALIAS, UNDO, 0, JN_FREES, "a node was created anew"},
     {JN_ALIAS, UNDO, JN_ADOPTED, JN_COPIED, "`force` has taken another inode; DIGEST: a copy"},
+    {JN_AHEAD, BOTH, 0, JN_CREATES | JN_RESIZE, "what a rollback has left for other jobs"},
 };
 
 static const char *const kinds[JN_KINDS] = {
-    [JN_ROOT] = "ROOT", [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",     [JN_KEPT] = "KEPT",  [JN_MODE] = "MODE",
-    [JN_FILE] = "FILE", [JN_BYTES] = "BYTES", [JN_CHANGE] = "CHANGE", [JN_ALIAS] = "ALIAS"};
+    [JN_ROOT] = "ROOT", [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",     [JN_KEPT] = "KEPT",   [JN_MODE] = "MODE",
+    [JN_FILE] = "FILE", [JN_BYTES] = "BYTES", [JN_CHANGE] = "CHANGE", [JN_ALIAS] = "ALIAS", [JN_AHEAD] = "AHEAD"};
 
 bool page_allows(const jn_entry *entry, bool is_undo)
 {
@@ -110,7 +114,8 @@ static void put_flags(uint32_t flags)
                  FLAG(RESIZED_BY_OTHER),
                  FLAG(TOUCHED_BY_OTHER),
                  FLAG(ADOPTED),
-                 FLAG(BY_PATH)};
+                 FLAG(BY_PATH),
+                 FLAG(PROMISES)};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
         if ((flags & names[i].bit) != 0) {
@@ -248,6 +253,8 @@ STEP(rename, (void *c, const char *from, const char *to), (c, from, to), "%s %s\
 STEP(replace, (void *c, const char *from, const char *to), (c, from, to), "%s %s\n", from, to)
 STEP(make, (void *c, const char *path, uint32_t mode, const char *to), (c, path, mode, to), "%s\n", path)
 STEP(resize, (void *c, const char *path, uint64_t size), (c, path, size), "%s %" PRIu64 "\n", path, size)
+STEP(cut_back, (void *c, const char *path, const jn_state *state, uint64_t size), (c, path, state, size),
+     "%s %" PRIu64 "\n", path, size)
 STEP(set_mode, (void *c, const char *path, uint32_t mode), (c, path, mode), "%s %o\n", path, mode)
 STEP(set_time, (void *c, const char *path, int64_t mtime), (c, path, mtime), "%s\n", path)
 STEP(write, (void *c, const char *path, uint64_t at, const void *data, size_t bytes), (c, path, at, data, bytes),
@@ -297,6 +304,7 @@ static bool has_example(const char *page)
     files.replace = step_replace;
     files.make = step_make;
     files.resize = step_resize;
+    files.cut_back = step_cut_back;
     files.set_mode = step_set_mode;
     files.set_time = step_set_time;
     files.write = step_write;

@@ -61,6 +61,7 @@ typedef struct source {
 
 typedef struct totals {
     uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unrecorded;
+    uint64_t left, shared;
 } totals;
 
 typedef struct world {
@@ -107,6 +108,9 @@ void plan_load(jn_plan *plan, uint64_t attempt);
 bool page_allows(const jn_entry *entry, bool is_undo);
 /* Whether the page has that table, and what the core makes of its example. Prints what it lacks. */
 bool page_is_true(const char *path);
+
+/* neighbour.c: a run of its own, in a world without sources. */
+void neighbour_run(void);
 
 /* files.c */
 void fs_begin(void);

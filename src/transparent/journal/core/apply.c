@@ -113,7 +113,7 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    if (node->slot == 0 || node->is_foreign || (!node->may_be_new && node->lost_until == 0)) {
+    if (node->slot == 0 || node->is_foreign || node->is_appended || (!node->may_be_new && node->lost_until == 0)) {
         return;
     }
     put_slot(plan, node->slot, JN_SEEN, 0, node->id);
@@ -142,6 +142,12 @@ static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
     return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !node->is_foreign;
 }
 
+/* It keeps its name until it is removed, since others may put files into it at any time. */
+static bool holds_new_directory(const jn_plan *plan, uint32_t at)
+{
+    return is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && jn_may_stay(plan, plan->slots[at].occupant);
+}
+
 static void put_adoptions(jn_plan *plan)
 {
     for (size_t i = 0; i < plan->adoption_count; i++) {
@@ -160,7 +166,6 @@ bool jn_plan_adopt(jn_plan *plan, const jn_log *log)
 /* Writes the steps that only a durable entry makes recognisable. */
 static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
 {
-    put_adoptions(plan);
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
@@ -177,7 +182,7 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
         const bool is_foreign = node->is_foreign && !node->survives;
 
         if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && !is_removed_in_place(plan, at) &&
-            (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
+            !holds_new_directory(plan, at) && (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
             (beside[at].aside = add_slot_beside(plan, at, is_foreign)) == 0) {
             return false;
         }
@@ -257,9 +262,14 @@ static bool empty(jn_plan *plan, uint32_t at)
         return false;
     }
     char *path = jn_slot_path(plan, at);
+    const int failure = path == NULL ? ENOMEM : plan->files->remove(plan->files->context, path);
 
+    if (failure == ENOTEMPTY && holds_new_directory(plan, at)) {
+        free(path);
+        return jn_leave_directory(plan, plan->slots[at].occupant);
+    }
     plan->slots[at].occupant = 0;
-    return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->remove(plan->files->context, path), "remove", path);
+    return jn_end_step(plan, failure, "remove", path);
 }
 
 /* The node is created empty, and its new id is durable before anything is put into it. */
@@ -338,7 +348,8 @@ static bool is_left_over(const jn_plan *plan, uint32_t at)
     const jn_slot *slot = &plan->slots[at];
     const jn_node *node = &plan->nodes[slot->occupant];
 
-    return slot->is_aside && slot->occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign);
+    return holds_new_directory(plan, at) ||
+           (slot->is_aside && slot->occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign));
 }
 
 /* Empties the chosen slots, the deepest first. */
@@ -387,7 +398,7 @@ static bool restore_names(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= slots; at++) {
         const uint32_t occupant = plan->slots[at].occupant;
 
-        if (is_wrong(&plan->slots[at]) && occupant != 0) {
+        if (is_wrong(&plan->slots[at]) && occupant != 0 && !holds_new_directory(plan, at)) {
             ok = beside[at].aside != 0 ? move(plan, occupant, at, beside[at].aside)
                                        : beside[at].staging != 0 || empty(plan, at);
             plan->nodes[occupant].slot = plan->nodes[occupant].slot == at ? 0 : plan->nodes[occupant].slot;
@@ -457,10 +468,71 @@ static bool sync_node(jn_plan *plan, uint32_t index)
     return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->sync(plan->files->context, path), "sync", path);
 }
 
+/* Another job may have appended to the file since the check. A file that cannot be written yet is
+ * left to the later steps. */
+static bool cut_back(jn_plan *plan, uint32_t index)
+{
+    const jn_files *files = plan->files;
+    jn_node *node = &plan->nodes[index];
+    const uint64_t size = node->survives ? node->size : 0;
+    const jn_entry step = {
+        .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = size, .size = node->state.size};
+    const uint64_t place = put(plan, step, NULL, 0);
+
+    if (!commit(plan, false)) {
+        return false;
+    }
+    char *path = jn_node_path(plan, index);
+    int failure =
+        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, node->survives ? size : JN_END);
+
+    if (failure == EAGAIN) {
+        failure = files->look(files->context, path, true, &node->state);
+        return jn_end_step(plan, failure, "examine", path) && jn_leave_appended(plan, index);
+    }
+    failure = failure == 0 && node->survives ? files->look(files->context, path, true, &node->state) : failure;
+    if (failure == 0) {
+        node->state.size = size; /* what others append from now on is not for the later steps to cut off */
+        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, place);
+    }
+    if (failure == 0 && !node->survives) {
+        plan->slots[node->slot].occupant = 0;
+        node->slot = node->state.mode = 0;
+    }
+    return jn_end_step(plan, failure == EACCES ? 0 : failure, "take back the appended bytes", path);
+}
+
+static bool cut_back_all(jn_plan *plan)
+{
+    bool ok = true;
+
+    put_adoptions(plan);
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        if (node->is_appended && !node->stays && !node->is_foreign &&
+            (!node->survives || (node->has_size && node->state.size > node->size))) {
+            ok = cut_back(plan, i);
+        }
+    }
+    return ok;
+}
+
+/* What is ahead must not be lost in a crash, since the program will not write it again. */
+static bool record_ahead(jn_plan *plan)
+{
+    bool ok = true;
+
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = !plan->nodes[i].stays || sync_node(plan, i);
+    }
+    return ok && (!jn_ahead_put(&plan->ahead, plan->log) || commit(plan, true));
+}
+
 bool jn_plan_apply(jn_plan *plan, const jn_log *log)
 {
     plan->log = log;
-    bool ok = restore_names(plan);
+    bool ok = cut_back_all(plan) && restore_names(plan);
 
     /* Files that shrink come first, in case the disk is full. */
     for (uint32_t i = 0; ok && i < 2 * plan->order_count; i++) {
@@ -481,7 +553,23 @@ bool jn_plan_apply(jn_plan *plan, const jn_log *log)
         /* Also if it was right already: the job, or an interrupted undo, may not have synced it. */
         ok = ok && (!(node->has_size || node->has_mode || node->has_changed_slot) || sync_node(plan, index));
     }
-    return ok;
+    return ok && record_ahead(plan);
+}
+
+/* JN_APPEND if the snapshot has the file open only for appending. */
+static uint32_t guarded_use(const jn_plan *plan, const jn_node *node)
+{
+    uint32_t flags = JN_APPEND;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+
+        if ((item->entry.flags & (JN_GUARD | JN_LINKED)) == JN_GUARD &&
+            plan->sources[item->source].attempt == plan->attempt) {
+            flags &= item->entry.flags;
+        }
+    }
+    return flags;
 }
 
 bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder)
@@ -493,8 +581,9 @@ bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder)
 
         if (node->is_guarded && node->slot != 0) {
             char *path = jn_node_path(plan, plan->order[i]);
+            const uint32_t flags = JN_STILL | guarded_use(plan, node);
 
-            ok = jn_end_step(plan, path == NULL ? ENOMEM : jn_note_guard(recorder, path, JN_STILL), "examine", path);
+            ok = jn_end_step(plan, path == NULL ? ENOMEM : jn_note_guard(recorder, path, flags), "examine", path);
         }
     }
     return ok;

@@ -37,6 +37,7 @@ typedef enum jn_kind {
      * has several names. JN_MAPPED: no temporary file, but one that is mapped for writing. */
     JN_TEMPORARY,
     JN_RESERVED, /* no longer written, and ignored: its rank might fill the slot without a sync */
+    JN_AHEAD,    /* the rank `mode` has left this range at the path in the payload (ahead.h) */
     JN_KINDS
 } jn_kind;
 
@@ -52,7 +53,7 @@ enum {
     JN_DIGEST = 1 << 8,    /* `digest` is valid */
     JN_ZEROS = 1 << 9,     /* there is no payload */
     JN_WRITE = 1 << 10,    /* the file grows to the end of the range */
-    JN_APPEND = 1 << 11,   /* `offset` is right only if nobody else appends */
+    JN_APPEND = 1 << 11,   /* O_APPEND: `offset` is right only if nobody else appends */
     JN_POSITION = 1 << 12, /* `offset` is a file position, which threads may share */
     JN_RESIZE = 1 << 13,   /* the size becomes `offset` */
     JN_ANY_SIZE = 1 << 14, /* nothing is known of the new size */
@@ -77,6 +78,10 @@ enum {
     JN_BY_PATH = 1 << 30
 };
 
+/* Of an append: the entry of the rank's next one to this file is durable before that is made. */
+#define JN_PROMISES (UINT32_C(1) << 31U)
+/* Of an append: nobody else has appended between those that it has replaced. */
+#define JN_UNBROKEN JN_HOLE
 /* With JN_ADOPTED: the new node is in a copy of the whole journal's files, and needs no `force`. */
 #define JN_COPIED JN_DIGEST
 
@@ -93,7 +98,7 @@ typedef struct jn_entry {
     uint64_t size;
     int64_t mtime; /* nanoseconds */
     uint64_t digest;
-    uint32_t mode;
+    uint32_t mode; /* an append with JN_OVERLAPPED: 0, or its own length, which `digest` covers */
     uint32_t payload_bytes;
 } jn_entry;
 
@@ -142,6 +147,9 @@ typedef struct jn_files {
     /* Makes a hole, or else writes zeros. */
     int (*clear)(void *context, const char *path, jn_range range);
     int (*resize)(void *context, const char *path, uint64_t size);
+    /* Shortens a file that has `state`, or removes it if `size` is JN_END. EAGAIN: another job has
+     * appended to it, or is about to, and it is unchanged. */
+    int (*cut_back)(void *context, const char *path, const jn_state *state, uint64_t size);
     int (*set_mode)(void *context, const char *path, uint32_t mode);
     int (*set_time)(void *context, const char *path, int64_t mtime);
     int (*make)(void *context, const char *path, uint32_t mode, const char *target);

@@ -4,7 +4,8 @@
 
 #include <errno.h>
 
-#define INHERITED (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
+#define SPARE_SYNCS 10 /* for the first appends after pauses */
+#define INHERITED   (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
 
 static char *buffer_of(jn_recorder *recorder)
 {
@@ -92,7 +93,7 @@ static void uncache(const jn_files *files, const char *access, const jn_known *k
     }
 }
 
-static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, jn_state *state)
+static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, uint32_t flags, jn_state *state)
 {
     const jn_files *files = recorder->files;
     const bool is_newborn = jn_is_newborn(recorder, &target->state);
@@ -107,7 +108,8 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     jn_sample(state->size, recorder->limits.sample, samples);
     uncache(files, target->access, known, samples[0]);
     uncache(files, target->access, known, samples[1]);
-    jn_describe(recorder, target->access, state, known->id, target->path == NULL && !known->is_born ? JN_NAMELESS : 0);
+    flags |= target->path == NULL && !known->is_born ? JN_NAMELESS : 0;
+    jn_describe(recorder, target->access, state, known->id, flags);
     known->is_touched = true;
     known->floor = state->size;
     recorder->must_sync |= !known->is_born;
@@ -234,6 +236,7 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
         place = known->last_place;
         change.replaced = hull(last->replaced, jn_range_of(last));
         change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;
+        change.flags |= (change.flags & JN_APPEND) != 0 && !known->is_rewritten ? JN_UNBROKEN : 0;
     } else {
         known->changes++;
         if ((last->flags & JN_SETTLED) == 0 && ((last->flags & JN_DONE) != 0 || known->last_fell_short)) {
@@ -244,7 +247,37 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
     known->last_place = log->put(log->context, &change, NULL, place);
     known->last = change;
     known->last_stays = stays;
+    known->last_may_run = false;
     known->last_fell_short = false;
+}
+
+/* How many more appends the rank may sync now. A sync for each would slow a stream a hundredfold. */
+static int64_t syncs_left(jn_recorder *recorder)
+{
+    const uint64_t now = recorder->log->stamp(recorder->log->context);
+
+    recorder->appends_paid = jn_max(recorder->appends_paid, now);
+    return (int64_t)recorder->limits.synced_appends - (int64_t)((recorder->appends_paid - now) / JN_APPEND_PERIOD);
+}
+
+/* Only a durable entry tells an append from another job's after the host is lost. Returns
+ * JN_PROMISES if the rank can afford to sync the next one too. Each sign of another job renews its
+ * allowance. */
+static uint32_t sync_append(jn_recorder *recorder, jn_known *known, bool has_grown)
+{
+    const bool is_due = (known->last.flags & (JN_APPEND | JN_PROMISES)) != JN_APPEND;
+
+    if (has_grown && recorder->is_only_rank) {
+        recorder->appends_paid = 0;
+        known->is_shared = true;
+    }
+    const int64_t left = syncs_left(recorder);
+
+    if (is_due || left > 0) {
+        recorder->must_sync = true;
+        recorder->appends_paid += left > -SPARE_SYNCS ? JN_APPEND_PERIOD : 0;
+    }
+    return left > 0 ? JN_PROMISES : 0;
 }
 
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file)
@@ -254,7 +287,7 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     int failure = identify(recorder, target, &known);
 
     if (failure == 0 && !known->is_touched) {
-        failure = touch(recorder, target, known, &state);
+        failure = touch(recorder, target, known, change.flags & JN_APPEND, &state);
     }
     if (failure != 0) {
         return failure;
@@ -265,17 +298,22 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     change.offset = jn_min((change.flags & JN_APPEND) != 0 ? state.size : change.offset, JN_END);
     change.length = jn_min(change.length, JN_END - change.offset);
     change.flags |= known->last.flags & (INHERITED | JN_MAPPED);
+    const bool appends = (change.flags & JN_APPEND) != 0;
+    uint32_t others_did = 0;
+
     if (known->unfinished > 0) {
         /* Calls that share a position may run in any order. */
         const uint64_t others = (change.flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
 
+        change.mode = appends && (change.flags & JN_DIGEST) != 0 ? (uint32_t)change.length : 0;
         known->unfinished_bytes = jn_min(known->unfinished_bytes + change.length, JN_END);
         change.length = jn_min(change.length + others, JN_END - change.offset);
         change.flags = (change.flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
     } else {
         known->unfinished_bytes = change.length;
-        change.flags |= known->last.kind == JN_CHANGE ? compare(known, &state) : 0;
+        others_did = known->last.kind == JN_CHANGE ? compare(known, &state) : 0;
     }
+    change.flags |= others_did | (appends ? sync_append(recorder, known, (others_did & JN_RESIZED_BY_OTHER) != 0) : 0);
     const jn_range old = {change.offset, jn_min(change.offset + change.length, known->floor)};
     jn_range gap;
     const bool is_first = jn_ranges_gap(&known->changed, old, &gap);
@@ -285,8 +323,14 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
         failure = failure == 0 && !jn_ranges_add(&known->changed, old) ? ENOMEM : failure;
     }
     const bool shrinks = (change.flags & (JN_RESIZE | JN_ANY_SIZE | JN_REMOVES)) != 0 && old.from < old.to;
+    /* The undo needs each append that is among others, and must learn of any other change. */
+    const bool rewrites = !appends && !known->is_rewritten && (change.flags & JN_UNTIMED) == 0;
+    const bool is_needed = rewrites || (change.flags & JN_REMOVES) != 0 ||
+                           (appends && (change.flags & (JN_RESIZED_BY_OTHER | JN_OVERLAPPED)) != 0);
     const bool stays = is_first || (shrinks && !known->has_shrunk);
 
+    recorder->must_sync |= rewrites && (known->last.kind == JN_CHANGE || known->was_made_appending);
+    known->is_rewritten |= rewrites;
     change.flags |= shrinks ? JN_SHRINKS : 0;
     recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
     known->has_shrunk |= shrinks;
@@ -301,7 +345,8 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
         known->is_listed = true;
     }
     if (failure == 0) {
-        put_change(recorder, known, change, stays);
+        put_change(recorder, known, change, stays || is_needed);
+        known->last_may_run = !stays;
         known->unfinished++;
     }
     return failure;
@@ -330,8 +375,8 @@ bool jn_may_run(const jn_known *known)
     const uint32_t shared_end = JN_APPEND | JN_RESIZED_BY_OTHER;
     jn_range gap;
 
-    return known->unfinished == 1 && !known->last_stays && !known->is_by_path && known->last_place != 0 &&
-           (last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED)) == JN_WRITE &&
+    return known->unfinished == 1 && known->last_may_run && !known->is_by_path && known->last_place != 0 &&
+           (last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED | JN_PROMISES)) == JN_WRITE &&
            (last->flags & shared_end) != shared_end && last->offset <= jn_min(last->size, JN_RUN_OFFSET_MAX) &&
            !jn_ranges_gap(&known->changed, (jn_range){last->offset, known->floor}, &gap);
 }
@@ -359,6 +404,10 @@ static void settle(jn_recorder *recorder, jn_known *known)
         state.inode == known->inode && known->last.kind == JN_CHANGE && !known->is_removed) {
         const uint32_t others = compare(known, &state);
 
+        if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
+            known->last.flags |= JN_PROMISES; /* a stream has ended */
+        }
+        recorder->must_sync |= known->is_shared && known->is_remote;
         known->last.flags |= others | JN_SETTLED;
         known->last.size = state.size;
         known->last.mtime = state.mtime;
@@ -373,7 +422,7 @@ void jn_settle(jn_recorder *recorder, bool remote)
     for (uint32_t i = 0; i < recorder->unsettled_count; i++) {
         jn_known *known = &recorder->known[recorder->unsettled[i]];
 
-        known->is_listed = known->unfinished > 0 || (known->is_remote && !remote);
+        known->is_listed = known->unfinished > 0 || (known->is_remote && !remote && !known->is_shared);
         if (known->is_listed) {
             recorder->unsettled[left++] = recorder->unsettled[i];
         } else {

@@ -189,13 +189,18 @@ static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming
     return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
 }
 
+static uint32_t flags_of(const jn_creation *creation)
+{
+    return JN_CREATES | (creation->truncates ? JN_RESIZE : 0U) | (creation->appends ? JN_APPEND : 0U);
+}
+
 int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *creation)
 {
     slot found;
     const int failure = locate(recorder, spot, &found);
 
     creation->parent = found.parent;
-    return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (creation->truncates ? JN_RESIZE : 0), 0);
+    return failure != 0 ? failure : note_slot(recorder, &found, flags_of(creation), 0);
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */
@@ -208,6 +213,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
         return ENOMEM;
     }
     known->is_born |= is_regular && found->state.size == 0;
+    known->was_made_appending = (flags & JN_APPEND) != 0;
     recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
     if (is_regular && !known->is_touched) {
         flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
@@ -218,7 +224,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
 
 int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation)
 {
-    const uint32_t flags = JN_CREATES | (creation->truncates ? JN_RESIZE : 0);
+    const uint32_t flags = flags_of(creation);
     slot found;
     int failure = examine(recorder, path, &found);
 

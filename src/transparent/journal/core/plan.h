@@ -6,6 +6,7 @@
 #ifndef CAIRN_JOURNAL_CORE_PLAN_H
 #define CAIRN_JOURNAL_CORE_PLAN_H
 
+#include "transparent/journal/core/ahead.h"
 #include "transparent/journal/core/recorder.h"
 
 /* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's
@@ -58,6 +59,7 @@ typedef struct jn_slot {
     bool is_contended;         /* several calls were creating a node in it at once */
     bool is_empty;             /* it was examined, and nothing has this name */
     bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
+    bool may_be_shared;        /* other jobs may append to its file, or make its directory again */
     bool is_aside;             /* this undo has made it, to move a node out of the way */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
@@ -106,6 +108,8 @@ typedef struct jn_node {
     bool survives, is_foreign, is_assumed;
     bool is_unclaimed; /* it may not be the job's, so the driver saves it before jn_plan_apply */
     bool is_replaced;  /* it is gone, and left to its copy */
+    bool is_appended;  /* others may append to it at any time */
+    bool stays;        /* as it is, since others use it too */
     bool has_size;
     uint64_t size;
     int64_t mtime;
@@ -143,12 +147,17 @@ typedef struct jn_plan {
     /* Whether a copy has already taken the place of whatever the entries say about this path. May
      * be NULL. */
     bool (*is_superseded)(void *context, const char *path);
+    /* Whether another job is known to write to this file, or to work in this directory. May be
+     * NULL. */
+    bool (*is_shared)(void *context, const char *path);
 
     jn_fault fault;      /* why a call has failed */
     jn_fault lost;       /* foreign changes that not even `force` rolls back */
     jn_fault skipped;    /* files that the job has created on hosts that take no part */
     jn_fault assumed;    /* differences that are put down to a lost host or to dropped writes */
     jn_fault unrecorded; /* the nodes with `is_unclaimed` */
+    jn_fault doubtful;   /* files that stay, and in which lines of the job may be doubled */
+    jn_ahead ahead;      /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions; /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;
@@ -218,6 +227,16 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 /* Sets *why if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
+/* Follows that. Clears *why if others have only appended, and may let the file stay. */
+bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why);
+/* Lets a file with `is_appended` stay after all. */
+bool jn_leave_appended(jn_plan *plan, uint32_t index);
+/* Begins plan->ahead with what earlier undos have left. */
+bool jn_collect_ahead(jn_plan *plan);
+/* Whether the job has made this directory, and the snapshot needs neither its name nor that of a
+ * new directory above it. It then stays if others use it. */
+bool jn_may_stay(const jn_plan *plan, uint32_t index);
+bool jn_leave_directory(jn_plan *plan, uint32_t index);
 
 static inline int64_t jn_later(int64_t a, int64_t b)
 {

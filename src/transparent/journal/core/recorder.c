@@ -6,7 +6,7 @@
 #include <errno.h>
 
 const jn_limits jn_default_limits = {
-    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096};
+    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .synced_appends = 100};
 
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {
@@ -258,5 +258,7 @@ void jn_recorder_reset(jn_recorder *recorder)
     *recorder = (jn_recorder){.files = recorder->files,
                               .log = recorder->log,
                               .limits = recorder->limits,
-                              .separates_guards = recorder->separates_guards};
+                              .separates_guards = recorder->separates_guards,
+                              .is_only_rank = recorder->is_only_rank,
+                              .appends_paid = recorder->appends_paid};
 }

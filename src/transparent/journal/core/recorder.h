@@ -14,7 +14,10 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
     uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
+    uint32_t synced_appends;       /* in a row; after these, one in JN_APPEND_PERIOD is synced */
 } jn_limits;
+
+#define JN_APPEND_PERIOD INT64_C(200000000)
 
 extern const jn_limits jn_default_limits;
 
@@ -36,18 +39,22 @@ typedef struct jn_known {
     jn_range last_save; /* where writing continues if it is sequential */
     jn_entry last;      /* its newest JN_CHANGE */
     uint64_t last_place;
-    bool last_stays, last_fell_short;
+    bool last_stays, last_may_run, last_fell_short;
+    bool was_made_appending;
+    bool is_shared;    /* others append to it too */
+    bool is_rewritten; /* it has a JN_CHANGE that is no append */
     uint32_t changes;
     uint32_t unfinished; /* calls */
     uint64_t unfinished_bytes;
 } jn_known;
 
-/* Set the first four, and leave the rest zero. */
+/* Set the first five, and leave the rest zero. */
 typedef struct jn_recorder {
     const jn_files *files;
     const jn_log *log;
     jn_limits limits;
     bool separates_guards; /* each has a JN_ROOT and slots that no other entry relies on */
+    bool is_only_rank;     /* so whatever else appends to its files is another job */
 
     jn_known *known;
     uint32_t known_count, known_capacity;
@@ -60,6 +67,7 @@ typedef struct jn_recorder {
     jn_state newborn;
     char *buffer;
     bool must_sync;
+    uint64_t appends_paid; /* the stamp at which the synced appends have had their periods */
 } jn_recorder;
 
 /* A regular file that is about to change. */
@@ -79,6 +87,7 @@ int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot);
 
 typedef struct jn_creation {
     bool truncates; /* the call empties the file if another one has just created it */
+    bool appends;   /* O_APPEND */
     jn_id parent;   /* jn_note_create sets it */
 } jn_creation;
 
@@ -101,7 +110,7 @@ bool jn_may_run(const jn_known *known);
  * is still due for that. */
 void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run);
 /* Records the size and time of files on which no call is running. `remote`: on network file systems
- * too, where it flushes them. */
+ * too, where it flushes them. jn_commit is due if that sets `must_sync`. */
 void jn_settle(jn_recorder *recorder, bool remote);
 
 /* The slot is empty, and the call creates a node in it. Call jn_created afterwards. */
@@ -112,8 +121,8 @@ int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to
 /* `from` is NULL for a file without a name. */
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
 int jn_note_mode(jn_recorder *recorder, const char *path);
-/* The file is open for writing in the snapshot of the last cut. `flags` is 0, JN_STILL or
- * JN_UNMAPPED. */
+/* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
+ * JN_APPEND, or JN_UNMAPPED. */
 int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags);
 
 int jn_commit(jn_recorder *recorder);

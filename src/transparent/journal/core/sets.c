@@ -2,8 +2,7 @@
 
 #include "foundation/base/array.h"
 
-/* The index of the first range that ends after `offset`. */
-static size_t first_after(const jn_ranges *set, uint64_t offset)
+size_t jn_ranges_first_after(const jn_ranges *set, uint64_t offset)
 {
     size_t low = 0;
 
@@ -27,7 +26,7 @@ bool jn_ranges_add(jn_ranges *set, jn_range range)
     if (!CAIRN_RESERVE(set->items, set->capacity, set->count + 1)) {
         return false;
     }
-    const size_t first = range.from == 0 ? 0 : first_after(set, range.from - 1);
+    const size_t first = range.from == 0 ? 0 : jn_ranges_first_after(set, range.from - 1);
     size_t end = first;
 
     for (; end < set->count && set->items[end].from <= range.to; end++) {
@@ -41,9 +40,28 @@ bool jn_ranges_add(jn_ranges *set, jn_range range)
     return true;
 }
 
+bool jn_ranges_remove(jn_ranges *set, jn_range range)
+{
+    const size_t first = jn_ranges_first_after(set, range.from);
+    size_t end = first;
+
+    while (end < set->count && set->items[end].from < range.to) {
+        end++;
+    }
+    if (end == first || range.from >= range.to) {
+        return true;
+    }
+    const jn_range before = {set->items[first].from, range.from};
+    const jn_range after = {range.to, set->items[end - 1].to};
+
+    memmove(set->items + first, set->items + end, (set->count - end) * sizeof *set->items);
+    set->count -= end - first;
+    return jn_ranges_add(set, before) && jn_ranges_add(set, after);
+}
+
 bool jn_ranges_gap(const jn_ranges *set, jn_range range, jn_range *gap)
 {
-    size_t next = first_after(set, range.from);
+    size_t next = jn_ranges_first_after(set, range.from);
 
     if (next < set->count && set->items[next].from <= range.from) {
         range.from = set->items[next++].to;
@@ -54,7 +72,7 @@ bool jn_ranges_gap(const jn_ranges *set, jn_range range, jn_range *gap)
 
 bool jn_ranges_overlap(const jn_ranges *set, jn_range range)
 {
-    const size_t next = first_after(set, range.from);
+    const size_t next = jn_ranges_first_after(set, range.from);
 
     return range.from < range.to && next < set->count && set->items[next].from < range.to;
 }

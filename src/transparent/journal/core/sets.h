@@ -12,6 +12,9 @@ typedef struct jn_ranges {
 } jn_ranges;
 
 bool jn_ranges_add(jn_ranges *set, jn_range range);
+bool jn_ranges_remove(jn_ranges *set, jn_range range);
+/* The index of the first range that ends after `offset`, or the count. */
+size_t jn_ranges_first_after(const jn_ranges *set, uint64_t offset);
 /* Finds the first part of `range` that is not in the set. */
 bool jn_ranges_gap(const jn_ranges *set, jn_range range, jn_range *gap);
 bool jn_ranges_overlap(const jn_ranges *set, jn_range range);

@@ -313,6 +313,36 @@ static bool retire(jn_plan *plan, uint32_t at)
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
+/* A node that the job has made and removed gives up its id when that turns up anew, since other
+ * jobs may be using the new node. With several ranks, a late entry may still be about the old one. */
+static bool separate_reuse(jn_plan *plan, uint32_t at)
+{
+    const jn_item *item = &plan->items[at];
+    const jn_entry *entry = &item->entry;
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const jn_item *removal = &plan->items[node->last_item];
+
+    if (node == plan->nodes || node->last_item == 0 || node->is_target || (removal->entry.flags & JN_FREES) == 0 ||
+        plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
+        return true;
+    }
+    const bool is_elsewhere = entry->kind == JN_SEEN && (entry->parent.inode != removal->entry.parent.inode ||
+                                                         strcmp(item->text, removal->text) != 0);
+
+    return !(is_elsewhere || (entry->flags & JN_CREATES) != 0) ||
+           jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, JN_END - at});
+}
+
+static bool has_one_rank(const jn_plan *plan)
+{
+    for (size_t i = 0; i < plan->source_count; i++) {
+        if (plan->sources[i].rank != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool add_root(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
@@ -327,6 +357,7 @@ static bool add_root(jn_plan *plan, uint32_t at)
 
 static bool build(jn_plan *plan)
 {
+    const bool is_ordered = has_one_rank(plan);
     jn_table saved = {0};
     bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
                CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
@@ -341,7 +372,9 @@ static bool build(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved) && retire(plan, at);
+        ok = entry->kind == JN_ALIAS
+                 ? add_alias(plan, entry)
+                 : (!is_ordered || separate_reuse(plan, at)) && add_item(plan, at, &saved) && retire(plan, at);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -399,5 +432,7 @@ void jn_plan_free(jn_plan *plan)
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }
+    free(plan->doubtful.path);
+    jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

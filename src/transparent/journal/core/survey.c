@@ -332,6 +332,31 @@ static bool find_survivors(jn_plan *plan)
     return ok;
 }
 
+/* The job has used something that another one has put into a new directory. That directory stays,
+ * and what it holds is treated like the contents of an old one. */
+static bool leave_used_directories(jn_plan *plan)
+{
+    bool has_left = false;
+
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        const jn_slot *slot = &plan->slots[at];
+
+        if (slot->is_changed || slot->occupant == 0 || !jn_may_stay(plan, slot->parent)) {
+            continue;
+        }
+        for (uint32_t index = slot->parent; !plan->nodes[index].survives;) {
+            const uint32_t own = plan->nodes[index].slot;
+
+            if (plan->slots[own].is_changed && !jn_leave_directory(plan, index)) {
+                return false;
+            }
+            index = plan->slots[own].parent;
+        }
+        has_left = true;
+    }
+    return !has_left || find_survivors(plan);
+}
+
 /* Whether the snapshot has the node, and the undo has work to do on it. Scratch directories on a
  * host's own disk are often removed when a job ends, and new files in them may go with them. */
 static bool is_needed(const jn_plan *plan, const jn_node *node)
@@ -401,11 +426,15 @@ static bool check_node(jn_plan *plan, uint32_t index)
         return true;
     }
     if (loss == NULL && is_found && is_regular && (node->survives || node->slot != 0) &&
-        !jn_verify(plan, index, &why)) {
+        !(jn_verify(plan, index, &why) && jn_review_appends(plan, index, &why))) {
         return false;
     }
+    plan->slots[node->slot].may_be_shared |= node->is_appended;
+    if (node->stays) {
+        return true;
+    }
     const bool is_unexplained =
-        is_found && !node->survives && node->slot != 0 &&
+        is_found && !node->survives && node->slot != 0 && !node->is_appended &&
         ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)));
 
     const int64_t first_time =
@@ -465,15 +494,26 @@ static bool check_name(void *argument, const char *name)
     return false;
 }
 
-/* A directory that the undo removes must hold only what the undo takes out of it. */
+/* A directory that must give way to something of the snapshot, or that has got the inode of a
+ * removed one and goes to its place, must hold only what the undo takes out of it. */
 static bool check_directory(jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
+    const jn_slot *slot = &plan->slots[node->slot];
+    const bool is_reused = node->is_freed && slot->creation != 0 && slot->target != index;
 
-    if (!S_ISDIR(node->state.mode) || node->survives || node->names == 0) {
+    if (!S_ISDIR(node->state.mode) || (node->survives && !is_reused) || node->names == 0) {
         return true;
     }
     char *path = jn_node_path(plan, index);
+
+    if (path != NULL && jn_may_stay(plan, index)) {
+        const bool is_shared = plan->is_shared != NULL && plan->is_shared(plan->context, path);
+
+        free(path);
+        plan->slots[node->slot].may_be_shared = true;
+        return !is_shared || jn_leave_directory(plan, index);
+    }
     const int failure =
         path == NULL ? ENOMEM : plan->files->list(plan->files->context, path, check_name, &(listing){plan, index});
 
@@ -494,16 +534,20 @@ bool jn_plan_check(jn_plan *plan)
         }
         plan->any_lost_until = jn_later(plan->any_lost_until, source->is_distant ? jn_deadline(source) : 0);
     }
-    ok = ok && jn_build_from_sources(plan) && locate(plan) && find_survivors(plan);
+    ok = ok && jn_build_from_sources(plan) && jn_collect_ahead(plan) && locate(plan) && find_survivors(plan) &&
+         leave_used_directories(plan);
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
         const jn_reach reach = reach_of(plan, node);
 
-        ok = reach == JN_ELSEWHERE || (check_node(plan, i) && check_directory(plan, i));
+        ok = reach == JN_ELSEWHERE || check_node(plan, i);
         if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_replaced && !node->is_fixed &&
             !node->is_freed && node->hint != 0) {
             report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = reach_of(plan, &plan->nodes[i]) == JN_ELSEWHERE || check_directory(plan, i);
     }
     return ok && (plan->fault.count == 0 || plan->force);
 }

@@ -295,6 +295,11 @@ bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call)
 
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value)
 {
+    if (channel->listener < 0) {
+        const jn_call message = {.thread = call->thread, .flags = JN_COMPLETE, .arguments = {(uint64_t)value}};
+
+        return send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) == sizeof message;
+    }
     return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .value = value}) == 0;
 }
 

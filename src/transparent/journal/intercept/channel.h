@@ -54,8 +54,7 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call);
 /* A call that waits keeps its thread from taking signals, and so from being saved. If one is
  * pending, this makes the thread take it and repeat the call, and returns true. */
 bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call);
-/* Lets a call that waits for the listener return `value` without being made. False if it no longer
- * waits. */
+/* Lets a call return `value` without being made. False if it no longer waits. */
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value);
 /* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
  * an errno. */

@@ -54,11 +54,12 @@ typedef struct jn_call {
     uint64_t arguments[6];
 } jn_call;
 
-/* `flags` of a message to the tracer. It returns all but the first two when they are done, with an
+/* `flags` of a message to the tracer. It returns all but the first three when they are done, with an
  * errno in `number`. */
 enum {
     JN_RESUME = 1,    /* let the thread make its call */
     JN_REPEAT,        /* let it take its signals, and then begin the call again */
+    JN_COMPLETE,      /* let its call return arguments[0] without being made */
     JN_TRACE,         /* report the calls of this process and its descendants */
     JN_RESTART_CALLS, /* keep signals from failing the calls of this process that wait for the listener */
     JN_FOLLOW_FORK    /* the same for the next child of this thread of process arguments[0], and its descendants */

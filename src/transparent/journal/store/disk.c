@@ -424,20 +424,10 @@ static int replace_file(void *context, const char *from, const char *to)
     return across_view(context, replace_once, from, to);
 }
 
-/* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
-static bool is_litter(const cairn_dir *dir)
-{
-    struct stat about;
-
-    return jn_is_session(dir->name, strlen(dir->name)) ||
-           (fstatat(dir->fd, dir->name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(about.st_mode));
-}
-
 /* Calls `each` for what is no litter, or removes the litter if it is NULL. */
 static int list(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument)
 {
     char link[64];
-    char inside[CAIRN_PATH_BYTES];
     int fd = jn_open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW);
 
     (void)context;
@@ -445,13 +435,12 @@ static int list(void *context, const char *path, bool (*each)(void *argument, co
         return errno;
     }
     (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
+    if (each == NULL) {
+        jn_remove_litter(link);
+    }
     cairn_dir dir = cairn_dir_open(link);
-    for (bool more = true; more && cairn_dir_next(&dir);) {
-        if (each != NULL) {
-            more = is_litter(&dir) || each(argument, dir.name);
-        } else if (is_litter(&dir)) {
-            (void)cairn_remove_tree(cairn_path_join(inside, link, dir.name), NULL);
-        }
+    for (bool more = each != NULL; more && cairn_dir_next(&dir);) {
+        more = jn_is_litter(&dir) || each(argument, dir.name);
     }
     cairn_dir_close(&dir);
     cairn_close(&fd);
@@ -497,6 +486,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .is_stale_socket = cairn_link_is_stale_socket,
                              .write = write_file,
                              .resize = resize,
+                             .cut_back = jn_cut_back,
                              .set_mode = set_mode,
                              .set_time = set_time,
                              .make = make,

@@ -2,6 +2,7 @@
 #ifndef CAIRN_JOURNAL_STORE_DISK_H
 #define CAIRN_JOURNAL_STORE_DISK_H
 
+#include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/workdir/workdir.h"
 #include "transparent/journal/core/sets.h"
@@ -91,6 +92,13 @@ int jn_sync_volume(const char *path, uint64_t device);
 bool jn_flush_local_volume(const char *path, uint64_t device);
 /* After that: the errno with which writing this file has failed, or 0. */
 int jn_check_writeback(const char *path);
+
+/* shared.c: the `cut_back` of jn_files. */
+int jn_cut_back(void *context, const char *path, const jn_state *state, uint64_t size);
+/* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
+bool jn_is_litter(const cairn_dir *dir);
+/* If a directory holds nothing else, removes those of them that no process uses. */
+void jn_remove_litter(const char *directory);
 
 /* Whether the name is that of Open MPI's session directory, in which nothing rolls back. */
 bool jn_is_session(const char *name, size_t length);

@@ -262,6 +262,17 @@ static void set_back(pid_t thread)
     }
 }
 
+static void skip(pid_t thread, uint64_t result)
+{
+    struct user_regs_struct r;
+
+    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
+        r.rax = result;
+        r.orig_rax = UINT64_MAX;
+        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
+    }
+}
+
 static void obey(jn_call *message)
 {
     const long everything =
@@ -269,8 +280,10 @@ static void obey(jn_call *message)
 
     if (message->flags == JN_REPEAT) {
         set_back(message->thread);
+    } else if (message->flags == JN_COMPLETE) {
+        skip(message->thread, message->arguments[0]);
     }
-    if (message->flags == JN_RESUME || message->flags == JN_REPEAT) {
+    if (message->flags == JN_RESUME || message->flags == JN_REPEAT || message->flags == JN_COMPLETE) {
         (void)ptrace(PTRACE_CONT, message->thread, NULL, NULL);
         return;
     }

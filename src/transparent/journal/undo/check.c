@@ -36,6 +36,11 @@ static bool is_superseded(void *context, const char *path)
     return jn_scratch_is_superseded(((const jn_undo *)context)->journal, path);
 }
 
+static bool is_shared(void *context, const char *path)
+{
+    return jn_is_used_by_others(((const jn_undo *)context)->journal, path);
+}
+
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 {
     const jn_header *header = &u->sources.headers[u->source];
@@ -70,7 +75,7 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     if (entry->kind == JN_ROOT) {
         add_root(u, entry, payload);
     }
-    if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) {
+    if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS && entry->kind != JN_AHEAD) {
         return CAIRN_OK;
     }
     if (!jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)) {
@@ -139,6 +144,7 @@ static cairn_status check(jn_undo *u)
                            .read_payload = read_payload,
                            .reach = reach,
                            .has_copy = has_copy,
+                           .is_shared = is_shared,
                            .is_superseded = journal->temporary.scratch.is_stale ? is_superseded : NULL};
     char text[sizeof u->error->text];
 
@@ -164,6 +170,7 @@ static cairn_status check(jn_undo *u)
     cairn_sleep(u->is_dry ? 0 : journal->disk.cache_seconds);
     const bool is_possible = jn_plan_check(&u->plan);
 
+    jn_neighbours_forget(&journal->neighbours);
     jn_trust_caches(&journal->disk);
     if (u->rank == 0 && u->plan.fault.error == 0 && jn_check_copy(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;

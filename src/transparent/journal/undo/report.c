@@ -121,6 +121,16 @@ void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
     jn_warn(u, text, consequence);
 }
 
+void jn_warn_of_doubts(const jn_undo *u)
+{
+    char text[sizeof u->error->text];
+
+    if (u->plan.doubtful.count > 0) {
+        describe(u, &u->plan.doubtful, text, sizeof text);
+        jn_warn(u, text, "they may be another job's, so they stay, and some of the job's lines may be doubled");
+    }
+}
+
 void jn_warn_of_plan(const jn_undo *u)
 {
     char text[sizeof u->error->text];

@@ -34,6 +34,7 @@ static cairn_status apply(jn_undo *u)
     status = ok && u->force ? jn_make_deleted(u) : status;
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);
+    jn_warn_of_doubts(u);
     return ok ? status : jn_explain(u);
 }
 
@@ -149,6 +150,17 @@ static void flush_remote_files(const jn_named_list *files)
     }
 }
 
+/* Each rank learns what is ahead of it from the logs of those that have undone its files. */
+static cairn_status load_ahead(jn_undo *u, bool has_own_disks)
+{
+    const uint32_t leader = jn_leader_of(u, u->hosts[u->rank]);
+    jn_name log = {"undo", u->sources.generation, u->sources.position.attempt, 0};
+    cairn_status status = jn_load_ahead(u->journal, log, u->error);
+
+    log.rank = leader;
+    return status == CAIRN_OK && has_own_disks && leader != 0 ? jn_load_ahead(u->journal, log, u->error) : status;
+}
+
 static cairn_status run(jn_undo *u)
 {
     enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_TEMPORARY, VALUES };
@@ -177,6 +189,14 @@ static cairn_status run(jn_undo *u)
     }
     if (status == CAIRN_OK && (values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0)) {
         status = run_together(u, values[NEEDS_OTHERS] != 0, values[HAS_REMOTE] != 0);
+    }
+    uint64_t any[] = {0, u->plan.ahead.count > 0};
+
+    status = status == CAIRN_OK ? jn_agree(u, any, 2) : status;
+    jn_ahead_free(&u->journal->ahead);
+    if (status == CAIRN_OK && any[1] != 0) {
+        u->status = load_ahead(u, values[NEEDS_OTHERS] != 0);
+        status = jn_agree(u, any, 1);
     }
     return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
 }

@@ -41,6 +41,8 @@ cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
 cairn_status jn_log_failure(const jn_undo *u, int failure);
 void jn_warn(const jn_undo *u, const char *what, const char *consequence);
+/* After jn_plan_apply. */
+void jn_warn_of_doubts(const jn_undo *u);
 /* Warns of all that a checked plan passes over or assumes. */
 void jn_warn_of_plan(const jn_undo *u);
 /* `top` has the files of plan.unrecorded, or is NULL if none of them holds data. */

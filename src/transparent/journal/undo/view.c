@@ -19,7 +19,8 @@
 
 enum {
     IS_HEADING = 1, /* a directory; the records up to the next heading are names in it */
-    IS_CHANGED = 2  /* the job has changed this name, or a name in this directory */
+    IS_CHANGED = 2, /* the job has changed this name, or a name in this directory */
+    IS_SHARED = 4   /* other jobs may change it meanwhile, so it is only refreshed */
 };
 
 /* A record of the description. */
@@ -115,6 +116,7 @@ static bool add_name(jn_view *view, const jn_plan *plan, uint32_t at, uint64_t h
     }
     char *path = jn_slot_path(plan, at);
 
+    record.flags |= slot->may_be_shared ? IS_SHARED : 0;
     record.mode = slot->occupant != 0 ? node->state.mode : 0;
     if (path != NULL && S_ISREG(record.mode)) {
         record.size = node->has_size ? node->size : node->state.size;
@@ -215,8 +217,8 @@ static const char *compare_name(const comparison *c, const expected *record)
     jn_revalidate(record->path);
     const int failure = files->look(files->context, record->path, false, &state);
 
-    if (failure != 0) {
-        return failure == EACCES ? NULL : "cannot examine";
+    if (failure != 0 || (record->flags & IS_SHARED) != 0) {
+        return failure == 0 || failure == EACCES ? NULL : "cannot examine";
     }
     if ((state.mode == 0) != (record->mode == 0)) {
         return state.mode == 0 ? "does not see the restored" : "still sees the removed";
@@ -247,7 +249,8 @@ static const expected *compare_list(const comparison *c, const expected *heading
          record = next_name(c, record)) {
         const char *name = jn_base(record->path);
 
-        if ((jn_table_get(&listed, files->digest(name, strlen(name)), 0) != 0) != (record->mode != 0)) {
+        if ((record->flags & IS_SHARED) == 0 &&
+            (jn_table_get(&listed, files->digest(name, strlen(name)), 0) != 0) != (record->mode != 0)) {
             break;
         }
     }

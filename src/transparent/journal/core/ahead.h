@@ -1,0 +1,63 @@
+/* What a rollback has left in place although it is newer than the snapshot, because other jobs use
+ * it too: bytes that the job has appended to a file, and directories that it has made. They are
+ * *ahead* of the program. When the program repeats such a call, the call succeeds without being
+ * made. docs/internals/shared-files.md has the rules. */
+#ifndef CAIRN_JOURNAL_CORE_AHEAD_H
+#define CAIRN_JOURNAL_CORE_AHEAD_H
+
+#include "transparent/journal/core/sets.h"
+
+/* What one rank has left at one path. */
+typedef struct jn_ahead_node {
+    char *path;
+    uint32_t rank;
+    /* JN_CREATES: a directory. JN_RESIZE: the job has created the file by a call that would empty
+     * it now. */
+    uint32_t flags;
+    jn_ranges bytes;
+    uint64_t cursor; /* the end of the last bytes that were repeated */
+    uint32_t misses; /* appends since then */
+    bool is_reported;
+} jn_ahead_node;
+
+/* All zeros is an empty list. */
+typedef struct jn_ahead {
+    jn_ahead_node *items;
+    size_t count, capacity;
+} jn_ahead;
+
+#define JN_ANY_RANK UINT32_MAX
+
+/* Returns false if there is no memory. */
+bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes);
+/* Returns NULL if nothing is ahead at this path any more. */
+jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank);
+bool jn_ahead_is_due(const jn_ahead_node *node);
+/* Writes the JN_AHEAD entries of the list. Returns whether there are any. */
+bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log);
+void jn_ahead_free(jn_ahead *ahead);
+
+/* An append that the program is about to make. */
+typedef struct jn_append {
+    const char *access; /* a path by which the file can be read */
+    uint64_t file_size;
+    const char *data;
+    size_t length;
+    char *buffer; /* for the search */
+    size_t buffer_bytes;
+} jn_append;
+
+/* The first `length` bytes of an append are in the file, in those parts of `range` that are
+ * ahead. */
+typedef struct jn_repeat {
+    jn_range range;
+    size_t length;
+} jn_repeat;
+
+/* The length is 0 if the append is new. It is less than that of the append if the file has only its
+ * first lines, or ends within it. */
+jn_repeat jn_ahead_match(jn_ahead_node *node, const jn_files *files, const jn_append *append);
+/* The program has been told that these bytes are written. Returns false if there is no memory. */
+bool jn_ahead_take(jn_ahead_node *node, jn_repeat repeat);
+
+#endif

@@ -1,0 +1,573 @@
+/* Decides about a file that the job has only appended to. Other jobs may append to it too, so the
+ * undo shortens or removes it only if all that would go is provably the job's. Otherwise the file
+ * *stays*, and the job's bytes in it are ahead (ahead.h). docs/internals/shared-files.md has the
+ * reasons. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/review.h"
+
+#include <errno.h>
+
+/* Of digests that the search for one append may compute at every offset. Beyond this it tries only
+ * the beginnings of lines. */
+#define SEARCH_BYTES ((uint64_t)1 << 22)
+#define PENDING_NS   INT64_C(1000000000)
+
+typedef struct append {
+    const jn_item *item;
+    const jn_source *source;
+    uint64_t length;
+    uint64_t bound; /* it ends before this offset, if it was made */
+    bool has_digest;
+    bool was_made; /* and has reached the storage, unless it has failed */
+    bool is_last;  /* of its rank in its source */
+    jn_range found;
+} append;
+
+typedef struct tail {
+    jn_plan *plan;
+    jn_node *node;
+    char *path;
+    jn_range range; /* all that is newer than the snapshot */
+    append *appends;
+    size_t count, capacity;
+    const jn_source *writer; /* the first */
+    const jn_item *first_file;
+    const jn_item *truncation; /* the creation, if the job began by emptying or overwriting the file */
+    bool is_for_appending;     /* the job's last use of it says so */
+    bool has_undo, has_distant;
+    bool may_be_cut; /* by an undo that has not said so */
+    bool is_chain;   /* one call at a time has changed it, so jn_verify has followed its size */
+
+    int failure; /* of a read */
+
+    /* What locate has found. */
+    jn_ranges own;
+    uint64_t unfound, unknown; /* bytes of the other appends that were made, and that may have been */
+    bool has_lost, is_overwritten, is_doubtful;
+} tail;
+
+/* ---------------------------------------------------------------- the entries */
+
+static bool add_append(tail *t, const jn_item *item)
+{
+    const jn_entry *entry = &item->entry;
+    const jn_source *source = &t->plan->sources[item->source];
+    const bool is_overlapped = has(entry, JN_OVERLAPPED) && entry->mode != 0;
+    append *added = CAIRN_APPEND(t->appends, t->count, t->capacity);
+
+    if (added == NULL) {
+        return false;
+    }
+    *added = (append){.item = item,
+                      .source = source,
+                      .length = is_overlapped ? entry->mode : entry->length,
+                      .has_digest = is_overlapped || has(entry, JN_DIGEST)};
+    t->has_distant |= source->is_distant;
+    return true;
+}
+
+/* An interrupted undo has cut these off already. */
+static void drop_undone(tail *t, const jn_entry *step)
+{
+    size_t left = 0;
+
+    for (size_t i = 0; i < t->count; i++) {
+        if (!is_settled(step) || t->appends[i].item->entry.offset < step->size) {
+            t->appends[left++] = t->appends[i];
+        }
+    }
+    t->count = left;
+    t->has_undo = true;
+    t->may_be_cut |= !is_settled(step) && step->size != t->node->state.size;
+    t->is_chain = false; /* others may have appended as much as it has cut off */
+}
+
+/* Returns false if the change is none that leaves room for others. A new file may also have been
+ * written from its beginning, as with a header line. */
+static bool add_change(tail *t, const jn_item *item)
+{
+    const jn_entry *entry = &item->entry;
+    const bool is_new = !t->node->survives;
+
+    if (t->plan->sources[item->source].is_undo) {
+        drop_undone(t, entry);
+        return true;
+    }
+    if (has(entry, JN_MAPPED | JN_ANY_SIZE | JN_REMOVES)) {
+        return false;
+    }
+    if (has(entry, JN_WRITE)) {
+        t->is_for_appending = has(entry, JN_APPEND);
+        t->truncation = t->is_for_appending || t->truncation != NULL ? t->truncation : item;
+        return (t->is_for_appending || (is_new && entry->length > 0 && entry->offset == entry->size)) &&
+               add_append(t, item);
+    }
+    if (has(entry, JN_UNTIMED)) { /* touch */
+        t->is_for_appending |= is_new && t->truncation == NULL;
+        return true;
+    }
+    if (has(entry, JN_RESIZE)) {
+        t->truncation = item;
+        return is_new && t->count == 0 && entry->offset == 0;
+    }
+    return is_new && has(entry, JN_CREATES);
+}
+
+static bool add_item(tail *t, const jn_item *item)
+{
+    const jn_entry *entry = &item->entry;
+    const jn_source *source = &t->plan->sources[item->source];
+
+    if (entry->kind == JN_CHANGE || (entry->kind == JN_FILE && !has(entry, JN_GUARD))) {
+        t->writer = t->writer != NULL ? t->writer : source;
+        t->is_chain &= !has(entry, JN_OVERLAPPED) && source->rank == t->writer->rank;
+    }
+    if (entry->kind == JN_FILE) {
+        t->first_file = t->first_file != NULL ? t->first_file : item;
+        t->is_for_appending |= has(entry, JN_APPEND) && t->truncation == NULL;
+        return !has(entry, JN_NAMELESS | JN_LINKED) &&
+               (!has(entry, JN_GUARD) || has(entry, JN_APPEND) || !t->node->survives);
+    }
+    return entry->kind == JN_CHANGE ? add_change(t, item) : entry->kind == JN_SEEN || entry->kind == JN_MODE;
+}
+
+/* Whether the node's entries are about another file, which was removed and had this inode. */
+static bool is_successor(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+
+        if (item->slot == node->slot || (item->entry.kind == JN_NAME && !has(&item->entry, JN_FREES)) ||
+            (has(&item->entry, JN_CREATES) && has(&item->entry, JN_APPEND) && item->next == 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns whether the file may be shared. */
+static bool read_entries(tail *t)
+{
+    const jn_plan *plan = t->plan;
+    const jn_node *node = t->node;
+    const jn_slot *slot = &plan->slots[node->slot];
+    const jn_item *creation = &plan->items[slot->creation];
+
+    if (node->slot == 0 || node->is_target || node->is_adopted ||
+        (slot->creation != 0 && plan->sources[creation->source].is_undo) ||
+        (node->survives ? !node->is_fixed : slot->target != 0 || slot->creation == 0 || node->state.links > 1)) {
+        return false;
+    }
+    t->is_chain = !node->is_contended && !node->may_be_new && (node->survives || node->is_born);
+    if (!node->survives) {
+        t->is_for_appending = has(&creation->entry, JN_APPEND);
+        t->truncation = has(&creation->entry, JN_RESIZE) ? creation : NULL;
+    }
+    const bool has_items = node->survives || !t->is_for_appending || !is_successor(plan, node);
+
+    t->is_chain &= has_items;
+    for (uint32_t at = has_items ? node->first_item : 0; at != 0; at = plan->items[at].next) {
+        if (!add_item(t, &plan->items[at])) {
+            return false;
+        }
+    }
+    const uint64_t size = node->state.size;
+
+    t->range = (jn_range){!node->survives ? 0 : node->has_size ? node->size : size, size};
+    return !node->survives || t->is_for_appending;
+}
+
+/* Whether the file still begins with what the job first saw in it. */
+static bool has_old_beginning(const tail *t)
+{
+    const jn_plan *plan = t->plan;
+    const jn_entry *first = t->first_file != NULL && t->node->survives ? &t->first_file->entry : NULL;
+    uint64_t digest = 0;
+
+    if (first == NULL || (t->node->has_size && first->size > t->range.from)) {
+        return true;
+    }
+    return first->size <= t->range.to &&
+           (!has(first, JN_DIGEST) ||
+            !jn_digest_sample(plan->files, t->path, first->size, plan->sample, plan->buffer, &digest) ||
+            digest == first->digest);
+}
+
+/* What a rank has seen after an append limits where that can be. */
+static bool find_bounds(tail *t)
+{
+    jn_table later = {0}; /* by source: the index of its next append, plus 1 */
+    bool ok = true;
+
+    for (size_t i = t->count; ok && i-- > 0;) {
+        append *a = &t->appends[i];
+        const jn_entry *entry = &a->item->entry;
+        const uint32_t index = jn_table_get(&later, a->item->source, 0);
+        const append *next = index != 0 ? &t->appends[index - 1] : NULL;
+        const bool is_followed = next != NULL && !has(&next->item->entry, JN_OVERLAPPED);
+
+        a->is_last = next == NULL;
+        a->bound = is_settled(entry) ? entry->size : is_followed ? next->item->entry.offset : t->range.to;
+        a->was_made = is_settled(entry) || (next != NULL && next->was_made) ||
+                      (!a->source->is_distant && (next != NULL || has(entry, JN_DONE)));
+        ok = jn_table_set(&later, a->item->source, 0, (uint32_t)i + 1);
+    }
+    free(later.cells);
+    return ok;
+}
+
+/* ---------------------------------------------------------------- the bytes */
+
+/* Reads into plan->buffer. Nothing is found in a file that may not be read. */
+static size_t read_from(tail *t, uint64_t offset, uint64_t bytes)
+{
+    const jn_files *files = t->plan->files;
+    size_t got = 0;
+
+    bytes = jn_min(jn_min(bytes, t->plan->sample), t->range.to - jn_min(offset, t->range.to));
+    const int failure = files->read(files->context, t->path, offset, t->plan->buffer, bytes, &got);
+
+    t->failure = failure != 0 && failure != EACCES ? failure : t->failure;
+    return failure == 0 ? got : 0;
+}
+
+/* Looks for the bytes that the digest covers, at most `room` bytes after the recorded offset.
+ * Others may have appended between the record and the call. */
+static bool search(tail *t, append *a, uint64_t room)
+{
+    const jn_entry *entry = &a->item->entry;
+    const uint64_t covered = jn_min(a->length, t->plan->sample);
+    const size_t got = read_from(t, entry->offset, covered + room);
+    const char *data = t->plan->buffer;
+    const bool tries_all = got * covered <= SEARCH_BYTES;
+
+    for (size_t at = 0; at + covered <= got; at++) {
+        const jn_range place = {entry->offset + at, entry->offset + at + (a->was_made ? a->length : covered)};
+
+        if ((at == 0 || tries_all || data[at - 1] == '\n') && place.to <= t->range.to &&
+            !jn_ranges_overlap(&t->own, place) && t->plan->files->digest(data + at, covered) == entry->digest) {
+            a->found = place;
+            return true;
+        }
+    }
+    return false;
+}
+
+static jn_range replaced_by(const tail *t, const append *a)
+{
+    const jn_entry *entry = &a->item->entry;
+    const bool is_own = has(entry, JN_UNBROKEN) && (!(a->source->is_distant || t->may_be_cut) || a->found.to != 0);
+
+    return is_own ? (jn_range){jn_max(entry->replaced.from, t->range.from), jn_min(entry->offset, t->range.to)}
+                  : (jn_range){0};
+}
+
+static bool locate_one(tail *t, append *a)
+{
+    const jn_entry *entry = &a->item->entry;
+    const uint64_t end = entry->offset + a->length;
+    const uint64_t room = has(entry, JN_APPEND) && a->bound > end ? a->bound - end : 0;
+
+    if (a->length > 0 && (!a->has_digest || !(search(t, a, 0) || (room > 0 && search(t, a, room))))) {
+        const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
+
+        t->unfound += is_expected && (room > 0 || !t->has_undo) ? a->length : 0;
+        t->unknown += a->has_digest && a->length + room <= t->plan->sample ? 0 : a->length;
+        t->is_overwritten |=
+            (is_expected && room == 0 && !t->has_undo && !t->node->is_assumed) || !has(entry, JN_APPEND);
+        t->has_lost = true;
+    } else {
+        t->unknown += a->length - (a->found.to - a->found.from);
+    }
+    if (entry->replaced.to != 0 && !has(entry, JN_UNBROKEN)) { /* as in earlier releases */
+        t->unknown += t->range.to;
+    }
+    return jn_ranges_add(&t->own, a->found) && jn_ranges_add(&t->own, replaced_by(t, a));
+}
+
+/* Whether others have appended the same bytes. */
+static bool has_twin(tail *t, const append *a)
+{
+    const size_t bytes = read_from(t, a->found.from, a->length);
+    char *wanted = t->plan->payload;
+    jn_range rest = {t->range.from, t->range.to};
+    jn_range gap;
+
+    t->plan->payload_item = 0;
+    memcpy(wanted, t->plan->buffer, bytes);
+    for (; jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
+        if (memmem(t->plan->buffer, read_from(t, gap.from, gap.to - gap.from), wanted, bytes) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Finds the job's appends in the file. One that may never have been made is not taken for a line
+ * that others write too. */
+static bool locate(tail *t)
+{
+    bool ok = find_bounds(t);
+
+    for (size_t i = 0; ok && i < t->count; i++) {
+        ok = locate_one(t, &t->appends[i]);
+    }
+    for (size_t i = 0; ok && i < t->count; i++) {
+        append *a = &t->appends[i];
+
+        if (a->found.to != 0 && !a->was_made && has_twin(t, a)) {
+            t->is_doubtful = true;
+            ok = jn_ranges_remove(&t->own, a->found);
+            a->found = (jn_range){0};
+            a->length = 0;
+        }
+    }
+    return ok || jn_no_memory(t->plan);
+}
+
+/* A crash may leave zeros in place of the last bytes. */
+static bool is_blank(tail *t, jn_range range)
+{
+    for (size_t got = 0; range.from < range.to; range.from += got) {
+        got = read_from(t, range.from, range.to - range.from);
+        if (got == 0 || t->plan->buffer[0] != 0 || memcmp(t->plan->buffer, t->plan->buffer + 1, got - 1) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint64_t count_unproved(tail *t)
+{
+    uint64_t bytes = 0;
+    jn_range gap;
+
+    for (jn_range rest = t->range; jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
+        bytes += t->has_distant && is_blank(t, gap) ? 0 : gap.to - gap.from;
+    }
+    return bytes;
+}
+
+/* Where a stream of appends, which has no durable entry for each, may have put bytes that were not
+ * found. */
+static jn_range stream_after(const tail *t, const append *a)
+{
+    const jn_entry *entry = &a->item->entry;
+    const bool is_cut_off = a->is_last && a->source->is_distant && !a->source->is_ended;
+    const bool has_unproved_past = entry->replaced.to != 0 && replaced_by(t, a).to == 0;
+    const uint64_t from = has_unproved_past ? entry->replaced.from : entry->offset;
+    const uint64_t end = entry->offset + a->length;
+    const bool is_whole = a->found.to - a->found.from == a->length;
+    /* It was never made, or was lost as a whole. */
+    const bool is_absent = a->has_digest && a->length <= t->plan->sample && end <= t->range.to &&
+                           !(a->was_made && a->bound > end) && (has(entry, JN_PROMISES) || !a->source->is_distant);
+
+    if (is_cut_off && !has(entry, JN_PROMISES)) {
+        return (jn_range){from, t->range.to};
+    }
+    return (is_whole || is_absent) && !has_unproved_past ? (jn_range){0}
+                                                         : (jn_range){from, jn_min(a->bound, t->range.to)};
+}
+
+/* Gives a rank the bytes of its stream that no entry explains, so that it does not double them if
+ * it writes the very same again. */
+static bool add_unexplained(tail *t, const append *a, const char *path)
+{
+    jn_range rest = stream_after(t, a);
+    jn_range gap;
+
+    for (rest.from = jn_max(rest.from, t->range.from); jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
+        t->is_doubtful = true;
+        if (!jn_ranges_add(&t->own, gap) || !jn_ahead_add(&t->plan->ahead, path, a->source->rank, 0, gap)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- the verdict */
+
+static bool stay(tail *t)
+{
+    jn_plan *plan = t->plan;
+    jn_node *node = t->node;
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < t->count; i++) {
+        const append *a = &t->appends[i];
+        const uint32_t rank = a->source->rank;
+
+        ok = !has(&a->item->entry, JN_APPEND) ||
+             (jn_ahead_add(&plan->ahead, t->path, rank, 0, a->found) &&
+              jn_ahead_add(&plan->ahead, t->path, rank, 0, replaced_by(t, a)) && add_unexplained(t, a, t->path));
+    }
+    if (ok && t->truncation != NULL && t->range.to > 0) {
+        ok = jn_ahead_add(&plan->ahead, t->path, plan->sources[t->truncation->source].rank, JN_RESIZE, (jn_range){0});
+    }
+    if (t->is_doubtful && plan->doubtful.count++ == 0) {
+        plan->doubtful.why = "has bytes of which the journal cannot tell whether the job has appended them";
+        plan->doubtful.path = jn_copy(t->path);
+    }
+    node->stays = node->is_appended = true;
+    node->has_size = node->has_mode = node->is_assumed = false;
+    plan->slots[node->slot].is_changed &= node->survives;
+    return ok || jn_no_memory(plan);
+}
+
+/* Whether the bytes that are no found appends are the job's all the same. The appends of several
+ * ranks may lie within each other's runs, but their lengths add up. */
+static bool is_explained(tail *t, bool is_verified)
+{
+    const uint64_t bytes = count_unproved(t);
+
+    return bytes == 0 || (is_verified && t->unfound <= bytes && bytes <= t->unfound + t->unknown);
+}
+
+/* After a lost host, what follows the last entry of a file that is not appended to is the job's own
+ * more likely than not. That is for jn_verify to judge. */
+static bool may_hide_writes(const tail *t)
+{
+    const append *last = t->count > 0 ? &t->appends[t->count - 1] : NULL;
+
+    return t->truncation != NULL && t->node->is_assumed && (last == NULL || !has(&last->item->entry, JN_PROMISES));
+}
+
+/* A write that was under way at a kill has no digest. Only its size and time say that it was made. */
+static bool is_later_than_pending(const tail *t)
+{
+    int64_t newest = 0;
+    bool has_pending = false;
+
+    for (size_t i = 0; i < t->count; i++) {
+        const jn_entry *entry = &t->appends[i].item->entry;
+
+        newest = jn_later(newest, jn_later(entry->mtime, (int64_t)jn_min(entry->stamp, JN_END)));
+        has_pending |= jn_is_pending(entry) && entry->length > 0;
+    }
+    return has_pending && t->node->state.mtime - PENDING_NS > newest;
+}
+
+static bool judge(tail *t, const char **why)
+{
+    jn_plan *plan = t->plan;
+    jn_node *node = t->node;
+    const bool is_verified = *why == NULL && !node->is_assumed && !is_later_than_pending(t);
+    const bool has_work = t->count > 0 || !node->survives;
+    const bool is_used = has_work && (jn_ahead_find(&plan->ahead, t->path, JN_ANY_RANK) != NULL ||
+                                      (plan->is_shared != NULL && plan->is_shared(plan->context, t->path)));
+
+    if (!is_used && (!t->is_for_appending || (is_verified && t->is_chain && !t->has_distant))) {
+        node->is_appended = t->is_for_appending && t->truncation == NULL;
+        return true;
+    }
+    if (!has_old_beginning(t) || (!is_used && may_hide_writes(t))) {
+        return true;
+    }
+    if (!locate(t)) {
+        return false;
+    }
+    if (t->is_overwritten || (t->truncation != NULL && t->has_lost && !is_used)) {
+        return true;
+    }
+    if (is_used || !is_explained(t, is_verified)) {
+        *why = NULL;
+        return stay(t);
+    }
+    /* Others may have appended before the job did. Any other difference is an edit. */
+    if (t->first_file != NULL && t->first_file->entry.size < t->range.from) {
+        *why = NULL;
+    }
+    node->is_appended = t->truncation == NULL && *why == NULL;
+    node->is_assumed &= t->has_lost || !node->is_appended;
+    return true;
+}
+
+static bool review_tail(jn_plan *plan, uint32_t index, const char **why)
+{
+    tail t = {.plan = plan, .node = &plan->nodes[index]};
+    bool ok = true;
+
+    if (read_entries(&t)) {
+        t.path = jn_node_path(plan, index);
+        ok = t.path == NULL ? jn_no_memory(plan) : why != NULL ? judge(&t, why) : locate(&t) && stay(&t);
+    }
+    ok = jn_end_step(plan, t.failure, "read", t.path) && ok;
+    free(t.appends);
+    free(t.own.items);
+    return ok;
+}
+
+bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why)
+{
+    return review_tail(plan, index, why);
+}
+
+bool jn_leave_appended(jn_plan *plan, uint32_t index)
+{
+    return review_tail(plan, index, NULL);
+}
+
+/* ---------------------------------------------------------------- directories */
+
+bool jn_may_stay(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (!S_ISDIR(node->state.mode) || node->survives) {
+        return false;
+    }
+    for (; !node->survives; node = &plan->nodes[plan->slots[node->slot].parent]) {
+        const jn_slot *slot = &plan->slots[node->slot];
+
+        if (node->slot == 0 || node->is_target || node->is_foreign || slot->target != 0 || slot->is_aside) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool jn_leave_directory(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    jn_slot *slot = &plan->slots[node->slot];
+    const jn_item *maker = &plan->items[slot->creation != 0 ? slot->creation : slot->last_item];
+    char *path = jn_node_path(plan, index);
+    const bool ok =
+        path != NULL && jn_ahead_add(&plan->ahead, path, plan->sources[maker->source].rank, JN_CREATES, (jn_range){0});
+
+    free(path);
+    node->stays = true;
+    slot->is_changed = false;
+    return ok || jn_no_memory(plan);
+}
+
+/* ---------------------------------------------------------------- earlier rollbacks */
+
+/* A snapshot's cut repeats what was ahead then. The log of an undo has all that is ahead of its
+ * snapshot, and so of the older ones, until another undo has gone back as far. */
+static bool is_current(const jn_plan *plan, const jn_source *source)
+{
+    for (size_t i = 0; source->is_undo && i < plan->source_count; i++) {
+        const jn_source *later = &plan->sources[i];
+
+        if (later->is_undo && later->is_done && later->generation > source->generation &&
+            later->attempt <= source->attempt) {
+            return false;
+        }
+    }
+    return source->is_undo ? source->attempt >= plan->attempt : source->attempt == plan->attempt;
+}
+
+bool jn_collect_ahead(jn_plan *plan)
+{
+    for (uint32_t at = 1; at <= plan->item_count; at++) {
+        const jn_item *item = &plan->items[at];
+        const jn_entry *entry = &item->entry;
+
+        if (entry->kind == JN_AHEAD && is_current(plan, &plan->sources[item->source]) &&
+            !jn_ahead_add(&plan->ahead, item->text, entry->mode, entry->flags, jn_range_of(entry))) {
+            return jn_no_memory(plan);
+        }
+    }
+    return true;
+}

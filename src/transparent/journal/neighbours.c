@@ -1,0 +1,182 @@
+/* Finds out whether another job uses a file or a directory that holds nothing of that job yet. On
+ * this host /proc shows it. The tasks of an array also tell each other, by links in the array's
+ * directory: the first task that finds a path there already leaves a link with the path's digest as
+ * its name and the task's number as its target, and a second task leaves another. */
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static const char *dir_of_run(const cairn_journal *journal)
+{
+    return journal->sharing != NULL ? journal->sharing->dir : journal->options.run_dir;
+}
+
+void jn_neighbours_open(cairn_journal *journal)
+{
+    jn_neighbours *neighbours = &journal->neighbours;
+    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
+    char parent[CAIRN_PATH_BYTES];
+
+    if (dir_of_run(journal) == NULL || realpath(dir_of_run(journal), neighbours->dir) == NULL) {
+        neighbours->dir[0] = '\0';
+    } else if (task != NULL && strcmp(task, cairn_path_base(neighbours->dir)) == 0 &&
+               cairn_rundir_has(neighbours->dir, RUNDIR_SBATCH_STATE)) {
+        (void)cairn_rundir_path(neighbours->links, cairn_path_parent(parent, neighbours->dir), RUNDIR_ARRAY_SHARED,
+                                NULL);
+    }
+}
+
+void jn_neighbours_close(jn_neighbours *neighbours)
+{
+    free(neighbours->announced.cells);
+    neighbours->announced = (jn_table){0};
+    jn_neighbours_forget(neighbours);
+}
+
+/* ---------------------------------------------------------------- the tasks of an array */
+
+static const char *link_of(char link[static CAIRN_PATH_BYTES], const jn_neighbours *neighbours, uint64_t key,
+                           int number)
+{
+    (void)cairn_path_format(link, NULL, "%s/%016" PRIx64 "-%d", neighbours->links, key, number);
+    return link;
+}
+
+static bool names_another_task(const jn_neighbours *neighbours, const char *link)
+{
+    char task[64] = "";
+
+    return readlink(link, task, sizeof task - 1) > 0 && strcmp(task, cairn_path_base(neighbours->dir)) != 0;
+}
+
+/* Without a link, the file or directory is protected once it holds something of this task. */
+void jn_announce_use(cairn_journal *journal, const char *path)
+{
+    jn_neighbours *neighbours = &journal->neighbours;
+    const uint64_t key = neighbours->links[0] != '\0' ? journal->disk.files.digest(path, strlen(path)) : 0;
+    const char *const task = cairn_path_base(neighbours->dir);
+    char link[CAIRN_PATH_BYTES];
+
+    if (key == 0 || jn_table_get(&neighbours->announced, key, 0) != 0) {
+        return;
+    }
+    if (neighbours->announced.count == 0) {
+        (void)mkdir(neighbours->links, 0700);
+    }
+    if (symlink(task, link_of(link, neighbours, key, 1)) != 0 && errno == EEXIST &&
+        names_another_task(neighbours, link)) {
+        (void)!symlink(task, link_of(link, neighbours, key, 2));
+    }
+    (void)jn_table_set(&neighbours->announced, key, 0, 1);
+}
+
+static bool is_announced(cairn_journal *journal, const char *path)
+{
+    const jn_neighbours *neighbours = &journal->neighbours;
+    const jn_files *files = &journal->disk.files;
+    char link[CAIRN_PATH_BYTES];
+    jn_state state = {0};
+
+    for (int number = 1; neighbours->links[0] != '\0' && number <= 2; number++) {
+        (void)link_of(link, neighbours, files->digest(path, strlen(path)), number);
+        if (files->look(files->context, link, true, &state) != 0 || state.mode == 0) {
+            return false;
+        }
+        if (names_another_task(neighbours, link)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- the processes of this host */
+
+static pid_t parent_of(pid_t process)
+{
+    char *status = cairn_proc_read(process, "status", NULL);
+    const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
+    const pid_t found = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : 0;
+
+    free(status);
+    return found;
+}
+
+/* Whether it has started this process, or descends from a rank of any part of the run. */
+static bool is_own(const jn_neighbours *neighbours, pid_t process)
+{
+    char text[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+
+    for (pid_t above = getpid(); above > 0; above = parent_of(above)) {
+        if (above == process) {
+            return true;
+        }
+    }
+    for (; process > 0 && neighbours->dir[0] != '\0'; process = parent_of(process)) {
+        if (cairn_proc_getenv(process, cairn_config_name(CONFIG_DIR), text, sizeof text) &&
+            realpath(text, dir) != NULL && cairn_path_is_within(dir, neighbours->dir)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* It reads only links, so that no other job's file server can make it wait. */
+static void add_link(cairn_journal *journal, int directory, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+    const ssize_t length = readlinkat(directory, name, path, sizeof path);
+
+    if (length > 0 && path[0] == '/') {
+        (void)jn_table_set(&journal->neighbours.used, journal->disk.files.digest(path, (size_t)length), 0, 1);
+    }
+}
+
+static void list_used(cairn_journal *journal)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    CAIRN_PROC_EACH(process) {
+        if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0 ||
+            is_own(&journal->neighbours, process)) {
+            continue;
+        }
+        add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
+        CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
+            /* The mode of the link is that of the descriptor. */
+            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0) {
+                add_link(journal, entry.fd, entry.name);
+            }
+        }
+    }
+}
+
+bool jn_is_used_by_others(cairn_journal *journal, const char *path)
+{
+    jn_neighbours *neighbours = &journal->neighbours;
+
+    if (!neighbours->has_listed) {
+        neighbours->has_listed = true;
+        list_used(journal);
+    }
+    return jn_table_get(&neighbours->used, journal->disk.files.digest(path, strlen(path)), 0) != 0 ||
+           is_announced(journal, path);
+}
+
+void jn_neighbours_forget(jn_neighbours *neighbours)
+{
+    free(neighbours->used.cells);
+    neighbours->used = (jn_table){0};
+    neighbours->has_listed = false;
+}
