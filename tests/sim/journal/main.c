@@ -374,7 +374,7 @@ static void try_stranger(const snapshot *goal, bool is_late)
         const jn_node *found = &plan.nodes[slot->occupant];
 
         if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
-            (slot->first_item == 0 || (is_late && !is_old) ||
+            (slot->last_item == 0 || (is_late && !is_old) ||
              !(found->is_unclaimed || (found->is_assumed && slot->lost_until != 0)))) {
             fail("stranger", "%s/%s would be removed", path, text);
         }

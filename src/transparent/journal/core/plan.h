@@ -51,8 +51,7 @@ typedef struct jn_slot {
     uint32_t seen;             /* the node of its oldest JN_SEEN */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
-    uint32_t first_item;       /* its oldest JN_SEEN or JN_NAME */
-    uint32_t last_item;        /* and its newest */
+    uint32_t last_item;        /* its newest JN_SEEN or JN_NAME */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */

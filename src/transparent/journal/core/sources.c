@@ -218,7 +218,6 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
-    slot->first_item = slot->first_item != 0 ? slot->first_item : (uint32_t)(item - plan->items);
     slot->last_item = (uint32_t)(item - plan->items);
     slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
     if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
@@ -266,7 +265,8 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     item->node = index;
     item->next = 0;
     item->saved = jn_table_get(saved, index, item->source);
-    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && (entry->flags & JN_REMOVES) == 0 &&
+    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) &&
+                         ((entry->flags & JN_REMOVES) == 0 || entry->replaced.to != 0) &&
                          !plan->sources[item->source].is_undo;
     node->is_born |= (entry->flags & JN_BORN) != 0;
     if (entry->kind == JN_MODE && !node->has_mode) {
