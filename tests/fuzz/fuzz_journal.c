@@ -98,6 +98,12 @@ static int move(void *context, const char *from, const char *to)
     return use(context, from) | use(context, to);
 }
 
+static int find_data(void *context, const char *path, uint64_t offset, jn_range *data)
+{
+    *data = (jn_range){offset, jn_max(offset, 32)};
+    return use(context, path);
+}
+
 static int read_payload(void *context, const jn_item *item, void *data)
 {
     memset(data, 1, item->entry.payload_bytes);
@@ -160,6 +166,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const jn_files files = {.digest = digest,
                                    .look = look,
                                    .read = read_file,
+                                   .find_data = find_data,
                                    .list = list,
                                    .write = write_file,
                                    .clear = clear,

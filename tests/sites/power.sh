@@ -77,8 +77,8 @@ after_snapshot_and_end() {
     [ "$(tail -n 1 "$mnt/printed")" = "$(tail -n 1 "$wanted/output")" ] || fail "$what: the answer differs"
 }
 
-# The snapshot syncs its files as a group. Of those after it, the names reach the disk and their
-# records do not. The job fails if it finds one again.
+# The snapshot syncs its files as a group. The job fails if it finds one of those after it again.
+# The user's file has the next name of a series, and stays.
 many_files() {
     # shellcheck disable=SC2016 # for the job's shell
     local script='set -eC; gate() { echo "gate $1" >&2; while [ -e "$0/$1" ]; do sleep 0.1; done; }
@@ -91,12 +91,10 @@ many_files() {
     env -C "$room/wanted" sh -c "$script" "$gates" 2>/dev/null
     run_to_gate_2
     power_cut
-    echo mine >"$mnt/out/new/deep/mine"
+    echo mine | tee "$mnt/out/b201" >"$room/wanted/out/b201"
     rm "$gates/2"
     on_host "${job[@]}"
     expect_code 0 "$what"
-    expect_text "$err" "has no record in the journal.* moved to $dir/unclaimed/" "$what"
-    expect_text "$(echo "$dir/unclaimed/"*"$mnt/out/new/deep/mine")" mine "$what"
     diff -rq "$room/wanted/out" "$mnt/out" >"$room/difference" 2>&1 ||
         show=$room/difference fail "$what: the files differ"
 }

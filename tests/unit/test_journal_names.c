@@ -1,35 +1,61 @@
-/* New names that the journal does not sync: in new directories, and of numbered series. A power cut
- * is imitated by cutting the segment back to what was synced. */
+/* New names, and what a rollback keeps of files that may be another job's. A power cut is imitated
+ * by cutting the segment back to what was synced. */
+#include "foundation/base/fail.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
 #include "transparent/journal/store/segment.h"
 
-#define SETUP "mkdir old gone; echo a >old/a; echo b >old/b; echo 300 >old/cell-300; echo x >gone/x"
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/xattr.h>
 
-static const char *segment_path(char path[static CAIRN_PATH_BYTES])
+#define SETUP "mkdir old gone; echo a >old/a; echo b >old/b; echo x >gone/x"
+#define KEPT  "$JOURNAL/2*$PWD" /* the name of an undo's directory begins with the date */
+
+#define OVERWRITE(text, file, offset) "printf " text " | dd of=" file " bs=1 seek=" offset " conv=notrunc status=none"
+
+/* Of the last job, which is another process. Only the journal calls fdatasync. */
+static struct {
+    off_t bytes;
+    unsigned count;
+} * synced;
+
+int fdatasync(int fd) /* NOLINT(readability-inconsistent-declaration-parameter-name): the header's is reserved */
 {
-    return jn_path(path, bed.directory, (jn_name){"segment", 1, 0, 0});
+    if (synced != NULL) {
+        synced->bytes = lseek(fd, 0, SEEK_END);
+        synced->count++;
+    }
+    return (int)syscall(SYS_fdatasync, fd);
 }
 
-static jn_header read_header(void)
+static void run_and_kill(void (*job)(void))
 {
+    synced = mmap(NULL, sizeof *synced, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    MUST(synced != MAP_FAILED);
+    bed_kill_job(job);
+}
+
+typedef enum failure { HOST, STORAGE, HOST_OF_EARLIER_RELEASE } failure;
+
+static void lose(failure what)
+{
+    const jn_name name = {"segment", 1, 0, 0};
+    char path[CAIRN_PATH_BYTES];
+    const int fd = open(jn_path(path, bed.directory, name), O_WRONLY | O_CLOEXEC);
     jn_header header;
     int64_t mtime;
 
-    MUST(jn_read_header(bed.directory, (jn_name){"segment", 1, 0, 0}, &header, &mtime, NULL) == CAIRN_OK);
-    return header;
-}
-
-static void lose_power(void)
-{
-    char path[CAIRN_PATH_BYTES];
-    jn_header header = read_header();
-    const int fd = open(segment_path(path), O_WRONLY | O_CLOEXEC);
-
-    header.boot++;
+    MUST(jn_read_header(bed.directory, name, &header, &mtime, NULL) == CAIRN_OK);
+    if (what == HOST_OF_EARLIER_RELEASE) { /* it synced less often */
+        header.flags &= ~(uint32_t)JN_SYNCS_NAMES;
+        header.version = 2;
+        synced->bytes = (off_t)header.durable;
+    }
+    header.boot += what != STORAGE;
+    header.mount++;
     header.check = jn_header_check(&header);
-    MUST(lseek(fd, 0, SEEK_END) > (off_t)header.durable);
-    MUST(ftruncate(fd, (off_t)header.durable) == 0 && pwrite(fd, &header, sizeof header, 0) > 0 && close(fd) == 0);
+    MUST(ftruncate(fd, synced->bytes) == 0 && pwrite(fd, &header, sizeof header, 0) > 0 && close(fd) == 0);
 }
 
 static void fill_new_directories(void)
@@ -40,106 +66,172 @@ static void fill_new_directories(void)
     SHELL("mv new/x/y/one new/one; ln -s one new/link; rm new/x/y/two; mkdir new/z; rmdir new/z");
 }
 
+static void new_directories(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    run_and_kill(fill_new_directories);
+    lose(HOST);
+    CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture) && bed.warning[0] == '\0');
+    USER("test ! -e $JOURNAL/2*");
+    free(picture);
+    bed_end();
+}
+
 static void make_series(void)
 {
     bed_resume(START);
     SHELL("for i in $(seq 10 10 250); do echo $i >old/cell-$i; done");
 }
 
-static void expect_start(const char *picture)
-{
-    CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
-    CU_ASSERT_TRUE(bed_contains(bed.warning, "has no record in the journal"));
-}
-
-static void new_directories(void)
-{
-    bed_begin(0, SETUP);
-    char *picture = bed_picture();
-
-    bed_kill_job(fill_new_directories);
-    USER("echo mine >new/x/mine");
-    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "new/x/mine is not the job's"));
-    lose_power();
-    USER("touch -d '10 minutes ago' new/x/mine");
-    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "new/x/mine is not the job's"));
-    USER("touch -d '10 minutes' new/x/mine");
-    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "new/x/mine is not the job's"));
-    USER("touch new/x/mine");
-    expect_start(picture);
-    USER("grep -qx mine $JOURNAL/*$PWD/new/x/mine && test -L $JOURNAL/*$PWD/new/link");
-    free(picture);
-    bed_end();
-}
-
-/* The rank has reserved up to cell-290. A foreign file stays, or is saved if it fits. */
+/* Of the last file the journal has only the name, so that one is kept, by a link or as a copy. */
 static void series(void)
 {
-    bed_begin(BED_APART, SETUP);
-    char *picture = bed_picture();
+    for (unsigned flags = 0; flags <= BED_APART; flags += BED_APART) {
+        bed_begin(flags, SETUP);
+        char *picture = bed_picture();
 
-    bed_kill_job(make_series);
-    lose_power();
-    USER("echo mine >old/cell-280");
-    USER("cd old; touch cell-255 cell-310 other; touch -d '10 minutes' cell-260; touch -d yesterday cell-270");
-    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
-    USER("cd old; rm cell-255 cell-310 other cell-260 cell-270");
-    USER("grep -qx mine $JOURNAL/*$PWD/old/cell-280");
-    expect_start(picture);
-    free(picture);
-
-    bed_end();
-    bed_begin(0, SETUP);
-    bed_kill_job(make_series);
-    USER("touch old/cell-260");
-    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
-    USER("test -e old/cell-260 && test ! -e old/cell-250");
-    bed_end();
+        run_and_kill(make_series);
+        lose(HOST);
+        USER("echo mine >old/cell-260; touch old/cell-270");
+        CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+        CU_ASSERT_TRUE(bed_contains(bed.warning, "old/cell-250 is not as") && bed_contains(bed.warning, bed.directory));
+        USER("grep -qx mine old/cell-260; rm old/cell-260 old/cell-270; test \"$(cat " KEPT "/old/*)\" = 250");
+        CU_ASSERT_TRUE(bed_shows(picture));
+        free(picture);
+        bed_end();
+    }
 }
 
-static void make_and_remove(void)
+static char warnings[2000];
+
+static void add_warning(void *context, const char *text)
 {
-    MUST(mkdir("5/part", 0755) == 0 && remove("5/part") == 0 && mkdir("5.5/other", 0755) == 0);
+    (void)context;
+    (void)cairn_text_append(warnings, sizeof warnings, "%s\n", text);
 }
 
-static void write_times(void)
+static void earlier_release(void)
+{
+    bed_begin(0, SETUP);
+    run_and_kill(make_series);
+    lose(HOST_OF_EARLIER_RELEASE);
+    bed_close();
+    bed.options.warn = add_warning;
+    bed_open();
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_contains(warnings, "work/old, because an earlier release"));
+    USER("test ! -e old/cell-10; grep -qx 250 old/cell-250");
+    bed_end();
+}
+
+static void fill_memory(void)
 {
     bed_resume(START);
-    SHELL("mkdir 4.25 4.5 4.75");
-    const uint64_t durable = read_header().durable;
-
-    SHELL("mkdir 5 5.25 5.5");
-    CALL(make_and_remove);
-    CU_ASSERT_EQUAL(read_header().durable, durable);
+    SHELL("for i in $(seq 100); do echo $i >memory/$i; done");
 }
 
-static void fractions(void)
+/* Files in memory need no syncs. They are left over only if their host has outlived the storage. */
+static void memory(void)
 {
-    bed_begin(0, SETUP);
-    char *picture = bed_picture();
+    char directory[] = "/dev/shm/cairn-journal-XXXXXX";
 
-    bed_kill_job(write_times);
-    lose_power();
-    expect_start(picture);
-    free(picture);
+    bed_begin(0, "");
+    MUST(mkdtemp(directory) != NULL && symlink(directory, "memory") == 0);
+    run_and_kill(fill_memory);
+    CU_ASSERT_TRUE(synced->count < 20);
+    lose(STORAGE);
+    USER("rm memory/1");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_contains(bed.warning, directory) && bed_contains(bed.warning, "stay where they are"));
+    (void)cairn_remove_tree(directory, NULL);
     bed_end();
 }
 
-static void unpack_old_file(void)
+#define LARGE "seq 1000000 >large; cp -p large .."
+
+static void change_large(void)
 {
     bed_resume(START);
-    SHELL("mkdir new; echo 1 >new/file; touch -d yesterday new/file; mv new/file new/unpacked");
+    SHELL(OVERWRITE("own", "large", "3000000") "; " OVERWRITE("own", "large", "6888896") "; mkdir synced");
 }
 
-static void old_times(void)
+/* The other job's bytes are where the job has written, where it has only saved the old ones, or at
+ * the end. The file's time shows nothing, as on a network file system. */
+static void bytes_of_another_job(void)
 {
-    bed_begin(0, SETUP);
-    char *picture = bed_picture();
+    static const char *const cases[][2] = {
+        {OVERWRITE("her", "large", "3000000"), "test $(cat " KEPT "/large/from-3000000) = her"},
+        {OVERWRITE("her", "large", "3000100"), "test $(cat " KEPT "/large/from-3000100) = her"},
+        {"echo her >>large", "test $(cat " KEPT "/large/from-6888899) = her"},
+        {OVERWRITE("her", "large", "3000100") "; echo her >>large",
+         "test $(du -k " KEPT "/large/from-3000100 | cut -f 1) -lt 100; "
+         "test \"$(tr -d '\\0' <$(echo " KEPT "/large/*))\" = herher"},
+        {"", "test ! -e $JOURNAL/2*"},
+    };
 
-    bed_kill_job(unpack_old_file);
-    lose_power();
-    expect_start(picture);
-    free(picture);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(0, LARGE);
+        run_and_kill(change_large);
+        lose(HOST);
+        USER("touch -r large ../time");
+        USER(cases[i][0]);
+        USER("touch -r ../time large");
+        CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+        CU_ASSERT_TRUE(cases[i][0][0] == '\0' ? bed.warning[0] == '\0' : bed_contains(bed.warning, "the two conflict"));
+        USER("cmp large ../large");
+        USER(cases[i][1]);
+        bed_end();
+    }
+}
+
+static void write_private(void)
+{
+    bed_resume(START);
+    SHELL("echo own 1<>private/file");
+}
+
+/* A second rollback keeps its bytes elsewhere. The ACL lets user 1 read, and not the group. */
+static void forced_and_private(void)
+{
+    static const uint32_t acl[] = {2, 0x60001, -1U, 0x40002, 1, 0x4, -1U, 0x40010, -1U, 0x20, -1U};
+    uint32_t copy[sizeof acl / sizeof acl[0]];
+
+    bed_begin(0, "mkdir -m 700 private; echo old >private/file");
+    const bool has_acl = setxattr("private/file", "system.posix_acl_access", acl, sizeof acl, 0) == 0;
+
+    USER("chmod 640 private/file");
+    bed_kill_job(write_private);
+    USER("echo 1st-user >private/file; touch $JOURNAL/force");
+    bed_resume(START);
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "--force rolls it back") && bed_contains(bed.warning, bed.directory));
+    SHELL("echo own 1<>private/file");
+    USER("ln " KEPT "/private/file ../first; echo 2nd-user >private/file; touch $JOURNAL/force");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    USER("grep -qx old private/file; test \"$(sort " KEPT "/private/file | xargs)\" = '1st-user 2nd-user'");
+    USER("test \"$(stat -c %a $JOURNAL/2* ../first | xargs)\" = '700 700 640'");
+    CU_ASSERT_TRUE(!has_acl || (getxattr("../first", "system.posix_acl_access", copy, sizeof copy) == sizeof acl &&
+                                memcmp(copy, acl, sizeof acl) == 0));
+    bed_end();
+}
+
+/* A limit on the size of files stands for a full disk. */
+static void no_space_to_keep(void)
+{
+    struct rlimit limit;
+
+    bed_begin(0, LARGE);
+    run_and_kill(change_large);
+    lose(HOST);
+    USER("seq 100000 >>large");
+    MUST(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &limit) == 0 &&
+         setrlimit(RLIMIT_FSIZE, &(struct rlimit){100000, limit.rlim_max}) == 0);
+    CU_ASSERT_TRUE(bed_refuses(START, cairn_errno_status(EFBIG), "nothing was taken away"));
+    MUST(setrlimit(RLIMIT_FSIZE, &limit) == 0);
+    USER("test ! -e $JOURNAL/2*");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    USER("cmp large ../large; seq 100000 | cmp - " KEPT "/large/*");
     bed_end();
 }
 
@@ -188,6 +280,8 @@ static void many_files(void)
     bed_end();
 }
 
-UNIT_MAIN("journal_names", {"new directories", new_directories}, {"series", series}, {"fractions", fractions},
-          {"old times", old_times}, {"paths that change", paths_that_change},
+UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
+          {"an earlier release", earlier_release}, {"files in memory", memory},
+          {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
+          {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files})

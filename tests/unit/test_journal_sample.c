@@ -127,11 +127,14 @@ static void ids_by_path(void)
     roll_back(UNPACK("journal-by-path"), 1, false, "diff -r wanted mount/out");
 }
 
-/* The job has filled a new directory and begun a series, of which the segment says nothing. */
+/* The job has filled a new directory and begun a series, of which the segment says nothing. Those
+ * files stay. */
 static void open_slots(void)
 {
     root_flags = 0;
-    roll_back(UNPACK("journal-2"), 0, true, "diff -r wanted mount/tmp/sample/out");
+    roll_back(UNPACK("journal-2"), 0, true,
+              "cd mount/tmp/sample/out; rm cell-40 cell-50 */one; rmdir */deep; test ! -e new || rmdir new; "
+              "diff -r ../../../../wanted .");
 }
 
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,

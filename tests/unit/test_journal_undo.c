@@ -169,7 +169,9 @@ static void dropped_writes(void)
         if (cases[i][1] != NULL) {
             CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]));
         } else {
-            CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "storage"));
+            CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+            /* Only the first has left a part of a write, which no digest proves. */
+            CU_ASSERT_TRUE(i == 0 ? bed_contains(bed.warning, "storage") : bed.warning[0] == '\0');
         }
         free(picture);
         bed_end();
@@ -193,7 +195,8 @@ static void force(void)
     bed_begin(0, SETUP "; cp log ..");
     bed_kill_job(snapshot_and_change);
     USER("echo mine >>log; echo mine >made/mine; echo mine >old; touch $JOURNAL/force");
-    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "(and 2 more)"));
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "--force rolls it back"));
+    USER("grep -qx mine $JOURNAL/2*$PWD/log/from-*");
     USER("cmp log ../log; grep -q 'old 300' old; grep -q mine old.cairn-aside-*; grep -q mine made.cairn-aside-*/mine; "
          "test ! -e made; test ! -e $JOURNAL/force");
     bed_end();

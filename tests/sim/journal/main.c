@@ -10,6 +10,7 @@
  *   foreign    it refuses what the user has changed, and touches no file then
  *   stranger   after a loss it takes a user's file only from a name that the job has changed, and
  *              only if its time fits; it has the file saved first
+ *   kept       a user's byte that goes after a loss, or by force, is saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
@@ -226,7 +227,7 @@ static bool undo(uint32_t index)
     job_begin(generation, goal->attempt);
     bool is_done = jn_plan_check(&plan);
     if (is_done) {
-        the.totals->unrecorded += plan.unrecorded.count;
+        the.totals->unclaimed += plan.assumed.count;
         const jn_source about = {
             .generation = generation, .attempt = goal->attempt, .is_undo = true, .is_started = true};
         source *log = source_new(about, 0, &clock);
@@ -374,9 +375,65 @@ static void try_stranger(const snapshot *goal, bool is_late)
         const jn_node *found = &plan.nodes[slot->occupant];
 
         if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
-            (slot->last_item == 0 || (is_late && !is_old) ||
-             !(found->is_unclaimed || (found->is_assumed && slot->lost_until != 0)))) {
+            (slot->last_item == 0 || (is_late && !is_old) || !found->is_unclaimed)) {
             fail("stranger", "%s/%s would be removed", path, text);
+        }
+    }
+    jn_plan_free(&plan);
+    the.fs = before;
+    the.after_power_loss = before_power_loss;
+}
+
+/* Whether the undo takes a byte away although the check has found a difference, or although the job
+ * has announced no change of it. */
+static bool takes_in_doubt(const jn_plan *plan, const jn_node *file, uint64_t offset)
+{
+    bool is_announced = false;
+    bool is_overwritten = false;
+
+    for (uint32_t at = file->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        is_announced |= entry->kind == JN_CHANGE && ((entry->offset <= offset && offset < jn_range_of(entry).to) ||
+                                                     (entry->replaced.from <= offset && offset < entry->replaced.to));
+    }
+    for (size_t i = 0; i < file->piece_count; i++) {
+        is_overwritten |= file->pieces[i].range.from <= offset && offset < file->pieces[i].range.to;
+    }
+    if (!file->survives) {
+        return file->is_assumed && !file->is_foreign && plan->slots[file->slot].is_changed;
+    }
+    return file->has_size && (file->is_assumed || file->is_foreign ? is_overwritten || offset >= file->size
+                                                                   : is_overwritten && !is_announced);
+}
+
+/* The user overwrites or appends one byte of a file. */
+static void try_keeping(const snapshot *goal)
+{
+    static file_system before;
+    static file_system before_power_loss;
+    const uint32_t inode = WORK + 1 + (uint32_t)below(8);
+    const uint64_t offset = below(jn_min(the.fs.nodes[inode].now.size + 1, FILE_BYTES));
+    char path[PATH_BYTES];
+    jn_plan plan;
+
+    if (!S_ISREG(the.fs.nodes[inode].mode) || !fs_path(inode, path)) {
+        return;
+    }
+    before = the.fs;
+    before_power_loss = the.after_power_loss;
+    tell("the user changes byte %" PRIu64 " of %s", offset, path);
+    fs_write(inode, offset, "!", 1);
+    plan_load(&plan, goal->attempt);
+    plan.force = one_in(2);
+    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0; i--) {
+        const jn_node *file = &plan.nodes[i];
+        const bool is_kept = file->is_unclaimed &&
+                             (!file->survives || jn_ranges_overlap(&file->unclaimed, (jn_range){offset, offset + 1}));
+
+        if (S_ISREG(file->state.mode) && file->state.inode % MOUNT_STEP == inode && !is_kept &&
+            takes_in_doubt(&plan, file, offset)) {
+            fail("kept", "byte %" PRIu64 " of %s would be lost", offset, path);
         }
     }
     jn_plan_free(&plan);
@@ -413,6 +470,7 @@ static void recover(bool is_quiet, bool is_late)
     } else if (!the.is_by_path) {
         try_stranger(&snapshots[index], is_late);
     }
+    try_keeping(&snapshots[index]);
     if (!the.loses_hosts && is_quiet && the.ranks == 1) {
         drop_writes();
     }
@@ -542,9 +600,9 @@ static void print(const void *sum)
     printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
            " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
            " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
-           " refusals for skew or hard links, %" PRIu64 " nodes without a record\n",
+           " refusals for skew or hard links, %" PRIu64 " files kept\n",
            t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
-           t->ambiguous, t->unrecorded);
+           t->ambiguous, t->unclaimed);
 }
 
 int main(int argc, char **argv)

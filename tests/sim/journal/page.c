@@ -17,7 +17,7 @@ static const struct form {
     uint32_t kind, writers, always, optional;
     const char *subject;
 } forms[] = {
-    {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_BY_PATH, "a mount point"},
+    {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_IN_MEMORY | JN_BY_PATH, "a mount point; MAPPED: in memory"},
     {JN_SEEN, BOTH, 0, 0, "a slot that leads to a node"},
     {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE, "the result of a creation"},
     {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},

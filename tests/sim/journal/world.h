@@ -60,7 +60,7 @@ typedef struct source {
 } source;
 
 typedef struct totals {
-    uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unrecorded;
+    uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unclaimed;
 } totals;
 
 typedef struct world {

@@ -80,6 +80,9 @@ enum {
 /* With JN_ADOPTED: the new node is in a copy of the whole journal's files, and needs no `force`. */
 #define JN_COPIED JN_DIGEST
 
+/* With JN_ROOT and JN_PRIVATE: the files are in the host's memory, and are lost with it. */
+#define JN_IN_MEMORY JN_MAPPED
+
 typedef struct jn_range {
     uint64_t from, to;
 } jn_range;
@@ -123,7 +126,7 @@ typedef struct jn_files {
     uint64_t (*digest)(const void *data, size_t bytes);
     /* `fresh`: bypass the caches of a network file system. */
     int (*look)(void *context, const char *path, bool fresh, jn_state *state);
-    /* Sets JN_PRIVATE, JN_REMOTE and JN_BY_PATH for a mount point. */
+    /* Sets JN_PRIVATE, JN_IN_MEMORY, JN_REMOTE and JN_BY_PATH for a mount point. */
     int (*classify)(void *context, const char *path, uint32_t *flags);
     /* A number up to JN_END that changes when the file system is mounted anew. May be NULL. */
     uint64_t (*mount_id)(const char *path);

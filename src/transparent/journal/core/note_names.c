@@ -17,9 +17,9 @@ static size_t directory_length(const char *path)
     return jn_max((size_t)(jn_base(path) - path) - 1, 1);
 }
 
-static const jn_known *known_directory(jn_recorder *recorder, const slot *found)
+static jn_known *known_directory(jn_recorder *recorder, const slot *found)
 {
-    const jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
+    jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
     const size_t length = directory_length(found->path);
 
     return known != NULL && strlen(known->path) == length && memcmp(known->path, found->path, length) == 0 ? known
@@ -35,7 +35,8 @@ static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
 
     if (known != NULL) {
         found->parent = known->id;
-        found->flags = (known->is_remote ? JN_REMOTE : 0U) | (known->is_by_path ? JN_BY_PATH : 0U);
+        found->flags = (known->is_remote ? JN_REMOTE : 0U) | (known->is_by_path ? JN_BY_PATH : 0U) |
+                       (known->is_in_memory ? JN_IN_MEMORY : 0U);
     }
     found->node = jn_id_in(recorder->files, found->flags, found->parent, jn_base(spot->path), &found->state);
     /* Another rank has put another directory in its place. */
@@ -63,9 +64,9 @@ static jn_known *know(jn_recorder *recorder, const slot *found)
 }
 
 /* Makes the slot's directory known, so that it is synced. Returns NULL if there is no memory. */
-static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
+static jn_known *know_parent(jn_recorder *recorder, const slot *found)
 {
-    const jn_known *known = known_directory(recorder, found);
+    jn_known *known = known_directory(recorder, found);
     char *path = known == NULL ? jn_copy(found->path) : NULL;
 
     if (path != NULL) {
@@ -77,7 +78,9 @@ static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
 }
 
 /* Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
- * the only proof that a new name is the job's. */
+ * the only proof that a new name is the job's. A file in memory does not outlive the host that
+ * loses its entry. There the first new name in a directory is synced, so that the undo can warn if
+ * only the journal's storage has failed. */
 static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
@@ -92,14 +95,16 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     }
     jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
-    const jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(const jn_known){0};
+    jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
 
     if (parent == NULL) {
         return ENOMEM;
     }
     const bool is_first = jn_table_get(&recorder->slots, key, found->parent.inode) == 0;
+    const bool goes_with_host = parent->is_in_memory && parent->has_new_name && found->state.mode == 0;
 
-    recorder->must_sync |= is_first || (flags & JN_APPEND) != 0;
+    recorder->must_sync |= (is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
+    parent->has_new_name |= found->state.mode == 0;
     return !is_first || jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? 0 : ENOMEM;
 }
 

@@ -103,8 +103,9 @@ typedef struct jn_node {
 
     /* What becomes of it. */
     bool survives, is_foreign, is_assumed;
-    bool is_unclaimed; /* it may not be the job's, so the driver saves it before jn_plan_apply */
-    bool is_replaced;  /* it is gone, and left to its copy */
+    bool is_unclaimed;   /* it may not be the job's, so the driver saves it before jn_plan_apply */
+    jn_ranges unclaimed; /* the bytes to save, if it survives */
+    bool is_replaced;    /* it is gone, and left to its copy */
     bool has_size;
     uint64_t size;
     int64_t mtime;
@@ -146,8 +147,8 @@ typedef struct jn_plan {
     jn_fault fault;      /* why a call has failed */
     jn_fault lost;       /* foreign changes that not even `force` rolls back */
     jn_fault skipped;    /* files that the job has created on hosts that take no part */
-    jn_fault assumed;    /* differences that are put down to a lost host or to dropped writes */
-    jn_fault unrecorded; /* the nodes with `is_unclaimed` */
+    jn_fault assumed;    /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
+    jn_fault forced;     /* the other ones, which `force` rolls back */
     jn_entry *adoptions; /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;
@@ -204,6 +205,8 @@ int64_t jn_deadline(const jn_source *source);
 /* The present path, or the last known one of a node that was not found. To be freed. */
 char *jn_node_path(const jn_plan *plan, uint32_t node);
 char *jn_slot_path(const jn_plan *plan, uint32_t slot);
+/* The same as jn_node_path, but the old name of a file that only a link of the journal keeps. */
+char *jn_known_path(const jn_plan *plan, uint32_t index);
 /* Sets the fault, which takes the path over, and returns false. */
 bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
 /* The same if `error` is not 0. Otherwise it frees the path, and returns true. */
@@ -217,6 +220,8 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 /* Sets *why if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
+/* When all nodes have their verdicts: decides `is_unclaimed` and `unclaimed`. */
+bool jn_find_unclaimed(jn_plan *plan, uint32_t index);
 
 static inline int64_t jn_later(int64_t a, int64_t b)
 {

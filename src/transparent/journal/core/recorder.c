@@ -200,6 +200,7 @@ void jn_renew(jn_known *known, jn_id id)
                         .path = known->path,
                         .is_remote = known->is_remote,
                         .is_by_path = known->is_by_path,
+                        .is_in_memory = known->is_in_memory,
                         .is_born = known->is_born,
                         .is_listed = known->is_listed,
                         .last.flags = known->last.flags & JN_MAPPED,
@@ -226,7 +227,8 @@ jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state
                             .device = state->device,
                             .inode = state->inode,
                             .is_remote = (flags & JN_REMOTE) != 0,
-                            .is_by_path = (flags & JN_BY_PATH) != 0};
+                            .is_by_path = (flags & JN_BY_PATH) != 0,
+                            .is_in_memory = (flags & JN_IN_MEMORY) != 0};
     }
     if (copy == NULL || known == NULL) {
         free(copy);

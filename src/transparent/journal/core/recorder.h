@@ -23,8 +23,9 @@ typedef struct jn_known {
     jn_id id;
     uint64_t device, inode; /* on this host */
     char *path;
-    bool is_remote, is_by_path;
-    bool is_born; /* no snapshot has it */
+    bool is_remote, is_by_path, is_in_memory;
+    bool has_new_name; /* a directory with a JN_NAME of an empty slot */
+    bool is_born;      /* no snapshot has it */
     bool is_kept, is_removed, has_mode, has_shrunk;
     bool has_new_mode;  /* its JN_MODE is not just that of a removal, which may fail */
     bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */

@@ -391,11 +391,12 @@ void jn_plan_free(jn_plan *plan)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         free(plan->nodes[i].path);
         free(plan->nodes[i].pieces);
+        free(plan->nodes[i].unclaimed.items);
     }
-    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,          plan->by_id.cells,
-                            plan->by_name.cells, plan->by_volume.cells, plan->order,          plan->buffer,
-                            plan->payload,       plan->fault.path,      plan->skipped.path,   plan->assumed.path,
-                            plan->lost.path,     plan->adoptions,       plan->unrecorded.path};
+    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
+                            plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
+                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path,
+                            plan->lost.path,     plan->adoptions,       plan->forced.path};
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }

@@ -26,7 +26,7 @@ static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const c
 }
 
 /* The user knows a removed file by its old name, and not by the journal's link. */
-static char *known_path(const jn_plan *plan, uint32_t index)
+char *jn_known_path(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
@@ -37,7 +37,7 @@ static void blame(jn_plan *plan, uint32_t node, const char *why)
 {
     if (!plan->nodes[node].is_foreign) {
         plan->nodes[node].is_foreign = true;
-        report(plan, &plan->fault, node, why, known_path(plan, node));
+        report(plan, &plan->fault, node, why, jn_known_path(plan, node));
     }
 }
 
@@ -66,7 +66,7 @@ static void give_up(jn_plan *plan, uint32_t index, const char *why)
     plan->nodes[index].is_foreign = true;
     plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
     report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
-           known_path(plan, gone != 0 ? gone : index));
+           jn_known_path(plan, gone != 0 ? gone : index));
 }
 
 /* With `force`: takes what has the name of a missing node for that node. A restore from a backup
@@ -373,7 +373,7 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !node->survives);
 
-    node->is_replaced = is_gone && has_copy(plan, known_path(plan, index));
+    node->is_replaced = is_gone && has_copy(plan, jn_known_path(plan, index));
     if (node->is_replaced) {
         node->survives = node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
@@ -432,12 +432,8 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
-    } else if (node->slot != 0 && (is_unexplained || (node->is_assumed && node->is_freed && !node->survives))) {
-        node->is_unclaimed = true;
-        report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
-               jn_node_path(plan, index));
-    } else if (node->is_assumed) {
-        report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
+    } else {
+        node->is_unclaimed = is_unexplained;
     }
     return true;
 }
@@ -480,6 +476,22 @@ static bool check_directory(jn_plan *plan, uint32_t index)
     return jn_end_step(plan, failure, "list", path);
 }
 
+static bool find_unclaimed(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        if (!jn_find_unclaimed(plan, i)) {
+            return false;
+        }
+        if (node->is_unclaimed) {
+            report(plan, node->is_foreign ? &plan->forced : &plan->assumed, i, "is not as the journal last saw it",
+                   jn_known_path(plan, i));
+        }
+    }
+    return true;
+}
+
 bool jn_plan_check(jn_plan *plan)
 {
     plan->buffer = malloc(plan->sample);
@@ -505,5 +517,5 @@ bool jn_plan_check(jn_plan *plan)
             report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
     }
-    return ok && (plan->fault.count == 0 || plan->force);
+    return ok && (plan->fault.count == 0 || plan->force) && find_unclaimed(plan);
 }

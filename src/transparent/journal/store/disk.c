@@ -72,13 +72,13 @@ void jn_revalidate(const char *path)
     cairn_fs_revalidate(at.directory, at.rest);
 }
 
-static cairn_fs_kind kind_of(const char *directory)
+static uint32_t type_of(const char *directory)
 {
     int fd = jn_open(directory, O_PATH);
     const uint32_t type = cairn_fs_type(fd);
 
     cairn_close(&fd);
-    return cairn_fs_kind_of(type);
+    return type;
 }
 
 bool jn_is_session(const char *name, size_t length)
@@ -185,9 +185,10 @@ static int classify(void *context, const char *path, uint32_t *flags)
     const jn_disk *disk = context;
     jn_state state;
     const int failure = look(context, path, false, &state);
+    const uint32_t type = type_of(path);
 
-    if (kind_of(path) == CAIRN_FS_LOCAL) {
-        *flags = state.device != disk->shared_device ? JN_PRIVATE : 0;
+    if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL) {
+        *flags = state.device != disk->shared_device ? JN_PRIVATE | (type == CAIRN_FS_TMPFS ? JN_IN_MEMORY : 0) : 0;
     } else {
         *flags = JN_REMOTE | (cairn_fs_invents_inodes(path) ? JN_BY_PATH : 0);
     }

@@ -92,6 +92,8 @@ typedef struct jn_writer {
     int failure;                  /* the errno of a failed write */
     bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
     bool is_dirty;                /* something was written since the last sync */
+    bool ends_in_new_name;        /* the last record is the JN_NAME of an empty slot */
+    uint64_t announced;           /* `durable`, as the header in the file has it */
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];

@@ -19,7 +19,8 @@
 #include <unistd.h>
 
 #define TAIL_BYTES ((size_t)512 << 10)
-#define NEAR_BYTES 4096 /* writing this many again costs less than another call */
+#define NEAR_BYTES 4096  /* writing this many again costs less than another call */
+#define LAG_BYTES  16384 /* of synced records that the header may not count yet */
 
 static uint64_t stamp(void *context)
 {
@@ -51,6 +52,7 @@ static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint6
 
 static void write_header(jn_writer *writer)
 {
+    writer->announced = writer->header.durable;
     writer->header.check = jn_header_check(&writer->header);
     write_parts(writer, &(struct iovec){&writer->header, sizeof writer->header}, 1, 0);
 }
@@ -139,6 +141,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
 
     if (place == 0) {
+        writer->ends_in_new_name = entry->kind == JN_NAME && entry->node.volume == 0 && (entry->flags & JN_APPEND) == 0;
         place = writer->end;
         writer->end += jn_record_bytes(entry);
     }
@@ -179,7 +182,11 @@ static void sync_file(jn_writer *writer)
     writer->is_dirty = false;
     writer->synced_at = cairn_monotonic();
     writer->header.durable = writer->end;
-    write_header(writer);
+    /* The header would be a second block for the next sync to write, and on NFS two more requests.
+     * It only serves to notice damage, which can lose no old data among the records of new names. */
+    if (!writer->ends_in_new_name || writer->announced == 0 || writer->end - writer->announced > LAG_BYTES) {
+        write_header(writer);
+    }
 }
 
 static int commit(void *context, bool sync)

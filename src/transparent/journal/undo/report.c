@@ -58,7 +58,7 @@ cairn_status jn_log_failure(const jn_undo *u, int failure)
 
 void jn_warn(const jn_undo *u, const char *what, const char *consequence)
 {
-    char text[sizeof(cairn_error) + 400];
+    char text[sizeof(cairn_error) + CAIRN_PATH_BYTES + 400];
 
     (void)snprintf(text, sizeof text, "%s; %s", what, consequence);
     u->journal->options.warn(u->journal->options.context, text);
@@ -86,23 +86,43 @@ static void warn_of_mappings(const jn_undo *u)
     }
 }
 
+/* Whether the source of a JN_NAME may have lost later ones in that directory, whose files are still
+ * there. Then it writes the reason. */
+static bool may_lack_names(const jn_undo *u, const jn_item *item, const char **reason)
+{
+    const jn_source *source = &u->sources.items[item->source];
+    const jn_header *header = &u->sources.headers[item->source];
+    const jn_node *directory = &u->plan.nodes[u->plan.slots[item->slot].parent];
+
+    if (!source->is_distant || source->is_ended || source->is_undo || directory->state.mode == 0) {
+        return false;
+    }
+    if (header->version == 2 && (header->flags & JN_SYNCS_NAMES) == 0) {
+        *reason = "an earlier release of Cairn wrote it on a host that has failed";
+        return true;
+    }
+    *reason = "its storage has failed";
+    return (jn_volume_flags(&u->plan, directory) & JN_IN_MEMORY) != 0 && header->boot == u->boots[u->rank] &&
+           header->mount != u->mounts[u->rank];
+}
+
 /* Nothing tells the job's files without a record from those of others, so they all stay. */
 static void warn_of_lost_names(const jn_undo *u)
 {
     char text[sizeof u->error->text];
+    const char *reason = NULL;
 
-    for (uint32_t at = 1; u->rank == 0 && at <= u->plan.item_count; at++) {
+    for (uint32_t at = u->plan.item_count; at > 0; at--) {
         const jn_item *item = &u->plan.items[at];
-        const jn_source *source = &u->sources.items[item->source];
-        const jn_header *header = &u->sources.headers[item->source];
 
-        if (source->is_distant && !source->is_ended && !source->is_undo && item->entry.kind == JN_NAME &&
-            header->version == 2 && (header->flags & JN_SYNCS_NAMES) == 0) {
+        if (item->entry.kind == JN_NAME && may_lack_names(u, item, &reason)) {
+            char *path = jn_node_path(&u->plan, u->plan.slots[item->slot].parent);
+
             (void)snprintf(text, sizeof text,
-                           "an earlier release of Cairn wrote the journal on host %.100s, and may have lost the "
-                           "last new names in new directories and in numbered series",
-                           header->host);
+                           "the journal may lack the last files that the job has created, as in %.300s, because %s",
+                           path != NULL ? path : "?", reason);
             jn_warn(u, text, "files without a record stay where they are, and the program may find them there");
+            free(path);
             return;
         }
     }
@@ -111,14 +131,22 @@ static void warn_of_lost_names(const jn_undo *u)
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
 {
     char text[sizeof u->error->text];
-    char consequence[400] = "it holds no data, and is removed";
+    char consequence[CAIRN_PATH_BYTES + 300];
 
-    describe(u, &u->plan.unrecorded, text, sizeof text);
-    if (top != NULL) {
+    if (u->plan.forced.count > 0) {
+        describe(u, &u->plan.forced, text, sizeof text);
         (void)snprintf(consequence, sizeof consequence,
-                       "all such files are moved to %.300s: take back those that are not the job's", top);
+                       "--force rolls it back, and what may not be this job's is kept in %s", top);
+        jn_warn(u, text, consequence);
     }
-    jn_warn(u, text, consequence);
+    if (u->plan.assumed.count > 0) {
+        describe(u, &u->plan.assumed, text, sizeof text);
+        (void)snprintf(consequence, sizeof consequence,
+                       "it is rolled back, and what may not be this job's is kept in %s. A failed host or storage "
+                       "explains that; but if another job writes the file too, the two conflict",
+                       top);
+        jn_warn(u, text, consequence);
+    }
 }
 
 void jn_warn_of_plan(const jn_undo *u)
@@ -136,11 +164,8 @@ void jn_warn_of_plan(const jn_undo *u)
         jn_warn(u, text,
                 "not even --force can roll that back, so the program's results may be wrong if it needs that file");
     }
-    if (u->plan.assumed.count > 0) {
-        describe(u, &u->plan.assumed, text, sizeof text);
-        jn_warn(
-            u, text,
-            "its time fits a failure of a host or of the storage, so it is taken for the job's, and is rolled back");
+    if (u->is_dry) {
+        jn_warn_of_unclaimed(u, "DIR/unclaimed when the run resumes");
     }
     warn_of_mappings(u);
     warn_of_lost_names(u);

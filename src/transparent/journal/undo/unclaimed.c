@@ -1,38 +1,107 @@
-/* Saves the files that an undo takes out of open slots, since they may be somebody else's. They
- * keep their whole paths below a directory that nothing prunes. */
+/* Keeps what an undo is about to take away, and cannot prove to be the job's (core/unclaimed.c).
+ *
+ * Each undo makes a new directory for that, which nothing prunes. Only the run's owner can enter
+ * it, since a file may have been private through a directory above it. A whole file has its whole
+ * path below that directory. Of any other, PATH/from-OFFSET has the bytes from that offset on. */
 #include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
-/* These three return 0 or an errno. */
+#define HOLE_BYTES ((uint64_t)64 << 10) /* a shorter gap between two ranges is copied too */
 
-static int copy_file(jn_undo *u, const char *from, const char *to, const jn_state *state)
+/* The functions that return an int return 0 or an errno. */
+
+/* Copies a range without its holes, to `shift` bytes before its offset. */
+static int copy_range(const jn_plan *plan, const char *from, int fd, jn_range range, uint64_t shift)
 {
-    const jn_files *files = u->plan.files;
-    char *buffer = u->plan.buffer;
-    int fd = jn_open(to, O_WRONLY | O_CREAT | O_EXCL);
-    int failure = fd < 0 ? errno : 0;
+    const jn_files *files = plan->files;
+    int failure = 0;
     size_t got = 1;
+    jn_range data;
 
-    for (uint64_t offset = 0; failure == 0 && got > 0; offset += got) {
-        failure = files->read(files->context, from, offset, buffer, u->plan.sample, &got);
-        failure = failure == 0 && !cairn_write_all(fd, buffer, got) ? errno : failure;
+    for (; failure == 0 && got > 0 && range.from < range.to; range.from += got) {
+        if (files->find_data(files->context, from, range.from, &data) != 0) {
+            data = range;
+        }
+        range.from = jn_min(data.from, range.to);
+        failure = files->read(files->context, from, range.from, plan->buffer,
+                              jn_min(jn_min(data.to, range.to) - range.from, plan->sample), &got);
+        if (failure == 0 && got > 0 &&
+            (lseek(fd, (off_t)(range.from - shift), SEEK_SET) < 0 || !cairn_write_all(fd, plan->buffer, got))) {
+            failure = errno;
+        }
     }
+    return failure;
+}
+
+/* Returns whether the copy has the ACL of the original, or neither has one. */
+static bool copy_acl(const jn_plan *plan, int original, int fd, const char *attribute)
+{
+    const ssize_t bytes = fgetxattr(original, attribute, plan->buffer, plan->sample);
+
+    if (bytes >= 0) {
+        return fsetxattr(fd, attribute, plan->buffer, (size_t)bytes, 0) == 0;
+    }
+    const bool has_none = errno == ENODATA || errno == ENOTSUP;
+
+    (void)fremovexattr(fd, attribute); /* one that it has inherited */
+    return has_none;
+}
+
+/* The copy must stay private when it is moved back. So if it cannot have the group and the ACL of
+ * the original, only its owner gets permissions. Only root can give it to another owner. */
+static int copy_permissions(const jn_plan *plan, const char *from, int fd)
+{
+    int original = jn_open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    struct stat about;
+
+    if (original < 0 || fstat(original, &about) != 0) {
+        cairn_close(&original);
+        return errno;
+    }
+    const bool is_same = (fchown(fd, about.st_uid, about.st_gid) == 0 || fchown(fd, (uid_t)-1, about.st_gid) == 0) &&
+                         copy_acl(plan, original, fd, "system.posix_acl_access");
+
+    /* A mode that is set afterwards would change an ACL of NFS 4. */
+    if (!is_same || fchmod(fd, about.st_mode & 0777) != 0 || !copy_acl(plan, original, fd, "system.nfs4_acl")) {
+        (void)fchmod(fd, about.st_mode & 0700); /* or it keeps the 0600 of its creation */
+    }
+    cairn_close(&original);
+    return 0;
+}
+
+/* The ranges are not empty. One that reaches the end takes along what was appended since the
+ * check. */
+static int copy_file(const jn_plan *plan, const jn_node *node, const jn_ranges *ranges, const char *from,
+                     const char *to)
+{
+    const uint64_t first = ranges->items[0].from;
+    int fd = jn_open(to, O_WRONLY | O_CREAT | O_EXCL);
+    int failure = fd < 0 || ftruncate(fd, (off_t)(ranges->items[ranges->count - 1].to - first)) != 0 ? errno : 0;
+
+    for (size_t i = 0; failure == 0 && i < ranges->count; i++) {
+        jn_range range = ranges->items[i];
+
+        range.from = i > 0 && range.from - ranges->items[i - 1].to < HOLE_BYTES ? ranges->items[i - 1].to : range.from;
+        range.to = range.to == node->state.size ? JN_END : range.to;
+        failure = copy_range(plan, from, fd, range, first);
+    }
+    failure = failure != 0 ? failure : copy_permissions(plan, from, fd);
     failure = failure != 0 ? failure : cairn_sync_descriptor(fd);
     cairn_close(&fd);
-    failure = failure != 0 ? failure : files->set_time(files->context, to, state->mtime);
-    return failure != 0 ? failure : files->set_mode(files->context, to, state->mode & 0777);
+    return failure != 0 ? failure : plan->files->set_time(plan->files->context, to, node->state.mtime);
 }
 
 static int copy_link(const jn_files *files, const char *from, const char *to)
@@ -44,68 +113,109 @@ static int copy_link(const jn_files *files, const char *from, const char *to)
     return failure != 0 ? failure : files->make(files->context, to, S_IFLNK, target);
 }
 
-/* A file that has the inode of a removed one is about to be overwritten, so no link would do. */
-static int save_node(jn_undo *u, const jn_node *node, const char *from, const char *to)
+/* A hard link needs no space, and also keeps what a process that has the file open writes later. */
+static int keep_node(const jn_plan *plan, const jn_node *node, const char *from, const char *to)
 {
-    const jn_files *files = u->plan.files;
+    const jn_files *files = plan->files;
+    const jn_ranges whole = {.items = &(jn_range){0, node->state.size}, .count = 1};
 
     if (S_ISLNK(node->state.mode)) {
         return copy_link(files, from, to);
     }
-    return !node->survives && !jn_is_by_path(&u->plan, node) && files->link(files->context, from, to) == 0
-               ? 0
-               : copy_file(u, from, to, &node->state);
-}
-
-/* Syncs the last directory when the next file belongs into another one, or `next` is empty. */
-static cairn_status change_directory(char last[static CAIRN_PATH_BYTES], const char *next, cairn_error *error)
-{
-    if (strcmp(last, next) == 0) {
-        return CAIRN_OK;
+    if (node->survives) {
+        return copy_file(plan, node, &node->unclaimed, from, to);
     }
-    const cairn_status status = last[0] != '\0' ? cairn_sync_directory(last, error) : CAIRN_OK;
-
-    (void)snprintf(last, CAIRN_PATH_BYTES, "%s", next);
-    return status == CAIRN_OK && next[0] != '\0' ? cairn_make_directories(next, error) : status;
+    return !jn_is_by_path(plan, node) && files->link(files->context, from, to) == 0
+               ? 0
+               : copy_file(plan, node, &whole, from, to);
 }
 
-static cairn_status save(jn_undo *u, uint32_t index, const char *top, char last[static CAIRN_PATH_BYTES])
+/* Makes the directories for a node that is kept at `to`, and completes that path. Fails if it is
+ * taken. */
+static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BYTES], cairn_error *error)
 {
-    char to[CAIRN_PATH_BYTES];
+    const jn_range *first = node->survives ? node->unclaimed.items : NULL;
     char parent[CAIRN_PATH_BYTES];
-    char *from = jn_node_path(&u->plan, index);
-    cairn_status status = from == NULL ? jn_log_failure(u, ENOMEM) : cairn_path_format(to, u->error, "%s%s", top, from);
+    struct stat about;
 
-    status = status == CAIRN_OK ? change_directory(last, cairn_path_parent(parent, to), u->error) : status;
-    const int failure = status == CAIRN_OK ? save_node(u, &u->plan.nodes[index], from, to) : 0;
+    if (first != NULL && first->to - first->from < node->state.size) {
+        (void)cairn_path_format(to, NULL, "%s/from-%" PRIu64, to, first->from);
+    }
+    const int failure = lstat(to, &about) == 0 ? EEXIST : errno;
+
+    return failure == ENOENT ? cairn_make_directories(cairn_path_parent(parent, to), error)
+                             : cairn_fail_errno(error, failure, to, "create");
+}
+
+static cairn_status keep(jn_undo *u, uint32_t index, const char *top)
+{
+    const jn_node *node = &u->plan.nodes[index];
+    char *from = jn_node_path(&u->plan, index);
+    char *name = jn_known_path(&u->plan, index);
+    char to[CAIRN_PATH_BYTES];
+    cairn_error ignored;
+    cairn_status status = from == NULL || name == NULL ? jn_log_failure(u, ENOMEM) : CAIRN_OK;
+
+    /* The whole path may be too long, or have been that of two files. */
+    if (status == CAIRN_OK &&
+        (cairn_path_format(to, NULL, "%s%s", top, name) != CAIRN_OK || make_place(node, to, &ignored) != CAIRN_OK)) {
+        (void)cairn_path_format(to, NULL, "%s/%" PRIu32 "/%s", top, index, jn_base(name));
+        status = make_place(node, to, u->error);
+    }
+    const int failure = status == CAIRN_OK ? keep_node(&u->plan, node, from, to) : 0;
 
     if (failure != 0) {
-        status = cairn_fail_errno(u->error, failure, from, "save this file, which may not be the job's");
+        status = cairn_fail_errno(u->error, failure, name, "copy");
     }
     free(from);
-    return status;
+    free(name);
+    return status == CAIRN_OK ? cairn_sync_above(to, 1, u->error) : status;
+}
+
+/* A step uses the directory of its script, since its own is removed when it has ended. */
+static cairn_status make_top(const jn_undo *u, char parent[static CAIRN_PATH_BYTES], char top[static CAIRN_PATH_BYTES])
+{
+    const cairn_journal *journal = u->journal;
+    char now[CAIRN_TIMESTAMP_BYTES];
+
+    (void)cairn_path_format(parent, NULL, "%s", journal->unclaimed);
+    if (journal->sharing != NULL) {
+        (void)cairn_rundir_path(parent, journal->sharing->dir, RUNDIR_UNCLAIMED, NULL);
+        jn_use_present_path(journal, parent);
+    }
+    (void)cairn_path_format(top, NULL, "%s/%.10s-XXXXXX", parent,
+                            cairn_timestamp(now, (time_t)(cairn_wall_ns() / 1000000000)));
+    const cairn_status status = cairn_make_directories(parent, u->error);
+
+    return status != CAIRN_OK || mkdtemp(top) != NULL ? status : cairn_fail_errno(u->error, errno, top, "create");
 }
 
 cairn_status jn_save_unclaimed(jn_undo *u)
 {
+    char parent[CAIRN_PATH_BYTES];
     char top[CAIRN_PATH_BYTES];
-    char last[CAIRN_PATH_BYTES] = "";
-    cairn_status status = cairn_path_format(top, u->error, "%s/%" PRIu64 "-%" PRIu64 "-%" PRIu32, u->journal->unclaimed,
-                                            cairn_wall_ns() / 1000000000, u->sources.generation, u->rank);
 
+    if (u->plan.assumed.count + u->plan.forced.count == 0) {
+        return CAIRN_OK;
+    }
+    cairn_status status = make_top(u, parent, top);
+    const bool has_top = status == CAIRN_OK;
+
+    status = has_top ? cairn_sync_directory(parent, u->error) : status;
     for (uint32_t i = 1; status == CAIRN_OK && i <= u->plan.node_count; i++) {
-        const jn_node *node = &u->plan.nodes[i];
-
-        if (node->is_unclaimed && (S_ISREG(node->state.mode) || S_ISLNK(node->state.mode))) {
-            status = save(u, i, top, last);
-        }
+        status = u->plan.nodes[i].is_unclaimed ? keep(u, i, top) : CAIRN_OK;
     }
-    const bool has_files = last[0] != '\0';
-
-    status = status == CAIRN_OK ? change_directory(last, "", u->error) : status;
     jn_disk_forget(&u->journal->disk);
-    if (status == CAIRN_OK && u->plan.unrecorded.count > 0) {
-        jn_warn_of_unclaimed(u, has_files ? top : NULL);
+    if (status == CAIRN_OK) {
+        jn_warn_of_unclaimed(u, top);
+        return CAIRN_OK;
     }
-    return status;
+    const cairn_error cause = *u->error;
+
+    if (has_top) { /* the originals are all in their places */
+        (void)cairn_remove_tree(top, NULL);
+    }
+    return cairn_fail(u->error, status,
+                      "%.250s. What may not be the job's cannot be kept in %.150s, so nothing was taken away",
+                      cause.text, parent);
 }

@@ -41,9 +41,9 @@ cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
 cairn_status jn_log_failure(const jn_undo *u, int failure);
 void jn_warn(const jn_undo *u, const char *what, const char *consequence);
-/* Warns of all that a checked plan passes over or assumes. */
+/* Warns of all that a checked plan passes over. */
 void jn_warn_of_plan(const jn_undo *u);
-/* `top` has the files of plan.unrecorded, or is NULL if none of them holds data. */
+/* Says that the nodes with `is_unclaimed` are kept in `top`. */
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top);
 
 /* hosts.c */
