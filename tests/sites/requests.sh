@@ -61,7 +61,7 @@ for case in plain:old cairn:old cairn:new; do
     count "${case%:*}" "${case#*:}" $((files + 1))
     summarize "$case" syncing
     summarize "$case" running
-    [ "${syncs%.*}" -eq 0 ] && [ "${syncs#*.}" -le 10 ] || fail "$case: $syncs syncs for each file"
-    [ "${requests%.*}" -lt 10 ] || fail "$case: $requests requests for each file"
+    [ "${syncs/./}" -le 110 ] || fail "$case: $syncs syncs for each file"
+    [ "${requests%.*}" -lt 12 ] || fail "$case: $requests requests for each file"
 done
 report

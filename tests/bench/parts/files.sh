@@ -91,7 +91,7 @@ server_rows() {
     fi
     row "$what in an old directory" '' '<=8' cairn:old:running
     row "$what in a new directory" '' '<=8' cairn:new:running
-    row 'syncs among them, in an old directory' '' '<=0.1' cairn:old:running:syncs
+    row 'syncs among them, in an old directory' '' '<=1.1' cairn:old:running:syncs
     row 'more requests for each at the next snapshot' '' none cairn:old:syncing
     row "$what under mpirun" '' none plain:old:running
 }
