@@ -20,7 +20,8 @@ static struct {
     unsigned count;
 } * synced;
 
-int fdatasync(int fd) /* NOLINT(readability-inconsistent-declaration-parameter-name): the header's is reserved */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): unistd.h's is reserved */
+int fdatasync(int fd)
 {
     if (synced != NULL) {
         synced->bytes = lseek(fd, 0, SEEK_END);
