@@ -325,8 +325,7 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     const bool shrinks = (change.flags & (JN_RESIZE | JN_ANY_SIZE | JN_REMOVES)) != 0 && old.from < old.to;
     /* The undo needs each append that is among others, and must learn of any other change. */
     const bool rewrites = !appends && !known->is_rewritten && (change.flags & JN_UNTIMED) == 0;
-    const bool is_needed = rewrites || (change.flags & JN_REMOVES) != 0 ||
-                           (appends && (change.flags & (JN_RESIZED_BY_OTHER | JN_OVERLAPPED)) != 0);
+    const bool is_needed = rewrites || (appends && (change.flags & (JN_RESIZED_BY_OTHER | JN_OVERLAPPED)) != 0);
     const bool stays = is_first || (shrinks && !known->has_shrunk);
 
     recorder->must_sync |= rewrites && (known->last.kind == JN_CHANGE || known->was_made_appending);
