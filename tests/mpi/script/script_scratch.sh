@@ -70,7 +70,7 @@ begin_transparent "${command[@]}"
 expect_completion
 unset CAIRN_TEMPORARY_SIZE
 
-afresh "a killed step, a file from outside, and the site's directory"
+afresh "a killed step, a file from outside that is not saved, and the site's directory"
 write_job <<'EOF'
 gates=$1 scratch=$2
 . "$gates/../pause"
@@ -79,7 +79,7 @@ mpirun -n 1 sh -c 'echo killed >"$0/left"; exec sleep 1000' "$scratch" 2>/dev/nu
 until [ -s "$scratch/left" ]; do sleep 0.05; done
 kill -KILL $! && wait $! 2>/dev/null
 pause 1
-cat "$scratch/left" "$scratch/outside" >"$TMPDIR/both" && cp "$TMPDIR/both" result
+cat "$scratch"/* >"$TMPDIR/both" && cp "$TMPDIR/both" result
 EOF
 mkdir -p "$room/state/tmp/site" && give "$room/state/tmp"
 TMPDIR=$room/state/tmp/site begin_transparent "${command[@]}"
@@ -88,5 +88,6 @@ echo outside >"$scratch/outside" && give "$scratch/outside"
 stop_job && clean && touch "$gates/1"
 run_transparent "${command[@]}"
 expect_code 0 "$what"
-[ "$(xargs <"$work/result")" = "killed outside" ] || fail "$what: files are missing"
+[ "$(xargs <"$work/result")" = killed ] || fail "$what: the result has other lines"
+expect_text "$err" "$scratch/outside was written by something other than this run, so it was not saved" "$what"
 report

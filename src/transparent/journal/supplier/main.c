@@ -30,10 +30,16 @@ static void leave_text(const char *step, const char *text)
     cairn_close(&fd);
 }
 
-/* Only --force causes any. The launcher's output is not shown, so the supervisor warns of that. */
+/* The launcher's output is not shown, so the step that follows passes the warnings on. */
 static void warn(void *context, const char *text)
 {
-    (void)context, (void)text;
+    const cairn_journal *journal = *(cairn_journal **)context;
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(jn_scratch_warnings_path(path, &journal->temporary.scratch),
+                  O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+
+    (void)(fd >= 0 && cairn_write_all(fd, text, strlen(text) + 1));
+    cairn_close(&fd);
 }
 
 static bool has_other_log(const jn_scratch *scratch, bool only_pending)
@@ -69,7 +75,8 @@ int main(int argc, char **argv)
         (void)fputs("cairn: cairn-supplier is started for the steps of a job script\n", stderr);
         return CAIRN_EXIT_USAGE;
     }
-    const cairn_journal_options options = {.directory = step, .run_dir = step, .tools = "/", .rank = 1, .warn = warn};
+    const cairn_journal_options options = {
+        .directory = step, .run_dir = step, .tools = "/", .rank = 1, .warn = warn, .context = (void *)&journal};
     cairn_status status = cairn_journal_open(&journal, &options, &error);
 
     if (status == CAIRN_OK) { /* as no part, for which all committed lists count */

@@ -37,6 +37,7 @@ cairn_status jn_temporary_begin(cairn_journal *journal, cairn_journal_position p
     char path[CAIRN_PATH_BYTES];
 
     jn_catalog_free(&temporary->catalog);
+    jn_forget_facts(&temporary->facts);
     jn_track_compact(temporary, true);
     temporary->is_incomplete = false;
     temporary->failure = 0;
@@ -94,7 +95,9 @@ static cairn_status track_again(void *context, const jn_entry *entry, const char
 
     (void)place, (void)error;
     if (entry->kind == JN_TEMPORARY && entry->mode != 0) {
-        (void)jn_track(context, cairn_journal_present_path(context, payload, present), JN_USAGE_CHANGES);
+        (void)jn_track(context, cairn_journal_present_path(context, payload, present),
+                       JN_USAGE_CHANGES | ((entry->flags & JN_APPEND) != 0 ? JN_USAGE_APPENDS : 0) |
+                           ((entry->flags & JN_RESIZE) != 0 ? JN_USAGE_REWRITES : 0));
     }
     return entry->kind == JN_TEMPORARY ? CAIRN_OK : CAIRN_E_STOPPED;
 }
@@ -247,6 +250,7 @@ static void place(const reading *r, jn_copied *copies, size_t count)
         if (copy->entry.mode != 0) {
             *(copy->origin == 0 || temporary->hosts[copy->rank] == here ? &near : &far) = copy;
             is_held |= (copy->entry.flags & JN_WRITE) != 0;
+            copies->entry.flags |= copy->entry.flags & (JN_APPEND | JN_RESIZE); /* how any rank has used it */
         }
     }
     if (is_file && near != NULL && far != NULL) {
@@ -310,7 +314,8 @@ static bool choose(reading *r)
         place(r, item, end - i);
         ok = mark(journal, item->path, length,
                   JN_LISTED | ((item->entry.flags & JN_OMITTED) == 0 ? JN_COMES_BACK : 0) |
-                      (item->is_chosen ? JN_IS_HERE : 0));
+                      (item->is_chosen ? JN_IS_HERE : 0) |
+                      ((item->entry.flags & (JN_APPEND | JN_RESIZE | JN_OMITTED)) == JN_APPEND ? JN_IS_APPENDED : 0));
         for (size_t at = 1; ok && at < length; at++) {
             ok = item->path[at] != '/' || mark(journal, item->path, at, JN_LISTED | JN_COMES_BACK);
         }
@@ -347,6 +352,14 @@ cairn_status jn_catalog_read(cairn_journal *journal, cairn_error *error)
 uint32_t jn_catalog_find(const cairn_journal *journal, const char *path)
 {
     return jn_table_get(&journal->temporary.catalog.paths, journal->disk.files.digest(path, strlen(path)), 0);
+}
+
+bool jn_catalog_is_superseded(cairn_journal *journal, const char *path)
+{
+    jn_found found;
+
+    return (jn_catalog_find(journal, path) & JN_IS_APPENDED) != 0 && jn_find_node(journal, path, &found) == 0 &&
+           jn_is_stranger(journal, &found);
 }
 
 void jn_catalog_free(jn_catalog *catalog)

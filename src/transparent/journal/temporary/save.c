@@ -1,5 +1,6 @@
 /* Writes a rank's temporary files at a cut: a JN_TEMPORARY entry for each path, and then the
- * contents as JN_BYTES, whose inode is the index of that entry. */
+ * contents as JN_BYTES, whose inode is the index of that entry. The entry has JN_APPEND and
+ * JN_RESIZE if the rank has ever used the path with JN_USAGE_APPENDS and JN_USAGE_REWRITES. */
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -45,19 +46,21 @@ static void track_inside(cairn_journal *journal, const char *directory)
 static bool list(saving *s, const jn_tracked *item)
 {
     jn_entry entry = {.kind = JN_TEMPORARY, .stamp = s->stamp, .flags = item->is_private ? JN_PRIVATE : 0};
+    const bool is_changed = (item->usage & JN_USAGE_CHANGES) != 0;
+    const bool is_appended = (item->usage & JN_USAGE_APPENDS) != 0;
     struct statx about;
     const int failure = jn_identify(s->journal, item->path, &about, &entry.digest);
 
     if ((failure == ENOENT || failure == ENOTDIR) && s->journal->options.ranks > 1) {
         s->items[s->count++] = (listed){entry, item->path, 0};
     }
-    if (failure == EACCES && item->usage != JN_USAGE_REMOVES) { /* the job has locked its directory */
+    if (failure == EACCES && is_changed) { /* the job has locked its directory */
         entry.mode = S_IFREG;
         entry.flags |= JN_OMITTED;
         s->items[s->count++] = (listed){entry, item->path, 0};
         return true;
     }
-    if (failure != 0 || item->usage == JN_USAGE_REMOVES || about.stx_uid != geteuid() || S_ISSOCK(about.stx_mode)) {
+    if (failure != 0 || !is_changed || (about.stx_uid != geteuid() && !is_appended) || S_ISSOCK(about.stx_mode)) {
         return false;
     }
     const bool is_regular = S_ISREG(about.stx_mode);
@@ -66,6 +69,7 @@ static bool list(saving *s, const jn_tracked *item)
     entry.size = is_regular ? about.stx_size : 0;
     entry.mtime = (about.stx_mtime.tv_sec * INT64_C(1000000000)) + about.stx_mtime.tv_nsec;
     entry.flags |= (item->usage & JN_USAGE_HOLDS) == JN_USAGE_HOLDS ? JN_WRITE : 0;
+    entry.flags |= (is_appended ? JN_APPEND : 0) | ((item->usage & JN_USAGE_REWRITES) != 0 ? JN_RESIZE : 0);
     entry.flags |= is_regular && about.stx_nlink > 1 ? JN_LINKED : 0;
     entry.flags |= entry.size > 0 && access(item->path, R_OK) != 0 ? JN_OMITTED : 0;
     s->items[s->count++] = (listed){entry, item->path, jn_min(entry.size, about.stx_blocks * BLOCK_BYTES)};
@@ -245,7 +249,7 @@ cairn_status jn_temporary_save(cairn_journal *journal, uint64_t attempt, cairn_e
     const cairn_status status = s.count > 0 ? write_all(&s, attempt, error) : CAIRN_OK;
 
     for (size_t i = 0; i < temporary->count; i++) {
-        temporary->items[i].usage &= JN_USAGE_CHANGES;
+        temporary->items[i].usage &= JN_USAGE_CHANGES | JN_USAGE_APPENDS | JN_USAGE_REWRITES;
         if (!stays[i]) {
             free(temporary->items[i].path);
             temporary->items[i].path = NULL;

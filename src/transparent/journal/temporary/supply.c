@@ -1,12 +1,11 @@
 /* Gives a host the temporary files of the snapshot. It runs after the undo, which has rolled back
  * those that were there all the time, and it can be repeated. */
+#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
-#include "foundation/os/dir.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -16,28 +15,27 @@ typedef struct supply {
     cairn_journal *journal;
     const jn_files *files;
     jn_catalog *catalog;
-    bool force, was_away, has_owned;
-    jn_table owned;
+    bool force, was_away;
+    jn_clearing clearing;
     jn_table filled; /* the index plus 1 of a file that gets contents, by rank and index */
     jn_table twins;  /* the same of the first name of a file with several, by key and origin */
     uint32_t rank;   /* whose contents are being read */
     cairn_error *error;
 } supply;
 
-typedef enum finding { MISSING, RIGHT, STALE, FOREIGN } finding;
+/* STALE: it is proven to be the job's. DOUBTFUL and FOREIGN are those of jn_verdict. */
+typedef enum finding { MISSING, RIGHT, STALE, DOUBTFUL, FOREIGN } finding;
+
+/* The file that `extract` fills. */
+typedef struct extraction {
+    const supply *supply;
+    uint32_t index;
+    const char *path;
+} extraction;
 
 static bool is_supplied(const supply *s, const jn_copied *item)
 {
     return item->is_chosen && (item->origin != 0 || s->journal->options.rank == 0);
-}
-
-static bool is_owned(supply *s, uint64_t key)
-{
-    if (!s->has_owned) {
-        s->has_owned = true;
-        jn_read_owned(s->journal, &s->owned);
-    }
-    return jn_table_get(&s->owned, key, 0) != 0;
 }
 
 static const char *target_of(const jn_copied *item)
@@ -49,6 +47,9 @@ static bool is_alike(const jn_copied *item, const struct statx *about)
 {
     char target[CAIRN_PATH_BYTES] = "";
 
+    if (S_ISDIR(item->entry.mode)) {
+        return jn_is_usable_directory(item->entry.mode, about);
+    }
     if ((about->stx_mode & S_IFMT) != (item->entry.mode & S_IFMT) || about->stx_uid != geteuid()) {
         return false;
     }
@@ -59,30 +60,86 @@ static bool is_alike(const jn_copied *item, const struct statx *about)
                                          cairn_fs_is_same_time(JN_NS(about->stx_mtime), (uint64_t)item->entry.mtime));
 }
 
+static cairn_status extract_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                  cairn_error *error)
+{
+    const extraction *e = context;
+    const jn_files *files = e->supply->files;
+    const int failure = entry->kind == JN_BYTES && entry->node.inode == e->index
+                            ? files->write(files->context, e->path, entry->offset, payload, entry->payload_bytes)
+                            : 0;
+
+    (void)place;
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, e->path, "write");
+}
+
+static cairn_status extract(void *context, const void *copied, const char *to, cairn_error *error)
+{
+    const supply *s = context;
+    const jn_copied *item = copied;
+    const cairn_journal_position position = s->journal->temporary.position;
+    const jn_name name = {"temporary", position.generation, position.attempt, item->rank};
+    const int failure = s->files->resize(s->files->context, to, item->entry.size);
+
+    if (failure != 0 || item->entry.size == 0) {
+        return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, to, "write");
+    }
+    return jn_temporary_read(s->journal->directory, name, extract_entry, &(extraction){s, item->index, to}, error);
+}
+
+/* For a regular file of the snapshot, and a node without proof. */
+static cairn_status reconcile(supply *s, const jn_copied *item, const jn_found *present, bool acts, finding *found)
+{
+    const jn_wanted wanted = {.item = item,
+                              .key = item->entry.digest,
+                              .size = item->entry.size,
+                              .mode = item->entry.mode,
+                              .is_appended = (item->entry.flags & JN_APPEND) != 0,
+                              .is_rewritten = (item->entry.flags & JN_RESIZE) != 0};
+    const bool is_copy = s->journal->is_copy && *found == DOUBTFUL;
+    jn_verdict verdict = JN_VERDICT_FOREIGN;
+    const cairn_status status = jn_reconcile(&s->clearing, &wanted, present, acts, &verdict, s->error);
+
+    if (verdict == JN_VERDICT_STAYS) { /* in a copy it has the snapshot's bytes, and needs a new inode */
+        *found = is_copy ? STALE : RIGHT;
+    }
+    return status;
+}
+
 /* The undo cannot follow all links of a file, and a store through a mapping need not change its
  * time. So a node of the job is right only if it is the snapshot's, and the undo has had it in
- * view. */
-static finding examine(supply *s, const jn_copied *item)
+ * view. With `acts`, a file that other jobs share gets the lines that it lacks. */
+static cairn_status examine(supply *s, const jn_copied *item, bool acts, finding *found)
 {
+    cairn_journal *journal = s->journal;
     const bool is_omitted = (item->entry.flags & JN_OMITTED) != 0;
-    struct statx about;
-    uint64_t key;
-    const int failure = jn_identify(s->journal, item->path, &about, &key);
+    jn_found present;
+    const int failure = jn_find_node(journal, item->path, &present);
+    const bool is_same = present.key == item->entry.digest;
 
     if (failure != 0) {
-        return failure == EACCES && is_omitted ? RIGHT : MISSING;
+        *found = failure == EACCES && is_omitted ? RIGHT : MISSING;
+        return CAIRN_OK;
     }
-    const bool is_same = key == item->entry.digest;
-
     if (is_same && !(s->was_away && item->origin != 0) &&
-        (is_omitted || ((item->entry.flags & JN_LINKED) == 0 && !s->journal->is_copy))) {
-        return RIGHT;
+        (is_omitted || ((item->entry.flags & JN_LINKED) == 0 && !journal->is_copy))) {
+        *found = RIGHT;
+        return CAIRN_OK;
     }
-    if (!is_omitted &&
-        (is_same || is_owned(s, key) || (s->journal->is_copy && jn_is_in_workdir(s->journal, item->path)))) {
-        return STALE;
+    if (!is_omitted && journal->is_copy && jn_is_in_workdir(journal, item->path) &&
+        !jn_has_fact(journal, &present, JN_FACT_MADE)) { /* it was copied with the run */
+        jn_add_made(journal, item->path, (item->entry.flags & JN_APPEND) != 0);
     }
-    return is_alike(item, &about) ? RIGHT : FOREIGN;
+    if (!is_omitted && jn_is_proven(journal, &present)) {
+        *found = STALE;
+    } else if (!is_omitted && S_ISREG(present.about.stx_mode) &&
+               (is_same || jn_has_fact(journal, &present, JN_FACT_MADE))) {
+        *found = DOUBTFUL;
+    } else {
+        *found = is_alike(item, &present.about) ? RIGHT : FOREIGN;
+    }
+    return *found >= DOUBTFUL && !is_omitted && S_ISREG(item->entry.mode) ? reconcile(s, item, &present, acts, found)
+                                                                          : CAIRN_OK;
 }
 
 /* Refuses, or with `force` warns. */
@@ -116,10 +173,14 @@ static bool is_needed_inside(const supply *s, jn_copied *directory)
 
 static cairn_status check(supply *s, jn_copied *item)
 {
-    const finding found = examine(s, item);
     char text[sizeof s->error->text];
     char host[CAIRN_HOST_NAME_BYTES];
+    finding found = MISSING;
+    const cairn_status status = examine(s, item, false, &found);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     if ((item->entry.flags & JN_OMITTED) != 0) {
         item->is_chosen = false;
         (void)snprintf(text, sizeof text,
@@ -134,27 +195,14 @@ static cairn_status check(supply *s, jn_copied *item)
     item->is_chosen = item->is_needed || found != FOREIGN;
     (void)snprintf(text, sizeof text, "%.200s on %.40s is not the job's, which needs that name. Move it away",
                    item->path, cairn_host_name(host));
-    return found != FOREIGN || !item->is_needed ? CAIRN_OK : object(s, text, "it becomes NAME.cairn-aside-*");
+    return found != FOREIGN || !item->is_needed ? CAIRN_OK : object(s, text, "it is set aside");
 }
 
-/* Removes what the job had left in one of its directories, and the snapshot lacks. */
-/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
-static void sweep(supply *s, const char *directory)
+static bool is_wanted(void *context, const jn_found *found)
 {
-    char path[CAIRN_PATH_BYTES];
-    struct statx about;
-    uint64_t key;
+    const supply *s = context;
 
-    CAIRN_DIR_EACH(entry, directory) {
-        if ((jn_catalog_find(s->journal, cairn_path_join(path, directory, entry.name)) & ~(uint32_t)JN_IS_GUARDED) ==
-                0 &&
-            jn_identify(s->journal, path, &about, &key) == 0 && is_owned(s, key)) {
-            if (S_ISDIR(about.stx_mode)) {
-                sweep(s, path);
-            }
-            (void)s->files->remove(s->files->context, path);
-        }
-    }
+    return (jn_catalog_find(s->journal, found->path) & ~(uint32_t)JN_IS_GUARDED) != 0;
 }
 
 /* Those that the job did not create may be missing too, such as the batch system's TMPDIR. */
@@ -163,7 +211,7 @@ static void make_parents(const supply *s, char *path)
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(path, OWNER_ALL) == 0) {
-            jn_own(s->journal, path);
+            jn_add_made(s->journal, path, false);
         }
         *slash = '/';
     }
@@ -173,28 +221,27 @@ static void make_parents(const supply *s, char *path)
 static int make_way(supply *s, const jn_copied *item, finding found, bool is_twin, bool *is_there)
 {
     const jn_files *files = s->files;
-    char aside[CAIRN_PATH_BYTES];
-    jn_state state = {0};
+    jn_found present;
 
     *is_there = false;
-    if (found == FOREIGN) {
-        (void)cairn_path_format(aside, NULL, "%s.cairn-aside-%" PRIu64, item->path, s->journal->temporary.generation);
-        return files->rename(files->context, item->path, aside);
+    if (found >= DOUBTFUL) {
+        return jn_set_aside(&s->clearing, item->path);
     }
-    const int failure = files->look(files->context, item->path, false, &state);
+    if (found == MISSING || jn_find_node(s->journal, item->path, &present) != 0) {
+        make_parents(s, item->path);
+        return 0;
+    }
+    const uint32_t mode = present.about.stx_mode;
 
-    if (failure != 0 || state.mode == 0) {
-        return failure;
-    }
-    if (S_ISDIR(state.mode) || S_ISREG(state.mode)) {
-        (void)files->set_mode(files->context, item->path, (state.mode & 07777) | OWNER_ALL);
-    }
-    if (S_ISDIR(state.mode)) {
-        sweep(s, item->path);
+    if (S_ISDIR(mode)) {
+        jn_unlock_directory(s->journal, &present);
+        jn_sweep(&s->clearing, item->path);
+    } else if (S_ISREG(mode)) {
+        (void)files->set_mode(files->context, item->path, (mode & 07777) | OWNER_ALL);
     }
     /* The original of a copy must not take the file for its own any more. */
-    *is_there = !is_twin && !S_ISLNK(state.mode) && (state.mode & S_IFMT) == (item->entry.mode & S_IFMT) &&
-                !(s->journal->is_copy && S_ISREG(state.mode));
+    *is_there = !is_twin && !S_ISLNK(mode) && (mode & S_IFMT) == (item->entry.mode & S_IFMT) &&
+                !(s->journal->is_copy && S_ISREG(mode));
     return *is_there ? 0 : files->remove(files->context, item->path);
 }
 
@@ -206,36 +253,47 @@ static bool is_same_node(const char *a, const char *b)
     return lstat(a, &first) == 0 && lstat(b, &second) == 0 && first.st_ino == second.st_ino;
 }
 
-static int create(supply *s, jn_copied *item)
+/* Another job may make a common directory at the same moment. */
+static int make_node(const supply *s, jn_copied *item)
+{
+    const jn_files *files = s->files;
+    const uint32_t mode = item->entry.mode;
+    int failure = files->make(files->context, item->path, (mode & S_IFMT) | OWNER_ALL, target_of(item));
+    jn_found present;
+
+    if (failure == EEXIST && jn_find_node(s->journal, item->path, &present) == 0 &&
+        jn_is_usable_directory(mode, &present.about)) {
+        return 0;
+    }
+    if (failure == 0 && S_ISDIR(mode)) {
+        failure = files->set_mode(files->context, item->path, (mode & 07777) | OWNER_ALL);
+    }
+    if (failure == 0) {
+        jn_add_made(s->journal, item->path, (item->entry.flags & JN_APPEND) != 0);
+        item->must_finish = !S_ISLNK(mode);
+    }
+    return failure;
+}
+
+/* `twin` is an earlier name of the same file, or NULL. */
+static int create(supply *s, jn_copied *item, const jn_copied *twin, finding found)
 {
     const jn_files *files = s->files;
     const jn_entry *entry = &item->entry;
     const uint32_t number = (uint32_t)(item - s->catalog->items) + 1;
-    const uint32_t twin = (entry->flags & JN_LINKED) != 0 ? jn_table_get(&s->twins, entry->digest, item->origin) : 0;
-    const finding found = examine(s, item);
     bool is_there = false;
+    jn_found present;
+    int failure = make_way(s, item, found, twin != NULL, &is_there);
 
-    if (twin == 0 && (entry->flags & JN_LINKED) != 0 && !jn_table_set(&s->twins, entry->digest, item->origin, number)) {
-        return ENOMEM;
+    if (failure != 0 || twin != NULL) {
+        return failure != 0 ? failure : files->link(files->context, twin->path, item->path);
     }
-    if (twin != 0 ? is_same_node(s->catalog->items[twin - 1].path, item->path) : found == RIGHT) {
-        return 0;
+    if (is_there) { /* another job may have set the mode of a common directory */
+        item->must_finish = !S_ISDIR(entry->mode) || (jn_find_node(s->journal, item->path, &present) == 0 &&
+                                                      jn_has_fact(s->journal, &present, JN_FACT_MODE));
+    } else {
+        failure = make_node(s, item);
     }
-    if (found == MISSING) {
-        make_parents(s, item->path);
-    }
-    int failure = make_way(s, item, found, twin != 0, &is_there);
-
-    if (failure != 0 || twin != 0) {
-        return failure != 0 ? failure : files->link(files->context, s->catalog->items[twin - 1].path, item->path);
-    }
-    if (!is_there) {
-        failure = files->make(files->context, item->path, (entry->mode & S_IFMT) | OWNER_ALL, target_of(item));
-    }
-    if (!is_there && failure == 0) {
-        jn_own(s->journal, item->path);
-    }
-    item->must_finish = !S_ISLNK(entry->mode);
     item->must_fill = S_ISREG(entry->mode) && entry->size > 0;
     if (failure == 0 && S_ISREG(entry->mode)) {
         failure = files->resize(files->context, item->path, entry->size);
@@ -254,6 +312,29 @@ static cairn_status fail(const supply *s, const jn_copied *item, int failure)
     return failure == 0 ? CAIRN_OK
                         : cairn_fail(s->error, CAIRN_E_BUSY, "the temporary file %s cannot be restored on %s: %s",
                                      item->path, cairn_host_name(host), strerror(failure));
+}
+
+static cairn_status restore(supply *s, jn_copied *item)
+{
+    const jn_entry *entry = &item->entry;
+    const uint32_t number = (uint32_t)(item - s->catalog->items) + 1;
+    const uint32_t first = (entry->flags & JN_LINKED) != 0 ? jn_table_get(&s->twins, entry->digest, item->origin) : 0;
+    const jn_copied *twin = first != 0 ? &s->catalog->items[first - 1] : NULL;
+    finding found = MISSING;
+
+    if (twin == NULL && (entry->flags & JN_LINKED) != 0 &&
+        !jn_table_set(&s->twins, entry->digest, item->origin, number)) {
+        return fail(s, item, ENOMEM);
+    }
+    if (twin != NULL && is_same_node(twin->path, item->path)) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = examine(s, item, twin == NULL, &found);
+
+    if (status != CAIRN_OK || (found == RIGHT && twin == NULL)) {
+        return status;
+    }
+    return fail(s, item, create(s, item, twin, found == RIGHT ? DOUBTFUL : found));
 }
 
 static cairn_status fill(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
@@ -294,7 +375,11 @@ static int finish(const supply *s, const jn_copied *item)
     int failure = files->set_time(files->context, item->path, item->entry.mtime);
 
     failure = failure != 0 || !item->must_fill ? failure : files->sync(files->context, item->path);
-    return failure != 0 ? failure : files->set_mode(files->context, item->path, item->entry.mode & 07777);
+    failure = failure != 0 ? failure : files->set_mode(files->context, item->path, item->entry.mode & 07777);
+    if (failure == 0) {
+        jn_vouch(s->journal, item->path);
+    }
+    return failure;
 }
 
 static void warn_of_parting(const supply *s)
@@ -315,6 +400,8 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
     cairn_status status = jn_catalog_read(journal, error);
 
     s.was_away = catalog->count > 0 && jn_was_away(journal);
+    s.clearing = (jn_clearing){
+        .journal = journal, .is_rolled_back = !s.was_away, .is_wanted = is_wanted, .extract = extract, .context = &s};
     if (status == CAIRN_OK && catalog->conflict.status != CAIRN_OK) {
         status = object(&s, catalog->conflict.text, "the program continues, but its results may be wrong");
     }
@@ -322,9 +409,7 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
         status = is_supplied(&s, &catalog->items[i]) ? check(&s, &catalog->items[i]) : CAIRN_OK;
     }
     for (size_t i = 0; status == CAIRN_OK && i < catalog->count; i++) {
-        jn_copied *item = &catalog->items[i];
-
-        status = is_supplied(&s, item) ? fail(&s, item, create(&s, item)) : CAIRN_OK;
+        status = is_supplied(&s, &catalog->items[i]) ? restore(&s, &catalog->items[i]) : CAIRN_OK;
     }
     status = status == CAIRN_OK ? fill_all(&s) : status;
     for (size_t i = catalog->count; status == CAIRN_OK && i-- > 0;) {
@@ -334,7 +419,8 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
         warn_of_parting(&s);
     }
     jn_disk_forget(&journal->disk);
-    free(s.owned.cells);
+    jn_end_clearing(&s.clearing);
+    jn_forget_facts(&journal->temporary.facts);
     free(s.filled.cells);
     free(s.twins.cells);
     return status;

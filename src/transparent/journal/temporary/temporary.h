@@ -2,11 +2,13 @@
  * is cleaned between jobs. Undoing needs the file itself, so each cut also copies these into the
  * journal's directory. After the undo, the lowest rank of each host supplies what is missing there.
  *
- *   track.c    the paths of one rank, and which nodes the job has made
- *   save.c     writes them at a cut
- *   catalog.c  reads what all ranks have written, and decides what this host gets
- *   supply.c   creates it
- *   scratch/   takes the place of the last three in a job script and its steps
+ *   proof.c       which nodes the run has made, and which bytes it has written
+ *   neighbours.c  clears the way for the snapshot's files, without harm to other jobs
+ *   track.c       the paths of one rank
+ *   save.c        writes them at a cut
+ *   catalog.c     reads what all ranks have written, and decides what this host gets
+ *   supply.c      creates it
+ *   scratch/      takes the place of the last three in a job script and its steps
  *
  * A rank copies a file at its own cut, while other ranks may still change it. But these copy it
  * too, and none continues before all have. So the last copy is the snapshot's. */
@@ -15,13 +17,16 @@
 
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
+#include "transparent/journal/temporary/neighbours.h"
 #include "transparent/journal/temporary/scratch/scratch.h"
 
 typedef enum jn_usage {
     JN_USAGE_REMOVES = 0,
     JN_USAGE_CHANGES = 1,
     JN_USAGE_MOVES_IN = 3, /* also all that a directory holds */
-    JN_USAGE_HOLDS = 5     /* open or mapped for writing at this cut */
+    JN_USAGE_HOLDS = 5,    /* open or mapped for writing at this cut */
+    JN_USAGE_APPENDS = 8,  /* opens it with O_APPEND, which is no change yet */
+    JN_USAGE_REWRITES = 16 /* treats it as the job's alone: overwrites, empties, removes or replaces it */
 } jn_usage;
 
 typedef struct jn_tracked {
@@ -51,10 +56,11 @@ typedef struct jn_catalog {
 } jn_catalog;
 
 enum {
-    JN_LISTED = 1,     /* the snapshot has this path, or one below it */
-    JN_COMES_BACK = 2, /* and can supply it */
-    JN_IS_HERE = 4,    /* this host gets it, or it is no temporary file but a mapped one */
-    JN_IS_GUARDED = 8  /* it was open or mapped for writing, so the undo has looked for foreign changes */
+    JN_LISTED = 1,      /* the snapshot has this path, or one below it */
+    JN_COMES_BACK = 2,  /* and can supply it */
+    JN_IS_HERE = 4,     /* this host gets it, or it is no temporary file but a mapped one */
+    JN_IS_GUARDED = 8,  /* it was open or mapped for writing, so the undo has looked for foreign changes */
+    JN_IS_APPENDED = 16 /* the job has only appended to it */
 };
 
 typedef struct jn_temporary {
@@ -73,22 +79,23 @@ typedef struct jn_temporary {
     uint64_t *hosts; /* of each rank */
     jn_catalog catalog;
 
+    jn_facts facts;
     jn_scratch scratch;
 } jn_temporary;
 
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);
 bool jn_is_temporary(const cairn_journal *journal, const char *path);
-/* Returns whether it is a temporary file. Accepts NULL. */
-bool jn_track(cairn_journal *journal, const char *path, jn_usage usage);
+/* `usage` combines values of jn_usage. Returns whether it is a temporary file. Accepts NULL. */
+bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);
+/* For a change of a file's contents with these flags. `known` is its record, or NULL. */
+void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags);
 /* Drops the paths that have been set to NULL, or all. */
 void jn_track_compact(jn_temporary *temporary, bool drops_all);
-/* Examines a path. *key tells its node from all others, also from later ones with its inode. */
-int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key);
-/* The job has just made this node, and may replace it if it meets it again on a host that it had
- * left. */
+/* The job has just made the node at this tracked path. */
 void jn_own(cairn_journal *journal, const char *path);
-void jn_read_owned(const cairn_journal *journal, jn_table *keys);
+/* A segment ends, and its files are settled: stores what it proves about them. */
+void jn_vouch_segment(cairn_journal *journal);
 
 /* save.c */
 cairn_status jn_temporary_save(cairn_journal *journal, uint64_t attempt, cairn_error *error);
@@ -108,6 +115,9 @@ void jn_catalog_free(jn_catalog *catalog);
 /* Tracks this rank's paths of the snapshot again. */
 cairn_status jn_temporary_resume(cairn_journal *journal, cairn_error *error);
 cairn_status jn_temporary_read(const char *directory, jn_name name, jn_each each, void *context, cairn_error *error);
+/* Whether another job's file has the name of one to which this job has only appended. It may have
+ * the same inode, so the undo must not look at it. */
+bool jn_catalog_is_superseded(cairn_journal *journal, const char *path);
 
 /* supply.c. CAIRN_E_BUSY: it is not possible with the ranks on these hosts. */
 cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error *error);

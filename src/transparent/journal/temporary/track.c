@@ -1,17 +1,9 @@
-/* Which files are temporary, which of them a rank has used, and which nodes the job has made. */
+/* Which files are temporary, and how a rank has used them. */
 #include "foundation/base/array.h"
-#include "foundation/base/text.h"
-#include "foundation/os/dir.h"
-#include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <unistd.h>
-
-#define OWNED "made-"
 
 void jn_temporary_open(cairn_journal *journal)
 {
@@ -71,14 +63,11 @@ static uint64_t digest_of(const cairn_journal *journal, const char *path)
     return journal->disk.files.digest(path, strlen(path));
 }
 
-bool jn_track(cairn_journal *journal, const char *path, jn_usage usage)
+/* Returns the tracked path, or NULL. */
+static jn_tracked *find(cairn_journal *journal, const char *path)
 {
     jn_temporary *temporary = &journal->temporary;
-    jn_tracked item = {.usage = usage};
 
-    if (path == NULL || !journal->options.saves_temporary) {
-        return false;
-    }
     for (size_t i = temporary->by_path.count; i < temporary->count; i++) { /* after jn_track_compact */
         if (!jn_table_set(&temporary->by_path, digest_of(journal, temporary->items[i].path), 0, (uint32_t)i + 1)) {
             temporary->is_incomplete = true;
@@ -86,13 +75,39 @@ bool jn_track(cairn_journal *journal, const char *path, jn_usage usage)
     }
     const uint32_t known = jn_table_get(&temporary->by_path, digest_of(journal, path), 0);
 
-    if (known != 0) {
-        temporary->items[known - 1].usage |= usage;
+    return known != 0 ? &temporary->items[known - 1] : NULL;
+}
+
+/* A file that is yet to be created gets this fact from jn_own. */
+static void note_appending(cairn_journal *journal, const char *path, uint32_t news)
+{
+    jn_found found;
+
+    if ((news & JN_USAGE_APPENDS) != 0 && jn_find_node(journal, path, &found) == 0) {
+        jn_add_fact(journal, &found, JN_FACT_APPENDED);
+    }
+}
+
+bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
+{
+    jn_temporary *temporary = &journal->temporary;
+    const bool replaces = usage == JN_USAGE_REMOVES || usage == JN_USAGE_MOVES_IN;
+    jn_tracked item = {.usage = usage | (replaces ? JN_USAGE_REWRITES : 0)};
+
+    if (path == NULL || !journal->options.saves_temporary) {
+        return false;
+    }
+    jn_tracked *known = find(journal, path);
+
+    if (known != NULL) {
+        note_appending(journal, path, usage & ~known->usage);
+        known->usage |= item.usage;
         return true;
     }
     if (!is_temporary(journal, path, &item.is_private)) {
         return false;
     }
+    note_appending(journal, path, usage);
     if (temporary->scratch.is_on) {
         jn_scratch_announce(journal, path);
     }
@@ -105,6 +120,18 @@ bool jn_track(cairn_journal *journal, const char *path, jn_usage usage)
         temporary->items[temporary->count++] = item;
     }
     return true;
+}
+
+void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags)
+{
+    const uint32_t kinds = JN_APPEND | JN_UNTIMED;
+    const uint32_t usage = (flags & JN_APPEND) != 0 ? JN_USAGE_APPENDS : (flags & kinds) == 0 ? JN_USAGE_REWRITES : 0;
+
+    /* A write comes without a path once the recorder knows the file. */
+    if (path == NULL && known != NULL && (!known->is_touched || ((known->last.flags ^ flags) & kinds) != 0)) {
+        path = known->path;
+    }
+    (void)jn_track(journal, path, JN_USAGE_CHANGES | usage);
 }
 
 void jn_track_compact(jn_temporary *temporary, bool drops_all)
@@ -123,76 +150,29 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     temporary->by_path = (jn_table){0};
 }
 
-/* A handle has the generation of the inode. Returns 0 if the file system gives none. */
-static uint64_t digest_of_handle(const cairn_journal *journal, const char *path)
-{
-    union {
-        struct file_handle head;
-        char space[sizeof(struct file_handle) + MAX_HANDLE_SZ];
-    } handle = {.head = {.handle_bytes = MAX_HANDLE_SZ}};
-    int mount;
-
-    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, 0) == 0
-               ? journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes)
-               : 0;
-}
-
-int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key)
-{
-    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, about) != 0) {
-        return errno;
-    }
-    /* Older forms of XFS and ext4 reuse inodes, and have no times of birth. */
-    const bool has_birth = (about->stx_mask & STATX_BTIME) != 0;
-    const uint64_t words[] = {about->stx_ino, has_birth ? (uint64_t)about->stx_btime.tv_sec : cairn_place_host(),
-                              has_birth ? about->stx_btime.tv_nsec
-                                        : digest_of_handle(journal, path) ^ about->stx_dev_minor};
-
-    *key = journal->disk.files.digest(words, sizeof words);
-    return 0;
-}
-
-/* The list is not synced. A node that it lacks is taken for foreign, which is safe. */
 void jn_own(cairn_journal *journal, const char *path)
 {
-    char list[CAIRN_PATH_BYTES];
-    struct statx about;
-    uint64_t key;
+    const jn_tracked *item = find(journal, path);
 
-    if (journal->temporary.scratch.is_on) {
-        jn_scratch_own(journal, path);
-        return;
-    }
-    if (jn_identify(journal, path, &about, &key) != 0 ||
-        cairn_path_format(list, NULL, "%s/" OWNED "%" PRIu32, journal->directory, journal->options.rank) != CAIRN_OK) {
-        return;
-    }
-    int fd = jn_open(list, O_WRONLY | O_CREAT);
-    const off_t end = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
-
-    if (end >= 0) {
-        (void)!pwrite(fd, &key, sizeof key, end - (end % (off_t)sizeof key));
-    }
-    cairn_close(&fd);
+    jn_add_made(journal, path, item != NULL && (item->usage & JN_USAGE_APPENDS) != 0);
 }
 
-void jn_read_owned(const cairn_journal *journal, jn_table *keys)
+void jn_vouch_segment(cairn_journal *journal)
 {
-    char path[CAIRN_PATH_BYTES];
+    const jn_recorder *recorder = &journal->recorder;
+    cairn_pack facts = {0};
 
-    CAIRN_DIR_EACH(entry, journal->directory) {
-        char *data = NULL;
-        size_t bytes = 0;
-        uint64_t key;
-
-        if (cairn_starts_with(entry.name, OWNED) &&
-            cairn_file_read(cairn_path_join(path, journal->directory, entry.name), SIZE_MAX, &data, &bytes, NULL) ==
-                CAIRN_OK) {
-            for (size_t at = 0; at + sizeof key <= bytes; at += sizeof key) {
-                memcpy(&key, data + at, sizeof key);
-                (void)jn_table_set(keys, key, 0, 1);
-            }
-            free(data);
+    if (!journal->options.saves_temporary || recorder->known_count == 0) {
+        return;
+    }
+    jn_forget_facts(&journal->temporary.facts); /* other ranks have added some */
+    for (const jn_known *known = recorder->known; known < recorder->known + recorder->known_count; known++) {
+        if ((known->last.kind == JN_CHANGE || known->has_new_mode) && !known->is_remote && !known->is_removed &&
+            jn_is_temporary(journal, known->path)) {
+            jn_vouch_known(journal, known, &facts);
         }
     }
+    jn_forget_facts(&journal->temporary.facts);
+    jn_store_facts(journal, &facts);
+    free(facts.data);
 }

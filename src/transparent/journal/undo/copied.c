@@ -143,7 +143,7 @@ static const char *find_temporary(cairn_journal *journal)
     for (size_t i = 0; i < temporary->scratch.view.count; i++) {
         const jn_scratch_item *item = &temporary->scratch.view.items[i];
 
-        if (item->mode != 0 && !jn_is_in_workdir(journal, item->path)) {
+        if (item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 && !jn_is_in_workdir(journal, item->path)) {
             return item->path;
         }
     }

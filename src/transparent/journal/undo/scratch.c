@@ -61,6 +61,7 @@ cairn_status jn_scratch_before(jn_undo *u)
         return jn_scratch_no_memory(u->error);
     }
     jn_scratch_forget(scratch);
+    jn_forget_facts(&u->journal->temporary.facts);
     scratch->has_undone = false;
     scratch->attempt = u->sources.position.attempt;
     scratch->places = words + OLD_PLACES + u->ranks;
@@ -68,6 +69,9 @@ cairn_status jn_scratch_before(jn_undo *u)
     scratch->places[u->rank] = scratch->place;
     if (u->rank == 0) {
         read_last_launch(u, words);
+    }
+    if (u->rank == 0 && u->status == CAIRN_OK) {
+        jn_scratch_pass_on_warnings(u->journal);
     }
     const cairn_status status = jn_agree(u, words, count);
 
@@ -162,6 +166,53 @@ cairn_status jn_scratch_after(jn_undo *u)
     u->status = status == CAIRN_OK && u->rank == 0 ? write_launch(u, u->scratch_words) : u->status;
     status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
     jn_scratch_forget(scratch);
+    jn_forget_facts(&u->journal->temporary.facts);
     scratch->has_undone = status == CAIRN_OK;
     return status;
+}
+
+/* ---------------------------------------------------------------- common files that are gone */
+
+/* Whether the undo would only take the job's own bytes out of the file. */
+static bool has_only_grown(const jn_plan *plan, const jn_node *node)
+{
+    bool is_changed = false;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        if (entry->kind == JN_BYTES || entry->kind == JN_KEPT || entry->kind == JN_NAME ||
+            (entry->kind == JN_CHANGE && entry->size > 0 && (entry->flags & (JN_APPEND | JN_UNTIMED)) == 0)) {
+            return false;
+        }
+        is_changed |= entry->kind == JN_CHANGE;
+    }
+    return is_changed;
+}
+
+bool jn_is_dispensable(jn_undo *u, const char *path)
+{
+    cairn_journal *journal = u->journal;
+
+    if (!(journal->options.saves_temporary || u->is_dry) || !jn_is_temporary(journal, path) ||
+        (jn_catalog_find(journal, path) & JN_LISTED) != 0) {
+        return false;
+    }
+    const jn_scratch_item *item = journal->temporary.scratch.is_on ? jn_scratch_find(journal, path) : NULL;
+
+    if (item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0) {
+        return false;
+    }
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        const bool has_name = node->hint != 0 && strcmp(u->plan.slots[node->hint].name, jn_base(path)) == 0;
+        char *own = has_name && has_only_grown(&u->plan, node) ? jn_node_path(&u->plan, i) : NULL;
+        const bool is_it = own != NULL && strcmp(own, path) == 0;
+
+        free(own);
+        if (is_it) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -85,6 +85,9 @@ bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about)
 {
     char target[CAIRN_PATH_BYTES] = "";
 
+    if (S_ISDIR(item->mode)) {
+        return jn_is_usable_directory((uint32_t)item->mode, about);
+    }
     if ((about->stx_mode & S_IFMT) != (item->mode & S_IFMT) || about->stx_uid != geteuid()) {
         return false;
     }

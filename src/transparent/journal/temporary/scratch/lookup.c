@@ -13,6 +13,9 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
         const bool is_omitted = (item->flags & JN_ITEM_OMITTED) != 0;
         const size_t length = strlen(item->path);
 
+        if ((item->flags & JN_ITEM_FOREIGN) != 0) {
+            continue;
+        }
         for (size_t at = 1; at <= length; at++) {
             if (at == length ? !is_omitted : item->path[at] == '/') {
                 (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
@@ -75,7 +78,7 @@ static bool comes_back(cairn_journal *journal, const char *path)
 {
     const jn_scratch_item *item = jn_scratch_find(journal, path);
 
-    if (item != NULL) {
+    if (item != NULL && (item->flags & JN_ITEM_FOREIGN) == 0) {
         return (item->flags & JN_ITEM_OMITTED) == 0;
     }
     jn_scratch_load_paths(journal);
@@ -86,27 +89,28 @@ static bool comes_back(cairn_journal *journal, const char *path)
 /* The script is rolled back before its host is rebuilt, and a step afterwards. */
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
 {
-    jn_scratch *scratch = &journal->temporary.scratch;
-    struct statx about;
-    uint64_t key = 0;
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    jn_found found;
 
-    if (!scratch->is_stale || scratch->part == 0) {
+    if (!scratch->is_stale) {
         return false;
     }
-    if (!scratch->has_made) {
-        scratch->has_made = true;
-        (void)jn_scratch_read_made(journal, &scratch->made, NULL, NULL);
-    }
-    const bool is_present = jn_is_temporary(journal, path) && jn_identify(journal, path, &about, &key) == 0;
-
-    if (!is_present) {
-        const jn_scratch_item *item = jn_scratch_find(journal, path);
-
-        return item != NULL && (item->flags & JN_ITEM_OMITTED) == 0;
-    }
     const jn_scratch_item *item = jn_scratch_find(journal, path);
+    const uint64_t flags = item != NULL ? item->flags : 0;
+    const bool is_appended = (flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED;
 
-    return jn_table_get(&scratch->made, key, 0) != 0 && (item == NULL || (item->flags & JN_ITEM_OMITTED) == 0);
+    if ((flags & JN_ITEM_OMITTED) != 0 || (scratch->part == 0 && !is_appended)) {
+        return false;
+    }
+    if (!jn_is_temporary(journal, path) || jn_find_node(journal, path, &found) != 0) {
+        return item != NULL && scratch->part != 0;
+    }
+    if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
+        return true;
+    }
+    return scratch->part != 0 &&
+           (jn_has_fact(journal, &found, JN_FACT_MERGED) ||
+            (jn_has_fact(journal, &found, JN_FACT_MADE) && !jn_has_fact(journal, &found, JN_FACT_LEFT)));
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
@@ -124,7 +128,8 @@ bool jn_scratch_restores(cairn_journal *journal, const char *path)
     struct statx about;
     uint64_t key = 0;
 
-    return item != NULL && item->mode != 0 && jn_identify(journal, path, &about, &key) == 0 &&
+    return item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 &&
+           jn_identify(journal, path, &about, &key) == 0 &&
            (jn_item_is_alike(item, &about) || (item->flags & JN_ITEM_SETTLED) == 0 || scratch->is_stale);
 }
 
@@ -133,15 +138,15 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
     const jn_scratch *scratch = &journal->temporary.scratch;
     const jn_scratch_item *item = scratch->is_on ? jn_scratch_find(journal, path) : NULL;
 
-    return item != NULL && item->part != scratch->part && (scratch->is_stale || item->mode == 0);
+    return item != NULL && item->part != scratch->part && (item->flags & JN_ITEM_FOREIGN) == 0 &&
+           (scratch->is_stale || item->mode == 0);
 }
 
 void jn_scratch_forget(jn_scratch *scratch)
 {
     jn_items_free(&scratch->view);
     free(scratch->paths.cells);
-    free(scratch->made.cells);
-    scratch->paths = scratch->made = (jn_table){0};
-    scratch->has_view = scratch->has_paths = scratch->has_made = false;
+    scratch->paths = (jn_table){0};
+    scratch->has_view = scratch->has_paths = false;
     scratch->homeless[0] = '\0';
 }

@@ -1,6 +1,6 @@
-/* A record is the key of a node, and the path of its directory with a NUL. That path is empty if it
- * is the one of this process's last record. The file is not synced: a node that it lacks is taken
- * for foreign, which is safe. Only one host appends to it, so appending is atomic. */
+/* A record is the digest of a fact (proof.h), and a path with a NUL. If the run has made a node,
+ * that is the path of its directory, unless this process's last such record has it. Otherwise it is
+ * empty. Only one host appends to the file, so appending is atomic. */
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
@@ -16,28 +16,27 @@ static const char *path_of(char path[static CAIRN_PATH_BYTES], const cairn_journ
     return path;
 }
 
-void jn_scratch_own(cairn_journal *journal, const char *path)
+void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t bytes, const char *made)
 {
     char *last = journal->temporary.scratch.last_parent;
-    char list[CAIRN_PATH_BYTES];
-    struct statx about;
-    struct {
-        uint64_t key;
-        char parent[CAIRN_PATH_BYTES];
-    } record;
+    char parent[CAIRN_PATH_BYTES] = "";
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack records = {0};
 
-    if (jn_identify(journal, path, &about, &record.key) != 0) {
-        return;
+    if (made != NULL && strcmp(cairn_path_parent(path, made), last) != 0) {
+        (void)cairn_path_parent(last, made);
+        (void)cairn_path_parent(parent, made);
     }
-    if (strcmp(cairn_path_parent(record.parent, path), last) == 0) {
-        record.parent[0] = '\0';
-    } else {
-        (void)cairn_path_parent(last, path);
+    for (size_t at = 0; at < bytes; at += sizeof(uint64_t)) {
+        cairn_pack_bytes(&records, (const char *)digests + at, sizeof(uint64_t));
+        cairn_pack_bytes(&records, parent, strlen(parent) + 1);
+        parent[0] = '\0';
     }
-    int fd = open(path_of(list, journal), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int fd = open(path_of(path, journal), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
-    (void)(fd >= 0 && cairn_write_all(fd, &record, sizeof record.key + strlen(record.parent) + 1));
+    (void)(fd >= 0 && cairn_pack_ok(&records) && cairn_write_all(fd, records.data, records.bytes));
     cairn_close(&fd);
+    free(records.data);
 }
 
 cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, jn_scratch_items *parents,
@@ -54,7 +53,7 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, 
         uint64_t key;
 
         memcpy(&key, data + at, sizeof key);
-        ok = jn_table_set(keys, key, 0, 1) &&
+        ok = (keys == NULL || jn_table_set(keys, key, 0, 1)) &&
              (parents == NULL || parent[0] != '/' ||
               jn_items_put(parents, &(jn_scratch_item){0}, cairn_journal_present_path(journal, parent, path), ""));
         at += sizeof key + strlen(parent) + 1;

@@ -10,7 +10,8 @@ static uint64_t place_of_writer(const cairn_journal *journal, const jn_scratch_i
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
 
-    return item->part == scratch->part && item->mode != 0 && !S_ISDIR(item->mode) && item->rank < journal->options.ranks
+    return item->part == scratch->part && item->mode != 0 && !S_ISDIR(item->mode) &&
+                   (item->flags & JN_ITEM_FOREIGN) == 0 && item->rank < journal->options.ranks
                ? scratch->places[item->rank]
                : 0;
 }
@@ -32,10 +33,11 @@ static cairn_status choose(cairn_journal *journal, const jn_scratch_items *their
         const jn_scratch_item *own = jn_items_find(&journal->temporary.scratch.view, item->path, strlen(item->path));
         const uint64_t place = place_of_writer(journal, item);
 
-        if (item->mode == 0 || (place != 0 && place != journal->temporary.scratch.place)) {
+        if (item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0 ||
+            (place != 0 && place != journal->temporary.scratch.place)) {
             continue;
         }
-        if (own == NULL || own->mode == 0) {
+        if (own == NULL || own->mode == 0 || (own->flags & JN_ITEM_FOREIGN) != 0) {
             status =
                 jn_items_put(chosen, item, item->path, jn_item_target(item)) ? CAIRN_OK : jn_scratch_no_memory(error);
         } else if (!is_same(own, item)) {

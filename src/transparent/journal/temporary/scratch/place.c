@@ -2,6 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/config.h"
@@ -11,11 +12,14 @@
 #include "foundation/rundir/steps/step.h"
 #include "transparent/journal/state.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #define BUDGET_MIB 4096 /* for each host */
+#define WARNINGS   "warnings-"
 
 void jn_scratch_open(cairn_journal *journal)
 {
@@ -169,6 +173,10 @@ static cairn_status write_origin(cairn_journal *journal, const char *path, cairn
     cairn_pack origin = {0};
     cairn_status status = cairn_make_directories(temporary->scratch.root, error);
 
+    /* The lists have names from directories that may be private. */
+    if (status == CAIRN_OK && chmod(temporary->scratch.root, S_IRWXU) != 0 && errno != EPERM && errno != ENOTSUP) {
+        status = cairn_fail_errno(error, errno, temporary->scratch.root, "set the mode");
+    }
     cairn_pack_bytes(&origin, temporary->work, strlen(temporary->work) + 1);
     cairn_pack_bytes(&origin, temporary->variable, strlen(temporary->variable) + 1);
     add_site_directories(journal, &origin);
@@ -205,6 +213,48 @@ static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
     return status;
 }
 
+/* The last task of an array has the id of the whole array, by which all tasks may name a directory. */
+static void find_job(jn_scratch *scratch)
+{
+    cairn_strings first = {0};
+
+    (void)cairn_allocations_read(scratch->dir, 0, &first, NULL);
+    const char *job = cairn_task_getenv(&first, "SLURM_JOB_ID");
+    const char *array = cairn_task_getenv(&first, "SLURM_ARRAY_JOB_ID");
+
+    if (job != NULL && (array == NULL || strcmp(job, array) != 0)) {
+        (void)snprintf(scratch->job, sizeof scratch->job, "%s", job);
+    }
+    cairn_strings_free(&first);
+}
+
+const char *jn_scratch_warnings_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch)
+{
+    (void)cairn_path_format(path, NULL, "%s/" WARNINGS "%016" PRIx64, scratch->root, scratch->place);
+    return path;
+}
+
+void jn_scratch_pass_on_warnings(const cairn_journal *journal)
+{
+    const char *root = journal->temporary.scratch.root;
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, root);
+    CAIRN_DIR_EACH(entry, root) {
+        char *data = NULL;
+        size_t bytes = 0;
+
+        if (cairn_starts_with(entry.name, WARNINGS) &&
+            cairn_file_read(cairn_path_join(path, root, entry.name), SIZE_MAX, &data, &bytes, NULL) == CAIRN_OK) {
+            for (const char *at = data; at < data + bytes; at += strlen(at) + 1) {
+                journal->options.warn(journal->options.context, at);
+            }
+            (void)unlink(path);
+            free(data);
+        }
+    }
+}
+
 cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
@@ -218,6 +268,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     if (status == CAIRN_OK) {
         (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
         (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
+        find_job(scratch);
         status = read_origin(journal, error);
     }
     status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;

@@ -1,5 +1,5 @@
-/* Makes a host's disks match a log. It replaces or removes only nodes that the run has made, and
- * it can be repeated. */
+/* Makes a host's disks match a log, as far as other jobs' files allow it (neighbours.h). It can be
+ * repeated. */
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -26,12 +26,14 @@ typedef struct rebuilding {
     const jn_files *files;
     jn_scratch_items *set;
     bool force, was_here; /* the place has had this host in its last session too */
-    jn_table made;
+    jn_clearing clearing;
     jn_table twins; /* the index plus 1 of the first name of a file with several, by key */
     cairn_error *error;
 } rebuilding;
 
-typedef enum finding { MISSING, KEPT, OWN, FOREIGN } finding;
+/* KEPT: the run has not made it, or has no copy of it, or shares it; its journals roll that back.
+ * OWN: it is proven to be the run's. DOUBTFUL and FOREIGN are those of jn_verdict. */
+typedef enum finding { MISSING, KEPT, OWN, DOUBTFUL, FOREIGN } finding;
 
 cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
 {
@@ -50,27 +52,62 @@ cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_e
     return CAIRN_OK;
 }
 
-/* KEPT: a file that the run has not made, or has no copy of. Its journals roll that back. */
-static finding examine(const rebuilding *r, const jn_scratch_item *item, struct statx *about)
+/* It reads no contents, so DOUBTFUL and FOREIGN are not final. */
+static finding examine(const rebuilding *r, const jn_scratch_item *item, jn_found *present)
 {
     const bool is_omitted = (item->flags & JN_ITEM_OMITTED) != 0;
-    uint64_t key = 0;
-    const int failure = jn_identify(r->journal, item->path, about, &key);
+    const int failure = jn_find_node(r->journal, item->path, present);
 
     if (failure != 0) {
         return failure == EACCES && is_omitted ? KEPT : MISSING;
     }
-    if (!is_omitted && jn_table_get(&r->made, key, 0) != 0) {
-        return OWN;
+    if (!is_omitted && jn_has_fact(r->journal, present, JN_FACT_MADE)) {
+        return jn_is_proven(r->journal, present) ? OWN : DOUBTFUL;
     }
-    return (key == item->key && r->was_here) || jn_item_is_alike(item, about) ? KEPT : FOREIGN;
+    return (present->key == item->key && r->was_here) || jn_item_is_alike(item, &present->about) ? KEPT : FOREIGN;
 }
 
-static cairn_status check(const rebuilding *r, const jn_scratch_item *item)
+static cairn_status extract(void *context, const void *wanted, const char *to, cairn_error *error)
+{
+    const rebuilding *r = context;
+    char path[CAIRN_PATH_BYTES];
+    jn_scratch_item item = *(const jn_scratch_item *)wanted;
+
+    (void)cairn_path_format(path, NULL, "%s", to);
+    item.path = path;
+    return jn_pack_extract(r->log, &item, error);
+}
+
+/* Looks into a file without proof. With `acts`, one that is KEPT gets the lines that it lacks. */
+static cairn_status reconcile(rebuilding *r, const jn_scratch_item *item, const jn_found *present, bool acts,
+                              finding *found)
+{
+    const jn_wanted wanted = {.item = item,
+                              .key = item->key,
+                              .size = item->size,
+                              .mode = (uint32_t)item->mode,
+                              .is_appended = (item->flags & JN_ITEM_APPENDED) != 0,
+                              .is_rewritten = (item->flags & JN_ITEM_REWRITTEN) != 0};
+    jn_verdict verdict = JN_VERDICT_FOREIGN;
+
+    if (*found < DOUBTFUL || !S_ISREG(item->mode)) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = jn_reconcile(&r->clearing, &wanted, present, acts, &verdict, r->error);
+
+    *found = verdict == JN_VERDICT_STAYS ? KEPT : verdict == JN_VERDICT_DOUBTFUL ? DOUBTFUL : FOREIGN;
+    return status;
+}
+
+static cairn_status check(rebuilding *r, const jn_scratch_item *item)
 {
     char host[CAIRN_HOST_NAME_BYTES];
-    struct statx about;
-    const finding found = examine(r, item, &about);
+    jn_found present;
+
+    if (item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0) {
+        return CAIRN_OK;
+    }
+    finding found = examine(r, item, &present);
 
     if ((item->flags & JN_ITEM_OMITTED) != 0 && found != KEPT) {
         return jn_scratch_object(r->journal, r->force, r->error,
@@ -79,45 +116,63 @@ static cairn_status check(const rebuilding *r, const jn_scratch_item *item)
                                  item->path, found == MISSING ? "is missing" : "is another file",
                                  cairn_host_name(host));
     }
-    return item->mode == 0 || found != FOREIGN
-               ? CAIRN_OK
+    const cairn_status status = found == FOREIGN ? reconcile(r, item, &present, false, &found) : CAIRN_OK;
+
+    return status != CAIRN_OK || found != FOREIGN
+               ? status
                : jn_scratch_object(r->journal, r->force, r->error,
                                    "%.200s on %.40s is not the job's, which needs that name. Move it away", item->path,
                                    cairn_host_name(host));
 }
 
-static bool is_wanted(const rebuilding *r, const char *path)
+/* Whether a file that was not saved has been lost with its directory. Another job that removes or
+ * changes its own file in a directory that stays is no loss. */
+static bool is_lost(const rebuilding *r, const jn_scratch_item *item)
 {
-    const jn_scratch_item *item = jn_items_find(r->set, path, strlen(path));
+    char parent[CAIRN_PATH_BYTES];
+    jn_found present;
 
-    return item != NULL && item->mode != 0;
+    if ((item->flags & JN_ITEM_FOREIGN) == 0 || examine(r, item, &present) == KEPT) {
+        return false;
+    }
+    return !r->was_here || jn_find_node(r->journal, cairn_path_parent(parent, item->path), &present) != 0 ||
+           ((item->flags & JN_ITEM_REWRITTEN) == 0 && !jn_has_fact(r->journal, &present, JN_FACT_MADE));
 }
 
-/* Removes what the run has made in a directory, and the set lacks. A part that was killed may have
- * made an empty node without a record. The only copy of another place's file stays. */
-/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
-static void sweep(const rebuilding *r, const char *directory, bool is_own)
+static void warn_of_lost(const rebuilding *r)
 {
-    char path[CAIRN_PATH_BYTES];
-    struct statx about;
-    uint64_t key = 0;
+    const jn_scratch_item *first = NULL;
+    char host[CAIRN_HOST_NAME_BYTES];
+    char others[64] = "";
+    char text[800];
+    size_t count = 0;
 
-    CAIRN_DIR_EACH(entry, directory) {
-        if (jn_identify(r->journal, cairn_path_join(path, directory, entry.name), &about, &key) != 0) {
-            continue;
-        }
-        const bool is_made = jn_table_get(&r->made, key, 0) != 0;
-        const bool is_directory = S_ISDIR(about.stx_mode);
-
-        if (is_made && is_directory) {
-            (void)r->files->set_mode(r->files->context, path, (about.stx_mode & 07777) | OWNER_ALL);
-            sweep(r, path, true);
-        }
-        if ((is_made || (is_own && (is_directory || about.stx_size == 0))) && !is_wanted(r, path) &&
-            jn_is_temporary(r->journal, path) && !jn_scratch_is_only_copy(r->journal, key)) {
-            (void)r->files->remove(r->files->context, path);
+    for (const jn_scratch_item *item = r->set->items; item < r->set->items + r->set->count; item++) {
+        if (is_lost(r, item) && count++ == 0) {
+            first = item;
         }
     }
+    if (count > 1) {
+        (void)snprintf(others, sizeof others, " (and %zu more)", count - 1);
+    }
+    if (first != NULL) {
+        (void)snprintf(text, sizeof text,
+                       "%.300s%s was written by something other than this run, so it was not saved, and %.40s lacks "
+                       "it. That does no harm if it is another job's. If scp or ssh wrote it for this one, results may "
+                       "be wrong",
+                       first->path, others, cairn_host_name(host));
+        r->journal->options.warn(r->journal->options.context, text);
+    }
+}
+
+/* The only copy of another place's file stays too. */
+static bool is_wanted(void *context, const jn_found *found)
+{
+    const rebuilding *r = context;
+    const jn_scratch_item *item = jn_items_find(r->set, found->path, strlen(found->path));
+
+    return (item != NULL && item->mode != 0) || !jn_is_temporary(r->journal, found->path) ||
+           jn_scratch_is_only_copy(r->journal, found->key);
 }
 
 /* Those that the run did not create may be missing too, such as the batch system's TMPDIR. */
@@ -127,7 +182,9 @@ static int make_parents(char *path)
 
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        failure = failure != 0 || access(path, F_OK) == 0 ? failure : mkdir(path, OWNER_ALL) == 0 ? 0 : errno;
+        failure = failure != 0 || access(path, F_OK) == 0          ? failure
+                  : mkdir(path, OWNER_ALL) == 0 || errno == EEXIST ? 0
+                                                                   : errno;
         *slash = '/';
     }
     return failure;
@@ -146,18 +203,34 @@ static bool is_right(const rebuilding *r, const jn_scratch_item *item, const jn_
             ((about->stx_nlink == 1 || (item->flags & JN_ITEM_LINKED) != 0) && jn_pack_matches(r->journal, item)));
 }
 
-static int make_way(const rebuilding *r, const jn_scratch_item *item, finding found)
+/* Another job may make a common directory at the same moment. */
+static int make_node(rebuilding *r, const jn_scratch_item *item, cairn_status *status)
 {
-    char aside[CAIRN_PATH_BYTES];
+    const jn_files *files = r->files;
+    int failure = files->make(files->context, item->path, (item->mode & S_IFMT) | OWNER_ALL, jn_item_target(item));
+    jn_found present;
 
+    if (failure != 0) {
+        return failure == EEXIST && S_ISDIR(item->mode) && examine(r, item, &present) == KEPT ? 0 : failure;
+    }
+    if (S_ISDIR(item->mode)) {
+        failure = files->set_mode(files->context, item->path, (item->mode & 07777) | OWNER_ALL);
+    }
+    jn_add_made(r->journal, item->path, (item->flags & JN_ITEM_APPENDED) != 0);
+    if (S_ISREG(item->mode)) {
+        *status = jn_pack_extract(r->log, item, r->error);
+        failure = files->set_time(files->context, item->path, (int64_t)item->mtime);
+        jn_vouch(r->journal, item->path);
+    }
+    return failure;
+}
+
+static int make_way(rebuilding *r, const jn_scratch_item *item, finding found)
+{
     if (found == MISSING) {
         return make_parents(item->path);
     }
-    if (found == OWN) {
-        return r->files->remove(r->files->context, item->path);
-    }
-    (void)cairn_path_format(aside, NULL, "%s.cairn-aside-%" PRIx64, item->path, r->journal->temporary.scratch.session);
-    return r->files->rename(r->files->context, item->path, aside);
+    return found == OWN ? r->files->remove(r->files->context, item->path) : jn_set_aside(&r->clearing, item->path);
 }
 
 static cairn_status create(rebuilding *r, const jn_scratch_item *item)
@@ -166,29 +239,23 @@ static cairn_status create(rebuilding *r, const jn_scratch_item *item)
     const uint32_t first = (item->flags & JN_ITEM_LINKED) != 0 ? jn_table_get(&r->twins, item->key, 0) : 0;
     const jn_scratch_item *twin = first != 0 ? &r->set->items[first - 1] : NULL;
     char host[CAIRN_HOST_NAME_BYTES];
-    struct statx about;
-    const finding found = examine(r, item, &about);
-    cairn_status status = CAIRN_OK;
+    jn_found present;
+    finding found = examine(r, item, &present);
 
     if ((item->flags & JN_ITEM_LINKED) != 0 && twin == NULL &&
         !jn_table_set(&r->twins, item->key, 0, (uint32_t)(item - r->set->items) + 1)) {
         return jn_scratch_no_memory(r->error);
     }
-    if (found == KEPT) {
-        return CAIRN_OK;
+    const bool stays = (found == OWN || found == DOUBTFUL) && is_right(r, item, twin, &present.about);
+    cairn_status status = stays ? CAIRN_OK : reconcile(r, item, &present, true, &found);
+
+    if (status != CAIRN_OK || found == KEPT) {
+        return status;
     }
-    const bool stays = found == OWN && is_right(r, item, twin, &about);
     int failure = stays ? 0 : make_way(r, item, found);
 
     if (failure == 0 && !stays) {
-        failure = twin != NULL ? files->link(files->context, twin->path, item->path)
-                               : files->make(files->context, item->path, (item->mode & S_IFMT) | OWNER_ALL,
-                                             jn_item_target(item));
-    }
-    if (failure == 0 && !stays && twin == NULL) {
-        jn_scratch_own(r->journal, item->path);
-        status = S_ISREG(item->mode) ? jn_pack_extract(r->log, item, r->error) : CAIRN_OK;
-        failure = S_ISREG(item->mode) ? files->set_time(files->context, item->path, (int64_t)item->mtime) : 0;
+        failure = twin != NULL ? files->link(files->context, twin->path, item->path) : make_node(r, item, &status);
     }
     if (failure == 0 && !S_ISLNK(item->mode) && !S_ISDIR(item->mode)) {
         failure = files->set_mode(files->context, item->path, item->mode & 07777);
@@ -201,57 +268,81 @@ static cairn_status create(rebuilding *r, const jn_scratch_item *item)
                                      strerror(failure));
 }
 
-/* The temporary files in a copy of the working directory are the run's, though it has not made them. */
-static cairn_status own_copies(rebuilding *r)
+/* The temporary files in a copy of the working directory were copied with the run. */
+static void own_copies(const rebuilding *r)
 {
-    struct statx about;
-    uint64_t key = 0;
+    jn_found present;
 
     for (const jn_scratch_item *item = r->set->items; item < r->set->items + r->set->count; item++) {
-        if (item->mode != 0 && jn_is_in_workdir(r->journal, item->path) &&
-            jn_identify(r->journal, item->path, &about, &key) == 0 && key != item->key) {
-            jn_scratch_own(r->journal, item->path);
-            if (!jn_table_set(&r->made, key, 0, 1)) {
-                return jn_scratch_no_memory(r->error);
-            }
+        if (item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 && jn_is_in_workdir(r->journal, item->path) &&
+            jn_find_node(r->journal, item->path, &present) == 0 && present.key != item->key) {
+            jn_add_made(r->journal, item->path, (item->flags & JN_ITEM_APPENDED) != 0);
         }
     }
-    return CAIRN_OK;
 }
 
-/* The run's nodes in `parents` that the set lacks are removed too. */
+/* Takes away the run's nodes that the set has as removed, and those in `parents` that it lacks. */
+static void clear(rebuilding *r, const jn_scratch_items *parents)
+{
+    jn_found present;
+
+    for (size_t i = 0; parents != NULL && i < parents->count; i++) {
+        if (jn_find_node(r->journal, parents->items[i].path, &present) == 0 &&
+            !jn_has_fact(r->journal, &present, JN_FACT_MADE)) {
+            jn_sweep(&r->clearing, present.path);
+        }
+    }
+    for (size_t i = r->set->count; i-- > 0;) {
+        const jn_scratch_item *item = &r->set->items[i];
+
+        if (item->mode == 0 && jn_find_node(r->journal, item->path, &present) == 0 &&
+            jn_has_fact(r->journal, &present, JN_FACT_MADE) && !jn_has_fact(r->journal, &present, JN_FACT_LEFT)) {
+            jn_take_away(&r->clearing, &present);
+        }
+    }
+}
+
+/* Another job may have set the mode of a common directory. */
+static void set_directory_mode(const rebuilding *r, const jn_scratch_item *item)
+{
+    jn_found present;
+
+    if (examine(r, item, &present) == OWN && present.about.stx_mode != item->mode &&
+        jn_has_fact(r->journal, &present, JN_FACT_MODE) &&
+        r->files->set_mode(r->files->context, item->path, item->mode & 07777) == 0) {
+        jn_vouch(r->journal, item->path);
+    }
+}
+
+/* `parents` may be NULL. */
 static cairn_status apply(rebuilding *r, const jn_scratch_items *parents)
 {
     cairn_status status = jn_items_sort(r->set) ? CAIRN_OK : jn_scratch_no_memory(r->error);
     const jn_scratch_item *items = r->set->items;
-    struct statx about;
-    uint64_t key = 0;
 
-    status = status == CAIRN_OK && r->journal->is_copy ? own_copies(r) : status;
+    r->clearing = (jn_clearing){
+        .journal = r->journal, .is_rolled_back = r->was_here, .is_wanted = is_wanted, .extract = extract, .context = r};
+    jn_forget_facts(&r->journal->temporary.facts);
+    if (r->journal->is_copy) {
+        own_copies(r);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < r->set->count; i++) {
         status = check(r, &items[i]);
     }
-    for (size_t i = 0; status == CAIRN_OK && parents != NULL && i < parents->count; i++) {
-        const char *path = parents->items[i].path;
-
-        if (jn_identify(r->journal, path, &about, &key) == 0 && jn_table_get(&r->made, key, 0) == 0) {
-            sweep(r, path, false);
-        }
-    }
-    for (size_t i = r->set->count; status == CAIRN_OK && i-- > 0;) {
-        if (items[i].mode == 0 && examine(r, &items[i], &about) == OWN) {
-            (void)r->files->remove(r->files->context, items[i].path);
-        }
+    if (status == CAIRN_OK) {
+        warn_of_lost(r);
+        clear(r, parents);
     }
     for (size_t i = 0; status == CAIRN_OK && i < r->set->count; i++) {
         status = items[i].mode != 0 && (items[i].flags & JN_ITEM_OMITTED) == 0 ? create(r, &items[i]) : CAIRN_OK;
     }
-    status = status == CAIRN_OK ? jn_scratch_read_made(r->journal, &r->made, NULL, r->error) : status;
     for (size_t i = r->set->count; status == CAIRN_OK && i-- > 0;) {
-        if (S_ISDIR(items[i].mode) && examine(r, &items[i], &about) == OWN) {
-            (void)r->files->set_mode(r->files->context, items[i].path, items[i].mode & 07777);
+        if (S_ISDIR(items[i].mode)) {
+            set_directory_mode(r, &items[i]);
         }
     }
+    jn_end_clearing(&r->clearing);
+    jn_forget_facts(&r->journal->temporary.facts);
     jn_disk_forget(&r->journal->disk);
     free(r->twins.cells);
     return status;
@@ -261,11 +352,8 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
 {
     cairn_journal *journal = log->journal;
     rebuilding r = {log, journal, &journal->disk.files, set, force, true, .error = error};
-    cairn_status status = set->count > 0 ? jn_scratch_read_made(journal, &r.made, NULL, error) : CAIRN_OK;
 
-    status = status == CAIRN_OK && set->count > 0 ? apply(&r, NULL) : status;
-    free(r.made.cells);
-    return status;
+    return set->count > 0 ? apply(&r, NULL) : CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- once in a session */
@@ -391,11 +479,11 @@ cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error 
     if (is_current(scratch, read_rebuilt(scratch, scratch->place, NULL, NULL))) {
         return CAIRN_OK;
     }
-    cairn_status status = jn_scratch_read_made(journal, &r.made, &parents, error);
+    cairn_status status = jn_scratch_read_made(journal, NULL, &parents, error);
 
     /* Other places' files can be here only if this host has changed its place. */
     if (scratch->part == 0 ||
-        (r.made.count > 0 && read_rebuilt(scratch, scratch->place, NULL, NULL).host != r.files->host)) {
+        (parents.count > 0 && read_rebuilt(scratch, scratch->place, NULL, NULL).host != r.files->host)) {
         jn_scratch_load_paths(journal);
     }
     status = status == CAIRN_OK ? jn_log_open(&log, journal, scratch->place, error) : status;
@@ -406,7 +494,6 @@ cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error 
     jn_log_close(&log);
     jn_items_free(&parents);
     jn_items_free(&set);
-    free(r.made.cells);
     return status;
 }
 

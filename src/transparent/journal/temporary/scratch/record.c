@@ -1,6 +1,7 @@
 /* Makes the list of a cut. Only paths that this rank has changed are read, since another part may
  * be changing the others. A part that is alone on its host also looks for changes that no journal
- * has seen, such as those by scp, in the files and directories of the run. */
+ * has seen, in the files and directories of the run. They may be those of scp or of another job, so
+ * they are saved only in a directory that belongs to this job alone. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
@@ -22,7 +23,14 @@
 #define MIB         ((double)(1 << 20))
 
 /* In the `flags` of a path that is yet to be examined. */
-enum { WITH_CONTENTS = 1, IS_MAPPED = 2, IS_ARRIVAL = 4 /* it keeps its writer */ };
+enum {
+    WITH_CONTENTS = 1,
+    IS_MAPPED = 2,
+    IS_ARRIVAL = 4, /* it keeps its writer */
+    USAGES = JN_ITEM_APPENDED | JN_ITEM_REWRITTEN,
+    IS_UNSEEN = JN_ITEM_FOREIGN, /* no journal has seen a change of it */
+    IS_UNCHANGED = 64            /* the rank has only removed it, or has it open for appending */
+};
 
 typedef struct recording {
     jn_scratch_log *log;
@@ -58,9 +66,12 @@ static void add(recording *r, const char *path, uint64_t flags)
 {
     const jn_scratch_item *old = jn_items_find(r->paths, path, strlen(path));
 
-    if (old != NULL) {
-        r->paths->items[old - r->paths->items].flags |= flags;
-    } else if (strlen(path) < CAIRN_PATH_BYTES - 1) {
+    if ((flags & IS_UNSEEN) != 0 && jn_is_in_job_directory(r->journal, path)) {
+        flags &= ~(uint64_t)IS_UNSEEN;
+    }
+    if (old != NULL && (flags & IS_UNSEEN) == 0) {
+        r->paths->items[old - r->paths->items].flags = (old->flags & ~(uint64_t)(IS_UNSEEN | IS_UNCHANGED)) | flags;
+    } else if (old == NULL && strlen(path) < CAIRN_PATH_BYTES - 1) {
         r->has_failed |= !jn_items_put(r->paths, &(jn_scratch_item){.flags = flags}, path, "");
     }
 }
@@ -76,29 +87,24 @@ static void add_contents(recording *r, const char *directory, bool only_new)
         const jn_place place = {.path = path, .state = {.links = 1}};
 
         if ((!only_new || known == NULL || known->mode == 0) && jn_rolls_back(r->journal, &place)) {
-            add(r, path, WITH_CONTENTS);
+            add(r, path, WITH_CONTENTS | (only_new ? IS_UNSEEN : JN_ITEM_REWRITTEN));
         }
     }
 }
 
-static cairn_status add_unseen(recording *r, cairn_error *error)
+static void add_unseen(recording *r)
 {
-    jn_table made = {0};
-    const cairn_status status = jn_scratch_read_made(r->journal, &made, NULL, error);
-
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
-        struct statx about;
-        uint64_t key = 0;
-        const int failure = item->mode == 0 ? EINVAL : jn_identify(r->journal, item->path, &about, &key);
+        jn_found found;
+        const int failure = item->mode == 0 ? EINVAL : jn_find_node(r->journal, item->path, &found);
 
-        if (failure == ENOENT || failure == ENOTDIR || (failure == 0 && !jn_item_is_alike(item, &about))) {
-            add(r, item->path, 0);
-        } else if (failure == 0 && S_ISDIR(item->mode) && jn_table_get(&made, key, 0) != 0) {
+        if (failure == ENOENT || failure == ENOTDIR || (failure == 0 && !jn_item_is_alike(item, &found.about))) {
+            add(r, item->path, IS_UNSEEN);
+        } else if (failure == 0 && S_ISDIR(item->mode) &&
+                   (jn_has_fact(r->journal, &found, JN_FACT_MADE) || jn_is_in_job_directory(r->journal, item->path))) {
             add_contents(r, item->path, true);
         }
     }
-    free(made.cells);
-    return status;
 }
 
 /* A directory that has gone has taken its paths along, and a write reaches all names of a file. */
@@ -113,30 +119,57 @@ static void add_affected(recording *r)
         const char *path = r->paths->items[i].path;
         const jn_scratch_item *known = jn_items_find(&r->known, path, strlen(path));
         const bool exists = jn_identify(r->journal, path, &about, &key) == 0;
+        const bool is_changed = (r->paths->items[i].flags & (IS_UNSEEN | IS_UNCHANGED)) == 0;
 
         if (known != NULL && S_ISDIR(known->mode) && (!exists || key != known->key)) {
             r->has_failed |= !jn_items_put(&replaced, known, path, "");
         }
-        if (exists && S_ISREG(about.stx_mode) && about.stx_nlink > 1) {
+        if (exists && is_changed && S_ISREG(about.stx_mode) && about.stx_nlink > 1) {
             r->has_failed |= !jn_table_set(&linked, key, 0, 1);
         }
-        if (exists && S_ISDIR(about.stx_mode) && (r->paths->items[i].flags & WITH_CONTENTS) != 0) {
+        if (exists && is_changed && S_ISDIR(about.stx_mode) && (r->paths->items[i].flags & WITH_CONTENTS) != 0) {
             add_contents(r, path, false);
         }
     }
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
-        bool is_affected = linked.count > 0 && S_ISREG(item->mode) &&
-                           jn_identify(r->journal, item->path, &about, &key) == 0 && jn_table_get(&linked, key, 0) != 0;
+        bool is_below = false;
 
-        for (size_t at = strlen(item->path); replaced.count > 0 && item->mode != 0 && !is_affected && at-- > 1;) {
-            is_affected = item->path[at] == '/' && jn_items_find(&replaced, item->path, at) != NULL;
+        for (size_t at = strlen(item->path); replaced.count > 0 && item->mode != 0 && !is_below && at-- > 1;) {
+            is_below = item->path[at] == '/' && jn_items_find(&replaced, item->path, at) != NULL;
         }
-        if (is_affected) {
+        if (linked.count > 0 && S_ISREG(item->mode) && jn_identify(r->journal, item->path, &about, &key) == 0 &&
+            jn_table_get(&linked, key, 0) != 0) {
             add(r, item->path, 0);
+        } else if (is_below) {
+            add(r, item->path, IS_UNSEEN);
         }
     }
     jn_items_free(&replaced);
     free(linked.cells);
+}
+
+/* Whether a list must have a node that this rank has not written. What others append to a common
+ * file is no reason. A file that the rank has open for appending is needed once. */
+static bool is_news(const recording *r, const jn_scratch_item *wanted, const jn_scratch_item *known)
+{
+    const bool is_listed = known != NULL && known->mode != 0;
+    const bool is_saved = is_listed && (known->flags & JN_ITEM_FOREIGN) == 0;
+    jn_found found;
+
+    if (jn_find_node(r->journal, wanted->path, &found) != 0) {
+        return is_listed;
+    }
+    if ((wanted->flags & (IS_UNCHANGED | JN_ITEM_APPENDED)) == (IS_UNCHANGED | JN_ITEM_APPENDED)) {
+        return !is_saved;
+    }
+    if (!is_listed) {
+        return (wanted->flags & IS_UNSEEN) != 0;
+    }
+    const bool may_be_equal = S_ISREG(found.about.stx_mode) && found.about.stx_size == known->size &&
+                              S_ISREG(known->mode) && (known->flags & JN_ITEM_OMITTED) == 0;
+
+    return !jn_item_is_alike(known, &found.about) && !(is_saved && jn_has_fact(r->journal, &found, JN_FACT_APPENDED)) &&
+           !(may_be_equal && jn_pack_matches(r->journal, known));
 }
 
 /* A file that is yet to be copied gets no `pack`, and an estimate of `stored`. */
@@ -150,11 +183,18 @@ static void examine(recording *r, const jn_scratch_item *wanted, uint64_t part)
     char target[CAIRN_PATH_BYTES] = "";
     struct statx about;
     const int failure = jn_identify(r->journal, path, &about, &item.key);
+    const uint64_t usages = (wanted->flags | (known != NULL ? known->flags : 0)) & USAGES;
+    const bool is_foreign =
+        (wanted->flags & IS_UNSEEN) != 0 || (wanted->flags & (IS_UNCHANGED | JN_ITEM_APPENDED)) == IS_UNCHANGED;
 
+    if ((wanted->flags & (IS_UNSEEN | IS_UNCHANGED)) != 0 && !is_news(r, wanted, known)) {
+        return;
+    }
     if (failure == EACCES) { /* the job has locked its directory */
         item.mode = S_IFREG;
         item.flags = JN_ITEM_OMITTED;
-    } else if (failure == 0 && about.stx_uid == geteuid() && !S_ISSOCK(about.stx_mode)) {
+    } else if (failure == 0 && (about.stx_uid == geteuid() || (usages & JN_ITEM_APPENDED) != 0) &&
+               !S_ISSOCK(about.stx_mode)) {
         item.mode = about.stx_mode;
         item.mtime = JN_NS(about.stx_mtime);
         item.ctime = JN_NS(about.stx_ctime);
@@ -174,6 +214,11 @@ static void examine(recording *r, const jn_scratch_item *wanted, uint64_t part)
     if (known != NULL && (known->flags & item.flags & JN_ITEM_SETTLED) != 0 && known->key == item.key &&
         known->ctime == item.ctime && known->stored > 0) { /* another rank has copied it */
         item = *known;
+    }
+    item.flags |= S_ISREG(item.mode) ? usages : 0;
+    if (is_foreign && item.mode != 0) {
+        item.flags |= JN_ITEM_OMITTED | JN_ITEM_FOREIGN;
+        item.stored = 0;
     }
     r->has_failed |= !jn_items_put(&r->list, &item, path, target);
 }
@@ -202,14 +247,16 @@ static void omit_largest(recording *r)
     qsort(r->list.items, r->list.count, sizeof *r->list.items, smallest_first);
     for (jn_scratch_item *item = r->list.items; item < r->list.items + r->list.count; item++) {
         total += item->stored;
-        if ((item->flags & JN_ITEM_OMITTED) == 0 && (total <= budget || item->stored == 0 || item->pack != 0)) {
+        if ((item->flags & JN_ITEM_FOREIGN) != 0 ||
+            ((item->flags & JN_ITEM_OMITTED) == 0 && (total <= budget || item->stored == 0 || item->pack != 0))) {
             continue;
         }
         const jn_scratch_item *known = jn_items_find(&r->known, item->path, strlen(item->path));
 
         item->flags |= JN_ITEM_OMITTED;
         item->stored = 0;
-        if ((known == NULL || (known->flags & JN_ITEM_OMITTED) == 0) && omitted++ < NAMED_FILES) {
+        if ((known == NULL || (known->flags & (JN_ITEM_OMITTED | JN_ITEM_FOREIGN)) != JN_ITEM_OMITTED) &&
+            omitted++ < NAMED_FILES) {
             (void)cairn_text_append(names, sizeof names, "%s%s", omitted > 1 ? ", " : "", item->path);
         }
     }
@@ -251,7 +298,9 @@ static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_it
     recording r = {.log = log, .journal = log->journal, .paths = paths};
     cairn_status status = jn_log_read(log, true, &r.known, error);
 
-    status = status == CAIRN_OK && is_alone ? add_unseen(&r, error) : status;
+    if (status == CAIRN_OK && is_alone) {
+        add_unseen(&r);
+    }
     add_affected(&r);
     for (size_t i = 0; i < paths->count; i++) {
         examine(&r, &paths->items[i], name.part);
@@ -262,6 +311,7 @@ static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_it
         status = copy_all(&r, error);
         status = status == CAIRN_OK ? jn_log_append(log, name.part, name.attempt, &r.list, error) : status;
     }
+    jn_forget_facts(&r.journal->temporary.facts);
     jn_items_free(&r.known);
     jn_items_free(&r.list);
     return status;
@@ -270,7 +320,7 @@ static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_it
 cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cairn_error *error)
 {
     for (size_t i = 0; i < items->count; i++) {
-        items->items[i].flags = IS_ARRIVAL;
+        items->items[i].flags = IS_ARRIVAL | (items->items[i].flags & USAGES);
     }
     return record(log, (jn_list_name){.part = log->journal->temporary.scratch.part}, items, false, error);
 }
@@ -364,6 +414,25 @@ static void begin_next_list(cairn_journal *journal)
     }
 }
 
+static bool is_open(const cairn_journal *journal, const char *path)
+{
+    for (size_t i = 0; i < journal->open_files.count; i++) {
+        if (strcmp(journal->open_files.items[i].path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t flags_of(uint32_t usage)
+{
+    return ((usage & JN_USAGE_MOVES_IN) == JN_USAGE_MOVES_IN ? WITH_CONTENTS : 0) |
+           ((usage & JN_USAGE_HOLDS) == JN_USAGE_HOLDS ? IS_MAPPED : 0) |
+           ((usage & JN_USAGE_CHANGES) == 0 ? IS_UNCHANGED : 0) |
+           ((usage & JN_USAGE_APPENDS) != 0 ? JN_ITEM_APPENDED : 0) |
+           ((usage & JN_USAGE_REWRITES) != 0 ? JN_ITEM_REWRITTEN : 0);
+}
+
 cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     jn_temporary *temporary = &journal->temporary;
@@ -375,10 +444,10 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     jn_scratch_track_written(journal);
     track_mapped(journal);
     for (const jn_tracked *item = temporary->items; item < temporary->items + temporary->count; item++) {
-        const uint64_t flags = ((item->usage & JN_USAGE_MOVES_IN) == JN_USAGE_MOVES_IN ? WITH_CONTENTS : 0) |
-                               ((item->usage & JN_USAGE_HOLDS) == JN_USAGE_HOLDS ? IS_MAPPED : 0);
-
-        temporary->is_incomplete |= !jn_items_put(&paths, &(jn_scratch_item){.flags = flags}, item->path, "");
+        if (item->usage != JN_USAGE_APPENDS || is_open(journal, item->path)) {
+            temporary->is_incomplete |=
+                !jn_items_put(&paths, &(jn_scratch_item){.flags = flags_of(item->usage)}, item->path, "");
+        }
     }
     if (temporary->is_incomplete) {
         status = jn_scratch_no_memory(error);

@@ -11,7 +11,8 @@
  * All is in the directory `scratch` of the script's journal:
  *
  *   origin               the script's first working directory and TMPDIR; the site's directories
- *   made-HOST            the nodes that the run has made on a real host, which it may replace
+ *   made-HOST            what the run can prove about the files of a real host (proof.h)
+ *   warnings-PLACE       of cairn-supplier, until a step has shown them
  *   PLACE/list-N-PART-A  the Nth list, of a part's cut for attempt A
  *   PLACE/base           the sum of the oldest lists, once no rollback can lead before them
  *   PLACE/pack-ID        contents, to which lists refer
@@ -22,7 +23,7 @@
  * A file calls only those above it:
  *
  *   items.c    sets of paths
- *   made.c     the nodes that the run has made
+ *   made.c     stores the facts of proof.h
  *   log.c      reads and changes a log
  *   packs.c    writes and reads contents
  *   place.c    which place this host is
@@ -51,7 +52,13 @@
 enum {
     JN_ITEM_OMITTED = 1, /* its contents were not saved */
     JN_ITEM_LINKED = 2,  /* it has several names, which have the same key */
-    JN_ITEM_SETTLED = 4  /* any change after it was read has given it another `ctime` */
+    JN_ITEM_SETTLED = 4, /* any change after it was read has given it another `ctime` */
+    /* The run has used the path with JN_USAGE_APPENDS, or with JN_USAGE_REWRITES. */
+    JN_ITEM_APPENDED = 8,
+    JN_ITEM_REWRITTEN = 16,
+    /* With JN_ITEM_OMITTED: something else has written it in the run's directory. It is not needed,
+     * and is listed only for a warning if it is lost. */
+    JN_ITEM_FOREIGN = 32
 };
 
 /* A path in a list. The numbers are stored in this order. */
@@ -98,6 +105,7 @@ typedef struct jn_scratch {
     char root[CAIRN_PATH_BYTES];        /* the directory `scratch` */
     char last_parent[CAIRN_PATH_BYTES]; /* see made.c */
     cairn_strings site_directories;     /* that were made for the first job */
+    char job[24];                       /* its id, unless that is a whole array's too; or "" */
     uint64_t first_live;                /* all steps before it have ended */
 
     /* Of the last undo. */
@@ -109,10 +117,9 @@ typedef struct jn_scratch {
     uint64_t *places; /* of each rank, while it lasts */
 
     /* What lookup.c has loaded. */
-    bool has_view, has_paths, has_made;
-    jn_scratch_items view; /* of this place, at the part's snapshot */
-    jn_table paths;        /* of all places */
-    jn_table made;
+    bool has_view, has_paths;
+    jn_scratch_items view;           /* of this place, at the part's snapshot */
+    jn_table paths;                  /* of all places */
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
 } jn_scratch;
 
@@ -128,8 +135,9 @@ bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
 cairn_status jn_scratch_no_memory(cairn_error *error);
 
 /* made.c */
-void jn_scratch_own(cairn_journal *journal, const char *path);
-/* `parents` may be NULL, and otherwise gets the directories in which they were made. */
+/* Appends digests. `made` is the path of the node that the first says was made, or NULL. */
+void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t bytes, const char *made);
+/* Either `keys` gets the digests, or `parents` the directories in which nodes were made. */
 cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, jn_scratch_items *parents,
                                   cairn_error *error);
 
@@ -176,6 +184,10 @@ bool jn_is_announcement(const char *name, uint64_t *part);
 /* place.c */
 /* Finds out whether the journal is that of a script or a step. */
 void jn_scratch_open(cairn_journal *journal);
+/* Where cairn-supplier leaves its warnings for a place. Returns `path`. */
+const char *jn_scratch_warnings_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch);
+/* Shows and removes those of all places. */
+void jn_scratch_pass_on_warnings(const cairn_journal *journal);
 /* Precedes all other uses of the directory. */
 cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error);
 

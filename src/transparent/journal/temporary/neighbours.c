@@ -1,0 +1,350 @@
+#include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define TEXT_BYTES 1000
+
+static void warn(const jn_clearing *clearing, const char *path, const char *what)
+{
+    const cairn_journal_options *options = &clearing->journal->options;
+    char host[CAIRN_HOST_NAME_BYTES];
+    char text[TEXT_BYTES + 400];
+
+    (void)snprintf(text, sizeof text, "%.300s on %.40s %s", path, cairn_host_name(host), what);
+    options->warn(options->context, text);
+}
+
+static void warn_of_surplus(const jn_clearing *clearing, const char *path)
+{
+    warn(clearing, path,
+         "may have other jobs' lines, so it stays as it is; lines that this run has appended to it after the "
+         "snapshot may be doubled");
+}
+
+/* A user's private directory could be a trap, but one that was made for everybody is common. */
+bool jn_is_usable_directory(uint32_t mode, const struct statx *about)
+{
+    return S_ISDIR(mode) && S_ISDIR(about->stx_mode) &&
+           (about->stx_uid == geteuid() || (mode & about->stx_mode & S_IWOTH) != 0);
+}
+
+/* ---------------------------------------------------------------- setting aside */
+
+void jn_end_clearing(jn_clearing *clearing)
+{
+    char others[64] = "";
+    char text[TEXT_BYTES];
+
+    if (clearing->count > 1) {
+        (void)snprintf(others, sizeof others, ", with %zu more", clearing->count - 1);
+    }
+    if (clearing->count > 0) {
+        (void)snprintf(text, sizeof text, "may have data that this run has not written, so it is kept in %.400s%s",
+                       clearing->aside, others);
+        warn(clearing, clearing->first, text);
+    }
+    clearing->count = 0;
+    clearing->top[0] = '\0';
+}
+
+/* The outermost of the run's directories around a path, or the path itself. The program may list
+ * or remove its directories, so nothing is kept in them. */
+static void find_top(cairn_journal *journal, const char *path, char top[static CAIRN_PATH_BYTES])
+{
+    char parent[CAIRN_PATH_BYTES];
+    jn_found found;
+
+    (void)cairn_path_format(top, NULL, "%s", path);
+    while (jn_find_node(journal, cairn_path_parent(parent, top), &found) == 0 &&
+           jn_has_fact(journal, &found, JN_FACT_MADE)) {
+        memcpy(top, parent, sizeof parent);
+    }
+}
+
+int jn_set_aside(jn_clearing *clearing, const char *path)
+{
+    const jn_files *files = &clearing->journal->disk.files;
+    char top[CAIRN_PATH_BYTES];
+    char to[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    find_top(clearing->journal, path, top);
+    if (strcmp(top, clearing->top) != 0) {
+        jn_end_clearing(clearing);
+        /* The name must not become too long. */
+        (void)cairn_path_format(clearing->aside, NULL, "%s/%.200s.cairn-aside-XXXXXX", cairn_path_parent(parent, top),
+                                cairn_path_base(top));
+        if (mkdtemp(clearing->aside) == NULL) {
+            return errno;
+        }
+        memcpy(clearing->top, top, sizeof top);
+    }
+    if (cairn_path_format(to, NULL, "%s/%s", clearing->aside, path + (cairn_path_base(top) - top)) != CAIRN_OK) {
+        return ENAMETOOLONG;
+    }
+    (void)cairn_make_directories(cairn_path_parent(parent, to), NULL); /* or the renaming fails */
+    const int failure = files->rename(files->context, path, to);
+
+    if (failure == 0 && clearing->count++ == 0) {
+        (void)cairn_path_format(clearing->first, NULL, "%s", path);
+    }
+    return failure;
+}
+
+/* ---------------------------------------------------------------- what the snapshot lacks */
+
+static bool is_working_directory(const jn_found *found)
+{
+    char link[CAIRN_PATH_BYTES];
+    struct stat own;
+    struct stat other;
+
+    if (lstat(found->path, &own) != 0) {
+        return false;
+    }
+    CAIRN_PROC_EACH(pid) {
+        if (stat(cairn_proc_path(link, pid, "cwd"), &other) == 0 && other.st_ino == own.st_ino &&
+            other.st_dev == own.st_dev) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Searching the processes is slow, so that is done only for the outermost of the run's directories. */
+static bool is_used_by_others(cairn_journal *journal, const jn_found *found)
+{
+    char top[CAIRN_PATH_BYTES];
+
+    find_top(journal, found->path, top);
+    return strcmp(top, found->path) == 0 && is_working_directory(found);
+}
+
+void jn_take_away(jn_clearing *clearing, const jn_found *found)
+{
+    cairn_journal *journal = clearing->journal;
+    const jn_files *files = &journal->disk.files;
+    bool stays = false;
+
+    if (S_ISDIR(found->about.stx_mode)) {
+        stays = is_used_by_others(journal, found) || files->remove(files->context, found->path) != 0;
+    } else if (jn_is_proven(journal, found)) {
+        (void)files->remove(files->context, found->path);
+    } else if (jn_has_fact(journal, found, JN_FACT_APPENDED)) {
+        stays = true;
+        if (!clearing->is_rolled_back) {
+            warn_of_surplus(clearing, found->path);
+        }
+    } else if (jn_set_aside(clearing, found->path) != 0) {
+        warn(clearing, found->path, "is newer than the snapshot, and cannot be moved away; results may be wrong");
+    }
+    if (stays && journal->temporary.scratch.is_on) {
+        jn_add_fact(journal, found, JN_FACT_LEFT);
+    }
+}
+
+void jn_unlock_directory(cairn_journal *journal, const jn_found *found)
+{
+    const jn_files *files = &journal->disk.files;
+
+    if ((found->about.stx_mode & S_IRWXU) != S_IRWXU &&
+        files->set_mode(files->context, found->path, (found->about.stx_mode & 07777) | S_IRWXU) == 0) {
+        jn_vouch(journal, found->path);
+    }
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+void jn_sweep(jn_clearing *clearing, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_found found;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (jn_find_node(clearing->journal, cairn_path_join(path, directory, entry.name), &found) != 0 ||
+            !jn_has_fact(clearing->journal, &found, JN_FACT_MADE)) {
+            continue;
+        }
+        if (S_ISDIR(found.about.stx_mode)) {
+            jn_unlock_directory(clearing->journal, &found);
+            jn_sweep(clearing, path);
+        }
+        if (!clearing->is_wanted(clearing->context, &found)) {
+            jn_take_away(clearing, &found);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- another file has the name */
+
+bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
+{
+    return S_ISREG(found->about.stx_mode) && !jn_has_fact(journal, found, JN_FACT_MADE) &&
+           !jn_has_fact(journal, found, JN_FACT_APPENDED);
+}
+
+typedef struct pair {
+    jn_clearing *clearing;
+    const jn_found *found;
+    FILE *copy, *present;
+    uint64_t common; /* the length of what both begin with */
+    bool is_prefix;  /* the present file has no more than that */
+} pair;
+
+/* The copy is extracted into a file without a name, since it may not fit into memory. */
+static cairn_status open_pair(pair *p, const jn_wanted *wanted, cairn_error *error)
+{
+    cairn_journal *journal = p->clearing->journal;
+    char path[CAIRN_PATH_BYTES];
+    int fd = mkostemp((char *)cairn_path_join(path, journal->directory, "extracted-XXXXXX"), O_CLOEXEC);
+
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "create");
+    }
+    cairn_close(&fd);
+    cairn_status status = p->clearing->extract(p->clearing->context, wanted->item, path, error);
+
+    jn_disk_forget(&journal->disk);
+    if (status == CAIRN_OK && (p->copy = fopen(path, "re")) == NULL) {
+        status = cairn_fail_errno(error, errno, path, "open");
+    }
+    (void)unlink(path);
+    p->present = status == CAIRN_OK ? fopen(p->found->path, "re") : NULL;
+    if (p->present != NULL) {
+        int next = EOF;
+
+        while ((next = getc_unlocked(p->present)) != EOF && next == getc_unlocked(p->copy)) {
+            p->common++;
+        }
+        p->is_prefix = next == EOF && ferror(p->present) == 0;
+    }
+    return status;
+}
+
+/* Counts the rest of the present file's lines, by their digests. */
+static bool count_lines(const pair *p, jn_table *counts)
+{
+    const jn_files *files = &p->clearing->journal->disk.files;
+    char *line = NULL;
+    size_t capacity = 0;
+    bool ok = true;
+
+    for (ssize_t bytes = 0; ok && (bytes = getline(&line, &capacity, p->present)) > 0;) {
+        const uint64_t digest = files->digest(line, (size_t)bytes);
+
+        ok = jn_table_set(counts, digest, 0, jn_table_get(counts, digest, 0) + 1);
+    }
+    free(line);
+    return ok && feof(p->present) != 0;
+}
+
+/* Appends the rest of the copy's lines, except those in `counts`. Others may be appending too, so
+ * each line is one write. Returns 0 or an errno. */
+static int append_lines(const pair *p, jn_table *counts, uint64_t *appended)
+{
+    const jn_files *files = &p->clearing->journal->disk.files;
+    int fd = open(p->found->path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+    int failure = fd < 0 ? errno : 0;
+    char *line = NULL;
+    size_t capacity = 0;
+
+    for (ssize_t bytes = 0; failure == 0 && (bytes = getline(&line, &capacity, p->copy)) > 0;) {
+        const uint64_t digest = files->digest(line, (size_t)bytes);
+        const uint32_t count = jn_table_get(counts, digest, 0);
+
+        if (count > 0) {
+            (void)jn_table_set(counts, digest, 0, count - 1);
+        } else {
+            failure = cairn_write_all(fd, line, (size_t)bytes) ? 0 : errno;
+            ++*appended;
+        }
+    }
+    failure = failure != 0 ? failure : feof(p->copy) == 0 ? EIO : cairn_sync_descriptor(fd);
+    free(line);
+    cairn_close(&fd);
+    return failure;
+}
+
+/* A file that the run has never written has none of its lines, even if some read the same. */
+static cairn_status merge(const pair *p, bool is_known, cairn_error *error)
+{
+    cairn_journal *journal = p->clearing->journal;
+    const bool continues = is_known && p->is_prefix;
+    char text[TEXT_BYTES];
+    jn_table counts = {0};
+    uint64_t appended = 0;
+
+    jn_add_fact(journal, p->found, JN_FACT_APPENDED);
+    const bool is_ready = fseeko(p->copy, continues ? (off_t)p->common : 0, SEEK_SET) == 0 &&
+                          (!is_known || continues || (fseeko(p->present, 0, SEEK_SET) == 0 && count_lines(p, &counts)));
+    const int failure = is_ready ? append_lines(p, &counts, &appended) : EIO;
+
+    free(counts.cells);
+    if (failure != 0) {
+        return cairn_fail(error, CAIRN_E_BUSY, "the run's lines cannot be appended to the temporary file %s: %s",
+                          p->found->path, strerror(failure));
+    }
+    if (journal->temporary.scratch.is_on && (appended > 0 || !is_known)) {
+        jn_add_fact(journal, p->found, JN_FACT_MERGED);
+    }
+    if (appended > 0 && !continues) {
+        (void)snprintf(text, sizeof text,
+                       "has other lines than the snapshot's copy, so it is not replaced; %" PRIu64 " lines of the copy "
+                       "are appended to it, and those that other jobs wrote may now be on two hosts",
+                       appended);
+        warn(p->clearing, p->found->path, text);
+    } else if (is_known && !continues && !p->clearing->is_rolled_back) {
+        warn_of_surplus(p->clearing, p->found->path);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
+                          jn_verdict *verdict, cairn_error *error)
+{
+    cairn_journal *journal = clearing->journal;
+    const struct statx *about = &found->about;
+    const bool is_made = found->key == wanted->key || jn_has_fact(journal, found, JN_FACT_MADE);
+    const bool has_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
+    /* A copy of a run needs files of its own, and not those to which the original has added. */
+    const bool may_share = !(journal->is_copy && is_made) && !jn_has_fact(journal, found, JN_FACT_REWRITTEN);
+    const bool may_merge = may_share && !wanted->is_rewritten && (wanted->is_appended || wanted->size == 0);
+    const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;
+    pair p = {.clearing = clearing, .found = found};
+
+    *verdict = is_made ? JN_VERDICT_DOUBTFUL : JN_VERDICT_FOREIGN;
+    if (!S_ISREG(about->stx_mode) ||
+        (about->stx_uid != geteuid() && (wanted->mode & about->stx_mode & (S_IWGRP | S_IWOTH)) == 0) ||
+        !(may_merge || may_have_grown || about->stx_size == wanted->size)) {
+        return CAIRN_OK;
+    }
+    cairn_status status = open_pair(&p, wanted, error);
+    const bool is_known = is_made || has_appended;
+    const bool has_all = p.present != NULL && p.common == wanted->size && (is_known || !wanted->is_appended);
+
+    if (has_all || (p.present != NULL && may_merge)) {
+        *verdict = JN_VERDICT_STAYS;
+    }
+    if (acts && *verdict == JN_VERDICT_STAYS) {
+        if (!has_all) {
+            status = merge(&p, is_known, error);
+        } else if (has_appended && !p.is_prefix && !clearing->is_rolled_back) {
+            warn_of_surplus(clearing, found->path);
+        }
+        if (journal->temporary.scratch.is_on) {
+            jn_add_fact(journal, found, JN_FACT_LEFT);
+        }
+    }
+    (void)(p.copy != NULL && fclose(p.copy) == 0);
+    (void)(p.present != NULL && fclose(p.present) == 0);
+    return status;
+}

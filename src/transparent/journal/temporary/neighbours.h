@@ -1,0 +1,56 @@
+/* What a resume does with temporary files that may be another job's too. It removes only what is
+ * proven to be the run's (proof.h). A file that the run appends to is never replaced or shortened
+ * without that proof: it only gets the lines that it lacks. Any other file is set aside. */
+#ifndef CAIRN_JOURNAL_TEMPORARY_NEIGHBOURS_H
+#define CAIRN_JOURNAL_TEMPORARY_NEIGHBOURS_H
+
+#include "transparent/journal/temporary/proof.h"
+
+/* One pass over the files of a host. Set the first group, and end it with jn_end_clearing. */
+typedef struct jn_clearing {
+    cairn_journal *journal;
+    bool is_rolled_back; /* the run has not left this host, so its journals undo its own appends */
+    bool (*is_wanted)(void *context, const jn_found *found);
+    /* Writes the snapshot's copy of a file into the empty file `to`. */
+    cairn_status (*extract)(void *context, const void *item, const char *to, cairn_error *error);
+    void *context;
+
+    char top[CAIRN_PATH_BYTES], aside[CAIRN_PATH_BYTES]; /* what was in `top` is now in `aside` */
+    char first[CAIRN_PATH_BYTES];
+    size_t count;
+} jn_clearing;
+
+/* A regular file of the snapshot. */
+typedef struct jn_wanted {
+    const void *item; /* for `extract` */
+    uint64_t key, size;
+    uint32_t mode;
+    bool is_appended, is_rewritten; /* by the run, at any time */
+} jn_wanted;
+
+typedef enum jn_verdict {
+    JN_VERDICT_STAYS,    /* the present file serves */
+    JN_VERDICT_DOUBTFUL, /* the run has made it, but others may have written to it: set it aside */
+    JN_VERDICT_FOREIGN   /* two jobs need one name */
+} jn_verdict;
+
+/* Whether a directory with this mode in the snapshot may be the one of this owner and mode. */
+bool jn_is_usable_directory(uint32_t mode, const struct statx *about);
+/* Whether it is a regular file that the run has neither made nor appended to. */
+bool jn_is_stranger(cairn_journal *journal, const jn_found *found);
+/* Decides about a node without proof that has the name of a wanted file. With `acts`, a file that
+ * stays gets the lines that it lacks. */
+cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
+                          jn_verdict *verdict, cairn_error *error);
+/* Moves a node out of the run's directories, into a private one. Returns 0 or an errno. */
+int jn_set_aside(jn_clearing *clearing, const char *path);
+/* Lets the owner use a directory that the run has made. */
+void jn_unlock_directory(cairn_journal *journal, const jn_found *found);
+/* Takes a node away that the run has made and the snapshot lacks, unless others use it. */
+void jn_take_away(jn_clearing *clearing, const jn_found *found);
+/* The same for all such nodes in a directory, and in the run's directories below it. */
+void jn_sweep(jn_clearing *clearing, const char *directory);
+/* Tells the user what was set aside. */
+void jn_end_clearing(jn_clearing *clearing);
+
+#endif

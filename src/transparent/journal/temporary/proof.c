@@ -1,0 +1,457 @@
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/rundir/paths.h"
+#include "transparent/journal/state.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#define FACTS   "made-"
+#define SECOND  UINT64_C(1000000000)
+#define TICK_NS 20000000 /* by which the time of a file may lag behind the clock */
+
+/* The kinds of facts that follow those of jn_fact. All these numbers are part of stored digests. */
+enum {
+    STATE = 16, /* an inode had this size and time */
+    WRITING,    /* it was being written in this second, or was mapped, and had or got this size */
+    LENGTH,     /* a node had this size */
+    CHMOD       /* a step has changed the mode of an inode since its snapshot */
+};
+
+/* ---------------------------------------------------------------- nodes */
+
+/* A handle has the generation of the inode. Returns 0 if the file system gives none. */
+static uint64_t digest_of_handle(const cairn_journal *journal, const char *path)
+{
+    union {
+        struct file_handle head;
+        char space[sizeof(struct file_handle) + MAX_HANDLE_SZ];
+    } handle = {.head = {.handle_bytes = MAX_HANDLE_SZ}};
+    int mount;
+
+    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, 0) == 0
+               ? journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes)
+               : 0;
+}
+
+int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key)
+{
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, about) != 0) {
+        return errno;
+    }
+    /* Older forms of XFS and ext4 reuse inodes, and have no times of birth. */
+    const bool has_birth = (about->stx_mask & STATX_BTIME) != 0;
+    const uint64_t words[] = {about->stx_ino, has_birth ? (uint64_t)about->stx_btime.tv_sec : cairn_place_host(),
+                              has_birth ? about->stx_btime.tv_nsec
+                                        : digest_of_handle(journal, path) ^ about->stx_dev_minor};
+
+    *key = journal->disk.files.digest(words, sizeof words);
+    return 0;
+}
+
+int jn_find_node(const cairn_journal *journal, const char *path, jn_found *found)
+{
+    *found = (jn_found){.path = path};
+    const int failure = jn_identify(journal, path, &found->about, &found->key);
+
+    found->node = failure == 0 ? found->key + digest_of_handle(journal, path) : 0;
+    return failure;
+}
+
+/* ---------------------------------------------------------------- facts */
+
+static uint64_t digest_of(const cairn_journal *journal, uint64_t kind, uint64_t subject, uint64_t a, uint64_t b)
+{
+    const uint64_t words[] = {kind, subject, a, b};
+
+    return journal->disk.files.digest(words, sizeof words);
+}
+
+static uint64_t digest_of_fact(const cairn_journal *journal, const jn_found *found, jn_fact fact)
+{
+    if (fact == JN_FACT_REWRITTEN) { /* it comes from entries, which have only the inode */
+        return digest_of(journal, fact, found->about.stx_ino, 0, 0);
+    }
+    return digest_of(journal, fact, found->node, fact == JN_FACT_MODE ? found->about.stx_mode : 0,
+                     fact >= JN_FACT_LEFT ? journal->temporary.scratch.session : 0);
+}
+
+static void put(cairn_pack *facts, uint64_t digest)
+{
+    cairn_pack_bytes(facts, &digest, sizeof digest);
+}
+
+static void remember(cairn_journal *journal, const void *data, size_t bytes)
+{
+    uint64_t digest;
+
+    for (size_t at = 0; at + sizeof digest <= bytes; at += sizeof digest) {
+        memcpy(&digest, (const char *)data + at, sizeof digest);
+        (void)jn_table_set(&journal->temporary.facts.digests, digest, 0, 1);
+    }
+}
+
+static const char *own_file(char path[static CAIRN_PATH_BYTES], const cairn_journal *journal)
+{
+    (void)cairn_path_format(path, NULL, "%s/" FACTS "%" PRIu32, journal->directory, journal->options.rank);
+    return path;
+}
+
+/* `made` is the path of a new node, or NULL. */
+static void store(cairn_journal *journal, const void *data, size_t bytes, const char *made)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (journal->temporary.facts.is_loaded) {
+        remember(journal, data, bytes);
+    }
+    if (journal->temporary.scratch.is_on) {
+        jn_scratch_store_facts(journal, data, bytes, made);
+        return;
+    }
+    int fd = jn_open(own_file(path, journal), O_WRONLY | O_CREAT);
+    const off_t end = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+
+    if (end >= 0) {
+        (void)!pwrite(fd, data, bytes, end - (end % (off_t)sizeof(uint64_t)));
+    }
+    cairn_close(&fd);
+}
+
+void jn_store_facts(cairn_journal *journal, const cairn_pack *facts)
+{
+    if (facts->bytes > 0 && cairn_pack_ok(facts)) {
+        store(journal, facts->data, facts->bytes, NULL);
+    }
+}
+
+void jn_add_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+{
+    const uint64_t digest = digest_of_fact(journal, found, fact);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
+{
+    jn_found found;
+
+    if (jn_find_node(journal, path, &found) == 0) {
+        const bool is_directory = S_ISDIR(found.about.stx_mode);
+        const uint64_t digests[] = {digest_of_fact(journal, &found, JN_FACT_MADE),
+                                    digest_of_fact(journal, &found, is_directory ? JN_FACT_MODE : JN_FACT_APPENDED)};
+
+        store(journal, digests, is_directory || is_appended ? sizeof digests : sizeof digests[0], path);
+    }
+}
+
+static void load_file(cairn_journal *journal, const char *path)
+{
+    char *data = NULL;
+    size_t bytes = 0;
+
+    if (cairn_file_read(path, SIZE_MAX, &data, &bytes, NULL) == CAIRN_OK) {
+        remember(journal, data, bytes);
+        free(data);
+    }
+}
+
+static void load(cairn_journal *journal, bool of_all_ranks)
+{
+    jn_facts *facts = &journal->temporary.facts;
+    char path[CAIRN_PATH_BYTES];
+
+    if (facts->is_loaded) {
+        return;
+    }
+    facts->is_loaded = true;
+    if (journal->temporary.scratch.is_on) {
+        (void)jn_scratch_read_made(journal, &facts->digests, NULL, NULL);
+    } else if (!of_all_ranks) {
+        load_file(journal, own_file(path, journal));
+    } else {
+        CAIRN_DIR_EACH(entry, journal->directory) {
+            if (cairn_starts_with(entry.name, FACTS)) {
+                load_file(journal, cairn_path_join(path, journal->directory, entry.name));
+            }
+        }
+    }
+}
+
+static bool has(cairn_journal *journal, uint64_t digest)
+{
+    load(journal, true);
+    return jn_table_get(&journal->temporary.facts.digests, digest, 0) != 0;
+}
+
+void jn_forget_facts(jn_facts *facts)
+{
+    free(facts->digests.cells);
+    *facts = (jn_facts){0};
+}
+
+/* ---------------------------------------------------------------- the contents of files */
+
+void jn_vouch(cairn_journal *journal, const char *path)
+{
+    jn_found found;
+
+    if (jn_find_node(journal, path, &found) != 0) {
+        return;
+    }
+    const struct statx *about = &found.about;
+    const uint64_t digests[] = {digest_of(journal, STATE, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)),
+                                digest_of(journal, LENGTH, found.node, about->stx_size, 0)};
+
+    if (S_ISDIR(about->stx_mode)) {
+        jn_add_fact(journal, &found, JN_FACT_MODE);
+    } else {
+        store(journal, digests, sizeof digests, NULL);
+    }
+}
+
+/* A rank that overwrites a file treats it as the job's. Appending to it, or setting its time, does
+ * not say whose the other bytes are. */
+static bool rewrites(const jn_entry *change)
+{
+    return (change->flags & (JN_APPEND | JN_UNTIMED)) == 0;
+}
+
+/* Adds the states in which a rank's last change may have left a file. `was_own`: all its bytes were
+ * the run's before the rank's first change. Returns false if they may not be now. */
+static bool put_states(const cairn_journal *journal, const jn_entry *last, bool was_own, cairn_pack *facts)
+{
+    const uint64_t inode = last->node.inode;
+    const uint64_t second = (jn_max(last->stamp, (uint64_t)last->mtime) - TICK_NS) / SECOND;
+    const uint64_t sizes[] = {last->size, (last->flags & JN_RESIZE) != 0  ? last->offset
+                                          : (last->flags & JN_WRITE) != 0 ? jn_max(last->size, jn_range_of(last).to)
+                                                                          : last->size};
+
+    if (!rewrites(last) && (!was_own || (last->flags & JN_RESIZED_BY_OTHER) != 0)) {
+        return false;
+    }
+    if ((last->flags & JN_MAPPED) != 0) {
+        put(facts, digest_of(journal, WRITING, inode, last->size, 0));
+    }
+    if ((last->flags & JN_SETTLED) != 0) {
+        put(facts, digest_of(journal, STATE, inode, last->size, (uint64_t)last->mtime));
+    }
+    for (size_t i = 0; (last->flags & JN_SETTLED) == 0 && i < CAIRN_COUNT_OF(sizes); i++) {
+        put(facts, digest_of(journal, WRITING, inode, sizes[i], second));
+        put(facts, digest_of(journal, WRITING, inode, sizes[i], second + 1));
+    }
+    return true;
+}
+
+void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts)
+{
+    const jn_entry *last = &known->last;
+    jn_found found;
+    const bool is_there = jn_find_node(journal, known->path, &found) == 0 && found.about.stx_ino == known->inode;
+    bool was_own = known->floor == 0;
+
+    if (last->kind != JN_CHANGE) {
+        if (is_there && S_ISDIR(found.about.stx_mode)) {
+            put(facts, digest_of_fact(journal, &found, JN_FACT_MODE));
+        }
+        return;
+    }
+    if (!was_own && is_there && !rewrites(last)) {
+        load(journal, false); /* all ranks come here at each cut */
+        was_own = has(journal, digest_of(journal, LENGTH, found.node, known->floor, 0));
+    }
+    if (put_states(journal, last, was_own, facts) && is_there && (last->flags & JN_SETTLED) != 0) {
+        put(facts, digest_of(journal, LENGTH, found.node, last->size, 0));
+    }
+}
+
+static bool has_state(cairn_journal *journal, uint64_t inode, uint64_t size, uint64_t mtime)
+{
+    return size == 0 || has(journal, digest_of(journal, STATE, inode, size, mtime)) ||
+           has(journal, digest_of(journal, WRITING, inode, size, mtime / SECOND)) ||
+           has(journal, digest_of(journal, WRITING, inode, size, 0));
+}
+
+/* ---------------------------------------------------------------- steps that were killed
+ *
+ * They could store no facts about their last changes, but their journals have those. */
+
+typedef struct change {
+    jn_entry last;
+    bool was_own;
+} change;
+
+typedef struct segment {
+    cairn_journal *journal;
+    change *items;
+    size_t count, capacity;
+    jn_table by_node; /* the index in `items`, plus 1 */
+    cairn_pack facts;
+} segment;
+
+static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                              cairn_error *error)
+{
+    segment *s = context;
+    const jn_id node = entry->node;
+    const uint32_t at = jn_table_get(&s->by_node, node.volume, node.inode);
+
+    (void)payload, (void)place, (void)error;
+    if (entry->kind == JN_MODE) {
+        put(&s->facts, digest_of(s->journal, CHMOD, node.inode, 0, 0));
+    } else if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0) {
+        change *added = CAIRN_APPEND(s->items, s->count, s->capacity);
+
+        if (added == NULL) {
+            return CAIRN_E_NOMEM;
+        }
+        *added = (change){.was_own = has_state(s->journal, node.inode, entry->size, (uint64_t)entry->mtime)};
+        return jn_table_set(&s->by_node, node.volume, node.inode, (uint32_t)s->count) ? CAIRN_OK : CAIRN_E_NOMEM;
+    } else if (entry->kind == JN_CHANGE && at != 0 && (entry->flags & JN_CREATES) == 0) {
+        s->items[at - 1].last = *entry;
+    }
+    if (entry->kind == JN_CHANGE && rewrites(entry)) {
+        put(&s->facts, digest_of(s->journal, JN_FACT_REWRITTEN, node.inode, 0, 0));
+    }
+    return CAIRN_OK;
+}
+
+/* The step's own undo reports a journal that cannot be read. */
+static void load_journal(cairn_journal *journal, const char *directory)
+{
+    const jn_files *files = &journal->disk.files;
+    jn_listing listing;
+
+    (void)jn_list(directory, &listing, NULL);
+    for (const jn_name *name = listing.names; name < listing.names + listing.count; name++) {
+        segment s = {.journal = journal};
+        jn_header header;
+        int64_t mtime;
+
+        if (jn_is(*name, "segment") && jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
+            files->digest(header.host, strlen(header.host)) == files->host) {
+            (void)jn_read_tallied(directory, *name, &header, true, add_entry, &s, NULL);
+        }
+        for (const change *item = s.items; item < s.items + s.count; item++) {
+            (void)(item->last.kind == JN_CHANGE && put_states(journal, &item->last, item->was_own, &s.facts));
+        }
+        remember(journal, s.facts.data, s.facts.bytes);
+        free(s.items);
+        free(s.by_node.cells);
+        free(s.facts.data);
+    }
+    free(listing.names);
+}
+
+/* Returns whether there may be more facts now. */
+static bool load_steps(cairn_journal *journal)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+
+    if (!scratch->is_on || journal->temporary.facts.has_steps) {
+        return false;
+    }
+    load(journal, true);
+    journal->temporary.facts.has_steps = true;
+    (void)cairn_rundir_path(path, scratch->dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
+    for (size_t i = 0; i < count; i++) {
+        if (jn_has_result(scratch, numbers[i])) {
+            continue;
+        }
+        (void)cairn_rundir_numbered(step, scratch->dir, RUNDIR_STEP, numbers[i], NULL);
+        (void)cairn_rundir_path(path, step, RUNDIR_TRANSPARENT, NULL);
+        CAIRN_DIR_EACH(run, path) {
+            char directory[CAIRN_PATH_BYTES];
+
+            if (cairn_rundir_of_run(directory, step, run.name, RUNDIR_JOURNAL, NULL) == CAIRN_OK) {
+                load_journal(journal, directory);
+            }
+        }
+    }
+    free(numbers);
+    return true;
+}
+
+/* ---------------------------------------------------------------- questions */
+
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+{
+    const uint64_t digest = digest_of_fact(journal, found, fact);
+
+    if (has(journal, digest)) {
+        return true;
+    }
+    if (fact == JN_FACT_MODE || fact == JN_FACT_REWRITTEN) {
+        (void)load_steps(journal);
+        return has(journal, fact == JN_FACT_MODE ? digest_of(journal, CHMOD, found->about.stx_ino, 0, 0) : digest);
+    }
+    return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
+}
+
+/* The kernel grants no lease on a file that is open for writing. Its signal must be a harmless one. */
+static bool has_writer(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const bool is_open =
+        fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
+
+    cairn_close(&fd);
+    return is_open;
+}
+
+bool jn_is_proven(cairn_journal *journal, const jn_found *found)
+{
+    const struct statx *about = &found->about;
+
+    if (!jn_has_fact(journal, found, JN_FACT_MADE)) {
+        return false;
+    }
+    if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
+        return true;
+    }
+    if (jn_has_fact(journal, found, JN_FACT_APPENDED) && has_writer(found->path)) {
+        return false;
+    }
+    return has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)) ||
+           (load_steps(journal) && has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)));
+}
+
+/* The batch system gives an id to one job only. So a directory is the job's if it is named by that
+ * id, and the site or the run has made it. */
+bool jn_is_in_job_directory(cairn_journal *journal, const char *path)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    const size_t digits = strlen(scratch->job);
+    char directory[CAIRN_PATH_BYTES];
+    jn_found found;
+
+    for (const char *at = path; digits > 0 && (at = strstr(at + 1, scratch->job)) != NULL;) {
+        const char *slash = strchr(at, '/');
+
+        if (slash == NULL || isdigit((unsigned char)at[-1]) || isdigit((unsigned char)at[digits])) {
+            continue;
+        }
+        (void)cairn_path_format(directory, NULL, "%.*s", (int)(slash - path), path);
+        for (size_t i = 0; i < scratch->site_directories.count; i++) {
+            if (strcmp(scratch->site_directories.items[i], directory) == 0) {
+                return true;
+            }
+        }
+        if (jn_find_node(journal, directory, &found) == 0 && jn_has_fact(journal, &found, JN_FACT_MADE)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,61 @@
+/* What the run can prove about a temporary file. Other jobs use the same directories and names, and
+ * get the inodes that this one has freed. So the run records *facts* while it knows them: that it
+ * has made a node, and that it has left a file in a state in which all bytes were its own.
+ *
+ * A fact is stored as its digest, in `made-R` of the journal, or in `made-HOST` of a job script.
+ * These files are not synced. Without its facts a file is treated as somebody else's. */
+#ifndef CAIRN_JOURNAL_TEMPORARY_PROOF_H
+#define CAIRN_JOURNAL_TEMPORARY_PROOF_H
+
+#include "foundation/base/pack.h"
+#include "transparent/journal/core/recorder.h"
+#include "transparent/journal/journal.h"
+
+#include <sys/stat.h>
+
+/* What has a path now. */
+typedef struct jn_found {
+    const char *path;
+    struct statx about;
+    uint64_t key;  /* jn_identify */
+    uint64_t node; /* also tells it from one that has got its inode within one tick of the clock */
+} jn_found;
+
+typedef enum jn_fact {
+    JN_FACT_MADE,
+    JN_FACT_APPENDED, /* the run has opened the file for appending */
+    JN_FACT_MODE,     /* the run has given the directory its present mode */
+    /* These hold for one session of a job script. */
+    JN_FACT_LEFT,     /* the rebuild has left the node to the journal of a step */
+    JN_FACT_MERGED,   /* it has appended to the file, which older entries no longer describe */
+    JN_FACT_REWRITTEN /* a step has done more than append to the file since its snapshot */
+} jn_fact;
+
+typedef struct jn_facts {
+    bool is_loaded, has_steps;
+    jn_table digests;
+} jn_facts;
+
+/* Tells the node at a path from later ones with its inode. These two return 0 or an errno. */
+int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key);
+int jn_find_node(const cairn_journal *journal, const char *path, jn_found *found);
+
+void jn_add_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
+/* The run has just made this node. */
+void jn_add_made(cairn_journal *journal, const char *path, bool is_appended);
+/* All bytes of this file are the run's, or it has set the mode of this directory. */
+void jn_vouch(cairn_journal *journal, const char *path);
+/* The same for a node that the rank has changed in the segment that ends, if the recorder's entries
+ * prove it. The facts are added to a list for jn_store_facts. */
+void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts);
+void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
+
+/* These load the facts, which stay until jn_forget_facts. */
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
+/* Whether the run has made the node, and nobody else's bytes are in it or on their way. */
+bool jn_is_proven(cairn_journal *journal, const jn_found *found);
+/* Whether the path is in a directory that belongs to this job alone. */
+bool jn_is_in_job_directory(cairn_journal *journal, const char *path);
+void jn_forget_facts(jn_facts *facts);
+
+#endif
