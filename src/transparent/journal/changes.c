@@ -182,7 +182,7 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     if ((change.flags & JN_UNTIMED) == 0) {
         announce(request, target->path != NULL || named == NULL ? target->path : named->path, true);
     }
-    (void)jn_track(journal, target->path, JN_USAGE_CHANGES);
+    jn_track_change(journal, target->path, named, change.flags);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
     if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
@@ -377,7 +377,8 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
     if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
         may_note(request, place->path)) {
         announce(request, place->path, false);
-        running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
+        running.is_temporary =
+            jn_track(request->journal, place->path, JN_USAGE_CHANGES | (truncates ? JN_USAGE_REWRITES : 0));
         request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
@@ -395,6 +396,9 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
     if (request->journal->sharing != NULL && S_ISREG(place->state.mode) && (flags & O_TRUNC) == 0 &&
         is_named(request, place) && claims(request, place->path, JN_CLAIM_PATH) && (flags & O_ACCMODE) != O_WRONLY) {
         (void)claims(request, place->path, JN_CLAIM_READ);
+    }
+    if ((flags & O_APPEND) != 0 && (place->state.mode == 0 || S_ISREG(place->state.mode)) && is_named(request, place)) {
+        (void)jn_track(request->journal, place->path, JN_USAGE_APPENDS);
     }
     if ((flags & O_CREAT) != 0) {
         jn_create_place(request, place, (flags & O_TRUNC) != 0);

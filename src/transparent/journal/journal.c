@@ -68,6 +68,7 @@ static void retire_segment(cairn_journal *journal)
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
     jn_writer_gather(journal->writer, false);
+    jn_vouch_segment(journal);
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
     jn_forget_directories(&journal->disk);
@@ -190,6 +191,7 @@ void cairn_journal_close(cairn_journal *journal)
     (void)pthread_mutex_destroy(&journal->lock);
     jn_track_compact(&journal->temporary, true);
     jn_catalog_free(&journal->temporary.catalog);
+    jn_forget_facts(&journal->temporary.facts);
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);
     cairn_workdir_free(&journal->workdir);

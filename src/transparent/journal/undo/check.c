@@ -28,12 +28,15 @@ static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
-    return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0;
+    return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
+           jn_is_dispensable(context, path);
 }
 
 static bool is_superseded(void *context, const char *path)
 {
-    return jn_scratch_is_superseded(((const jn_undo *)context)->journal, path);
+    cairn_journal *journal = ((const jn_undo *)context)->journal;
+
+    return jn_scratch_is_superseded(journal, path) || jn_catalog_is_superseded(journal, path);
 }
 
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
@@ -139,7 +142,7 @@ static cairn_status check(jn_undo *u)
                            .read_payload = read_payload,
                            .reach = reach,
                            .has_copy = has_copy,
-                           .is_superseded = journal->temporary.scratch.is_stale ? is_superseded : NULL};
+                           .is_superseded = is_superseded};
     char text[sizeof u->error->text];
 
     u->plan = blank;

@@ -165,6 +165,7 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
     jn_disk_forget(&journal->disk);
     jn_catalog_free(&temporary->catalog);
     jn_scratch_forget(&temporary->scratch);
+    jn_forget_facts(&temporary->facts);
     free(sharing->changed.cells);
     return status;
 }
