@@ -316,7 +316,7 @@ cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const 
     const bool is_made = found->key == wanted->key || jn_has_fact(journal, found, JN_FACT_MADE);
     const bool has_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
     /* A copy of a run needs files of its own, and not those to which the original has added. */
-    const bool may_share = !(journal->is_copy && is_made) && !jn_has_fact(journal, found, JN_FACT_REWRITTEN);
+    const bool may_share = !is_made || !(journal->is_copy || jn_has_fact(journal, found, JN_FACT_REWRITTEN));
     const bool may_merge = may_share && !wanted->is_rewritten && (wanted->is_appended || wanted->size == 0);
     const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;
     pair p = {.clearing = clearing, .found = found};

@@ -323,9 +323,10 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     return CAIRN_OK;
 }
 
-/* The step's own undo reports a journal that cannot be read. */
-static void load_journal(cairn_journal *journal, const char *directory)
+/* Reads the segments after the step's snapshot. Its own undo reports one that is damaged. */
+static void load_journal(cairn_journal *journal, uint64_t step, const char *directory)
 {
+    const uint64_t snapshot = jn_snapshot_of(&journal->temporary.scratch, step);
     const jn_files *files = &journal->disk.files;
     jn_listing listing;
 
@@ -335,7 +336,7 @@ static void load_journal(cairn_journal *journal, const char *directory)
         jn_header header;
         int64_t mtime;
 
-        if (jn_is(*name, "segment") && jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
+        if (jn_is(*name, "segment") && name->attempt >= snapshot && jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
             files->digest(header.host, strlen(header.host)) == files->host) {
             (void)jn_read_tallied(directory, *name, &header, true, add_entry, &s, NULL);
         }
@@ -376,7 +377,7 @@ static bool load_steps(cairn_journal *journal)
             char directory[CAIRN_PATH_BYTES];
 
             if (cairn_rundir_of_run(directory, step, run.name, RUNDIR_JOURNAL, NULL) == CAIRN_OK) {
-                load_journal(journal, directory);
+                load_journal(journal, numbers[i], directory);
             }
         }
     }

@@ -67,13 +67,17 @@ static jn_range committed(const jn_scratch *scratch, uint64_t part)
     return found;
 }
 
+uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part)
+{
+    return part == scratch->part ? scratch->attempt : committed(scratch, part).to;
+}
+
 bool jn_list_counts(const jn_scratch_log *log, jn_list_name name)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
 
-    return name.part == scratch->part
-               ? name.attempt <= scratch->attempt
-               : jn_has_result(scratch, name.part) || name.attempt <= committed(scratch, name.part).to;
+    return (name.part != scratch->part && jn_has_result(scratch, name.part)) ||
+           name.attempt <= jn_snapshot_of(scratch, name.part);
 }
 
 static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
