@@ -1,6 +1,7 @@
 /* The line accounting of --transparent: the supervisor's reader, against ranks that this test
  * plays. */
 #include "command/supervisor/output.h"
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
@@ -284,7 +285,7 @@ static void text_of_others_is_never_lost(void)
     roll_back(0, (cairn_output_position){0});
     print(0, "took 3 s\nend\n");
     CU_ASSERT(ends_with_warning("/rank-000000"));
-    CU_ASSERT(file_has("log", "header\nslurmstepd: requeued\ntook 2 s\nanother task\nend\n"));
+    CU_ASSERT(file_has("log", "header\nslurmstepd: requeued\ntook 2 s\nanother task\ntook 3 s\nend\n"));
     end();
 
     begin_file();
@@ -299,6 +300,60 @@ static void text_of_others_is_never_lost(void)
     CU_ASSERT(has_warned("was changed since"));
     print(0, "end\n");
     CU_ASSERT(file_has("log", "mine 1 s\nend\n"));
+    end();
+}
+
+/* The rank prints "took 1 s", and after `disturb` and a rollback "took 2 s". */
+static void expect_both_versions(void (*disturb)(void), const char *expected)
+{
+    begin();
+    redirect("log", O_APPEND);
+    print(0, "same\ntook 1 s\nsame\n");
+    show();
+    disturb();
+    roll_back(0, (cairn_output_position){0});
+    print(0, "same\nsame\ntook 2 s\n");
+    CU_ASSERT(ends_with_warning("/rank-000000"));
+    CU_ASSERT(file_has("log", expected));
+    end();
+}
+
+static void append_during_stop(void)
+{
+    append_foreign("same\n");
+    redirect("log", O_APPEND);
+}
+
+static int neighbour = -1;
+
+static void open_for_neighbour(void)
+{
+    neighbour = open(log_path, O_WRONLY | O_APPEND);
+}
+
+static void a_file_that_others_append_to_is_not_shortened(void)
+{
+    expect_both_versions(append_during_stop, "same\ntook 1 s\nsame\nsame\ntook 2 s\n");
+    expect_both_versions(open_for_neighbour, "same\ntook 1 s\nsame\ntook 2 s\n"); /* it has yet to write */
+    cairn_close(&neighbour);
+}
+
+static void a_log_is_known_by_the_id_in_its_name(void)
+{
+    static const char *const shared[] = {"all.log", "all-70.log", "task-3.log", "run-700_3"};
+    static const char *const own[] = {"slurm-70_3.out", "70-003"};
+
+    begin();
+    CU_ASSERT(setenv("SLURM_JOB_ID", "70", 1) == 0 && setenv("SLURM_ARRAY_JOB_ID", "70", 1) == 0 &&
+              setenv("SLURM_ARRAY_TASK_ID", "3", 1) == 0);
+    for (size_t i = 0; i < sizeof shared / sizeof *shared; i++) {
+        redirect(shared[i], O_APPEND);
+        CU_ASSERT(cairn_neighbours_may_append(console.out));
+        redirect(own[i % 2], O_APPEND);
+        CU_ASSERT_FALSE(cairn_neighbours_may_append(console.out));
+    }
+    CU_ASSERT(unsetenv("SLURM_JOB_ID") == 0 && unsetenv("SLURM_ARRAY_JOB_ID") == 0 &&
+              unsetenv("SLURM_ARRAY_TASK_ID") == 0);
     end();
 }
 
@@ -794,6 +849,8 @@ static void random_histories(void)
 
 UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_once_at_the_end},
           {"a difference in a file", a_file_is_corrected}, {"text of others", text_of_others_is_never_lost},
+          {"a shared file", a_file_that_others_append_to_is_not_shortened},
+          {"a job's own log", a_log_is_known_by_the_id_in_its_name},
           {"another file", any_file_gets_all_output_in_its_order},
           {"a failed attempt", a_failed_attempt_stays_only_without_a_snapshot},
           {"incomplete lines", incomplete_lines_wait_for_the_end},

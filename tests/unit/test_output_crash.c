@@ -4,6 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/lines/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
 #include "support/snapshots.h"
@@ -32,6 +33,9 @@ static bool tears; /* the last write gets half way */
 static bool is_binary, is_interrupted;
 static bool is_step;    /* its file is never corrected */
 static bool has_warned; /* any supervisor of the case */
+static bool may_double; /* one has said so */
+static bool has_twin;   /* another job prints the same lines */
+static int twin_rounds; /* that it has printed */
 static int boots;
 
 /* ---------------------------------------------------------------- the disk */
@@ -160,7 +164,7 @@ static void lose_power(unsigned lost)
 static void add_round(cairn_pack *text, int round, int start)
 {
     for (int line = 0; line < 3 + (round % 3 * 40); line++) {
-        cairn_pack_printf(text, "step %d.%d took %d s", round, line, is_binary ? 0 : 100 + start);
+        cairn_pack_printf(text, "step %d.%d took %d s", round, line, is_binary || has_twin ? 0 : 100 + start);
         cairn_pack_bytes(text, is_binary ? "\0\1\n" : "\n", is_binary ? 3 : 1);
     }
 }
@@ -177,6 +181,27 @@ static void print_round(cairn_output *output, int round, int start)
     (void)snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%d\n", round % RANKS);
     cairn_output_take_notices(output, notice, strlen(notice));
     free(text.data);
+}
+
+/* It runs on another host, so what it appends is durable at once. */
+static void let_twin_print(int rounds)
+{
+    for (; has_twin && twin_rounds < rounds; twin_rounds++) {
+        cairn_pack text = {0};
+
+        add_round(&text, twin_rounds, 0);
+        append(paths[LOG], 0, text.data, text.bytes);
+        free(text.data);
+        free(on_disk[LOG].data);
+        on_disk[LOG] = contents_of(paths[LOG]);
+    }
+}
+
+static bool has_said(int fd, const char *text)
+{
+    char said[4096] = "";
+
+    return cairn_pread_all(fd, said, sizeof said - 1, 0) > 0 && strstr(said, text) != NULL;
 }
 
 /* Runs the job from its beginning. Returns whether the supervisor has lived to the end. */
@@ -207,6 +232,7 @@ static bool supervise(int start, int calls)
             lives = cairn_output_show(output, 0, NULL) == CAIRN_OK && cairn_output_wait(output, NULL) == CAIRN_OK &&
                     calls_left >= 0;
         }
+        let_twin_print(lives ? round + 1 : 0);
     }
     if (lives && !is_step) {
         (void)cairn_output_check_end(output, true, &(cairn_error){0});
@@ -216,6 +242,7 @@ static bool supervise(int start, int calls)
     is_supervisor = false;
     CU_ASSERT(!is_step || !lives || lseek(console.err, 0, SEEK_END) == 0);
     has_warned = has_warned || lseek(console.err, 0, SEEK_END) > 0;
+    may_double = may_double || has_said(console.err, "twice") || has_said(console.err, "came out differently");
     cairn_close(&console.out);
     cairn_close(&console.err);
     return lives;
@@ -240,12 +267,25 @@ static bool has_each_line_once(cairn_pack log)
         if (time != NULL) {
             time[strlen("took 10")] = '0';
         }
-        if (memmem(line, bytes, FOREIGN, strlen(FOREIGN)) == NULL) {
+        const bool is_repeat = may_double && memmem(expected.data, at, line, bytes) != NULL;
+
+        if (!is_repeat && memmem(line, bytes, FOREIGN, strlen(FOREIGN)) == NULL) {
             at = at + bytes <= expected.bytes && memcmp(line, expected.data + at, bytes) == 0 ? at + bytes : SIZE_MAX;
         }
     }
     free(expected.data);
     return at == expected.bytes;
+}
+
+static void begin_case(void)
+{
+    has_warned = may_double = false;
+    twin_rounds = 0;
+    for (int i = 0; i <= PIECES; i++) {
+        (void)unlink(paths[i]);
+        free(on_disk[i].data);
+        on_disk[i] = (cairn_pack){0};
+    }
 }
 
 /* `lost` is as for lose_power; -1: only the supervisor dies. The second supervisor dies too, early
@@ -254,12 +294,7 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
 {
     static int second_calls;
 
-    has_warned = false;
-    for (int i = 0; i <= PIECES; i++) {
-        (void)unlink(paths[i]);
-        free(on_disk[i].data);
-        on_disk[i] = (cairn_pack){0};
-    }
+    begin_case();
     const bool has_lived = supervise(0, calls);
     cairn_pack read = contents_of(paths[LOG]);
 
@@ -281,7 +316,7 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
     const bool has_kept = !is_alone || (log.bytes >= read.bytes && memcmp(log.data, read.data, read.bytes) == 0);
     const bool is_corrected = memmem(log.data, log.bytes, "took 101", strlen("took 101")) == NULL &&
                               (is_binary || memmem(log.data, log.bytes, "took 100", strlen("took 100")) == NULL);
-    const bool may_warn = lost >= 0 || !is_alone;
+    const bool may_warn = lost >= 0 || !is_alone || may_double;
     const bool is_right = is_step ? has_kept : has_warned ? may_warn : is_corrected;
 
     /* A correction that moves the lines of others may be cut short, which is reported. */
@@ -297,11 +332,8 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
     return has_lived;
 }
 
-static void at_every_call(const int *losses, size_t count, bool has_foreign_lines)
+static void make_directory(void)
 {
-    bool has_lived = false;
-    int calls = 0;
-
     (void)setenv("TMPDIR", "/dev/shm", 0);
     sample_folder(paths[LOG]);
     CU_ASSERT_PTR_NOT_NULL_FATAL(realpath(paths[LOG], directory));
@@ -309,6 +341,14 @@ static void at_every_call(const int *losses, size_t count, bool has_foreign_line
     (void)cairn_rundir_child(paths[BATCH], directory, RUNDIR_BATCH, 0, NULL);
     (void)cairn_rundir_child(paths[SHOWN], directory, RUNDIR_SHOWN, 0, NULL);
     (void)cairn_rundir_child(paths[PIECES], directory, RUNDIR_PIECES, 0, NULL);
+}
+
+static void at_every_call(const int *losses, size_t count, bool has_foreign_lines)
+{
+    bool has_lived = false;
+    int calls = 0;
+
+    make_directory();
     for (; !has_lived; calls++) {
         for (size_t i = 0; i < 2 * (count + 2); i++) {
             tears = i % 2 != 0;
@@ -342,4 +382,68 @@ static void binary(void)
     at_every_call((const int[]){-1, 7, 15}, 3, false);
 }
 
-UNIT_MAIN("output_crash", {"text", text}, {"among other lines", among_other_lines}, {"binary data", binary})
+/* The least and the greatest number of times that a line of the job is in the log. */
+static void count_copies(int *least, int *most)
+{
+    cairn_pack log = contents_of(paths[LOG]);
+    cairn_pack text = {0};
+
+    for (int round = 0; round < ROUNDS; round++) {
+        add_round(&text, round, 0);
+    }
+    *least = INT_MAX;
+    *most = 0;
+    for (cairn_lines lines = {.data = (char *)text.data, .bytes = text.bytes}; cairn_lines_next(&lines);) {
+        const uint8_t *at = log.data;
+        int copies = 0;
+
+        while (
+            (at = memmem(at, (size_t)(log.data + log.bytes - at), lines.data + lines.begin, lines.end - lines.begin))) {
+            copies++;
+            at++;
+        }
+        *least = copies < *least ? copies : *least;
+        *most = copies > *most ? copies : *most;
+    }
+    free(log.data);
+    free(text.data);
+}
+
+/* While the job is down, its twin appends the very text that is in doubt. */
+static void beside_a_twin(void)
+{
+    static const int losses[] = {-1, 0, 1, 7};
+    bool has_lived = false;
+    int doubled = 0;
+    int calls = 0;
+
+    has_twin = true;
+    is_binary = is_step = is_interrupted = tears = false;
+    make_directory();
+    for (; !has_lived; calls++) {
+        for (size_t i = 0; i < sizeof losses / sizeof *losses; i++) {
+            int least = 0;
+            int most = 0;
+
+            begin_case();
+            has_lived = supervise(0, calls);
+            if (losses[i] >= 0) {
+                lose_power((unsigned)losses[i]);
+            }
+            let_twin_print(ROUNDS);
+            CU_ASSERT(supervise(1, NEVER));
+            count_copies(&least, &most);
+            doubled += losses[i] < 0 && may_double;
+            if (least < 2 || (most > 2 && !may_double) || has_warned != may_double) {
+                printf("\n  call %d, lost %d: %d to %d copies, warned %d", calls, losses[i], least, most, has_warned);
+                CU_FAIL("the log is wrong");
+            }
+        }
+    }
+    CU_ASSERT(doubled <= 2 * ROUNDS); /* a kill leaves a doubt only just before and after the write */
+    has_twin = false;
+    CU_ASSERT_EQUAL(cairn_remove_tree(directory, NULL), CAIRN_OK);
+}
+
+UNIT_MAIN("output_crash", {"text", text}, {"among other lines", among_other_lines}, {"binary data", binary},
+          {"beside a twin", beside_a_twin})

@@ -1,11 +1,13 @@
 #include "command/supervisor/output.h"
 
+#include "command/supervisor/output/neighbours.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/slot.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -365,6 +367,10 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
     *o = (cairn_output){
         .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
 
+    if (cairn_config_is_set(CONFIG_OWN_LOG)) {
+        cairn_neighbours_declare_own_log();
+        cairn_config_set(CONFIG_OWN_LOG, NULL); /* it does not hold for the commands of the script */
+    }
     const cairn_status status = open_streams(o, directory, options, error);
     if (status != CAIRN_OK) {
         cairn_output_close(o);

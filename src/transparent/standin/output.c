@@ -96,17 +96,22 @@ static void discard(output *o, uint64_t number, int cause)
     o->start = o->end;
 }
 
-bool output_is_file(int fd)
+static bool is_regular(int fd)
 {
     struct stat file;
 
     return fstat(fd, &file) == 0 && S_ISREG(file.st_mode);
 }
 
+bool output_may_be_corrected(int fd)
+{
+    return is_regular(fd) && (fcntl(fd, F_GETFL) & O_APPEND) == 0;
+}
+
 bool output_write(output *o, uint64_t number)
 {
     const size_t before = o->start;
-    const bool is_file = o->start < o->end && output_is_file(o->fd);
+    const bool is_file = o->start < o->end && is_regular(o->fd);
 
     while (o->start < o->end && poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, 0) > 0) {
         const ssize_t written = write(o->fd, o->buffer + o->start, next_piece(o, is_file));

@@ -85,7 +85,8 @@ void output_fetch(output *o, section *s, bool is_final);
 /* Writes what the descriptor takes without a wait. Returns whether it took anything. */
 bool output_write(output *o, uint64_t number);
 bool output_is_drained(const output *o);
-bool output_is_file(int fd);
+/* Whether it is a regular file that is not open for appending, which other jobs may do too. */
+bool output_may_be_corrected(int fd);
 /* When all is written: if the step's output has differed after a rollback, replaces it in a regular
  * file by the exact one, or has that reported. */
 void output_correct(output *o, uint64_t number);

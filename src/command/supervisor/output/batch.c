@@ -1,11 +1,13 @@
 #include "command/supervisor/output/batch.h"
 
 #include "command/supervisor/output/file.h"
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 
 #include <errno.h>
@@ -13,11 +15,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The log has a block for each of two alternating headers, one for the mark, and then the bodies. A
+/* The log has a block for each of two alternating headers, one for the marks, and then the bodies. A
  * batch overwrites nothing of its predecessor, so one of the two is always whole. */
 #define FORMAT      1
 #define BLOCK_BYTES ((uint64_t)4096)
 #define MARK_AT     (2 * BLOCK_BYTES)
+#define RECORDER_AT (MARK_AT + sizeof(mark))
 #define BODIES_AT   (3 * BLOCK_BYTES)
 
 /* What others may have appended between the record of a batch and its write. */
@@ -35,7 +38,13 @@ typedef struct header {
 
 typedef struct mark {
     uint64_t sequence, progress, host;
+    uint64_t place; /* 0 in release 67d0f18d */
 } mark;
+
+/* Who has recorded a batch, and will mark it before its write. Release 67d0f18d has left zeros. */
+typedef struct recorder {
+    uint64_t sequence, host;
+} recorder;
 
 static uint64_t checksum_of(const header *h)
 {
@@ -58,7 +67,8 @@ static uint64_t body_checksum(const header *h, const void *path, const void *sta
 static void adopt(cairn_batch_log *log, const header *h)
 {
     log->sequence = h->sequence;
-    log->offset = h->offset;
+    log->place = log->offset = h->offset;
+    log->text_bytes = h->text_bytes;
     log->body_start = h->body_start;
     log->body_end = h->body_start + body_bytes(h);
 }
@@ -72,8 +82,8 @@ static cairn_status sync_name(const cairn_batch_log *log, cairn_error *error)
 
 /* ---------------------------------------------------------------- recording */
 
-cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *state, const cairn_pack *text,
-                                cairn_error *error)
+cairn_status cairn_batch_record(cairn_batch_log *log, int fd, uint64_t offset, const cairn_pack *state,
+                                const cairn_pack *text, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -85,7 +95,9 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *
                 .path_bytes = strlen(path) + 1,
                 .state_bytes = state->bytes,
                 .text_bytes = text->bytes,
-                .offset = cairn_output_fd_offset(fd)};
+                .offset = offset};
+    const recorder by = {h.sequence, cairn_place_host()};
+
     h.body_start = log->sequence == 0 || BODIES_AT + body_bytes(&h) <= log->body_start ? BODIES_AT : log->body_end;
     h.body_checksum = body_checksum(&h, path, state->data, text->data);
     h.checksum = checksum_of(&h);
@@ -97,6 +109,7 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *
     } pieces[] = {{path, h.path_bytes, h.body_start},
                   {state->data, h.state_bytes, h.body_start + h.path_bytes},
                   {text->data, h.text_bytes, h.body_start + h.path_bytes + h.state_bytes},
+                  {&by, sizeof by, RECORDER_AT},
                   {&h, sizeof h, h.sequence % 2 * BLOCK_BYTES}};
     int out = open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
     cairn_status status = out < 0 ? cairn_fail_errno(error, errno, log->path, "open") : CAIRN_OK;
@@ -115,13 +128,13 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, const cairn_pack *
     return status;
 }
 
-void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress)
+void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress, bool is_durable)
 {
-    const mark m = {.sequence = log->sequence, .progress = progress, .host = cairn_place_host()};
+    const mark m = {.sequence = log->sequence, .progress = progress, .host = cairn_place_host(), .place = log->place};
     int fd = log->sequence > 0 ? open(log->path, O_WRONLY | O_CLOEXEC) : -1;
 
-    if (fd >= 0) {
-        (void)cairn_write_at(fd, &m, sizeof m, MARK_AT, log->path, NULL);
+    if (fd >= 0 && cairn_write_at(fd, &m, sizeof m, MARK_AT, log->path, NULL) == CAIRN_OK && is_durable) {
+        (void)fdatasync(fd);
     }
     cairn_close(&fd);
 }
@@ -170,31 +183,57 @@ static match find_text(const uint8_t *found, size_t found_bytes, const uint8_t *
     return best;
 }
 
+/* The newest batch, of which it is to be found out how much has arrived. */
+typedef struct inquiry {
+    int destination;
+    const char *path;
+    const uint8_t *text;
+    cairn_piece_list *pieces;
+    mark mark;
+    recorder recorder;
+    size_t arrived;
+} inquiry;
+
+static bool has_mark(const cairn_batch_log *log, const inquiry *batch, cairn_batch_progress progress)
+{
+    return batch->mark.sequence == log->sequence && batch->mark.progress == progress;
+}
+
 /* What is found gets written over itself. That fills blocks of zeros, and stores pages that a
  * failed sync has left in memory only. */
-static cairn_status examine_file(int fd, const char *path, const header *h, const uint8_t *text, size_t *arrived,
-                                 cairn_error *error)
+static cairn_status examine_file(cairn_batch_log *log, inquiry *batch, int fd, cairn_error *error)
 {
-    uint8_t *const found = malloc(FOREIGN_BYTES + h->text_bytes);
-    const ssize_t got = found == NULL ? -1 : cairn_pread_all(fd, found, FOREIGN_BYTES + h->text_bytes, h->offset);
+    uint8_t *const found = malloc(FOREIGN_BYTES + log->text_bytes);
+    const ssize_t got = found == NULL ? -1 : cairn_pread_all(fd, found, FOREIGN_BYTES + log->text_bytes, log->place);
 
     if (got < 0) {
         const int failure = errno;
 
         free(found);
-        return cairn_fail_errno(error, failure, path, "read");
+        return cairn_fail_errno(error, failure, batch->path, "read");
     }
-    const match m = find_text(found, (size_t)got, text, h->text_bytes);
+    const match m = find_text(found, (size_t)got, batch->text, log->text_bytes);
+    const cairn_found_text text = {.recorded = log->offset,
+                                   .offset = log->place + m.at,
+                                   .bytes = m.bytes,
+                                   .was_written = m.at == 0 && has_mark(log, batch, CAIRN_BATCH_WRITTEN),
+                                   .is_shared = cairn_neighbours_may_append(batch->destination)};
 
     free(found);
-    *arrived = m.bytes;
-    if (m.bytes == 0 || (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY) {
+    log->may_double = m.bytes > 0 && !log->is_private && cairn_output_fd_appends(batch->destination) &&
+                      !cairn_neighbours_rule_out(fd, batch->pieces, &text);
+    if (m.bytes == 0 || log->may_double) {
         return CAIRN_OK;
     }
-    const cairn_status status = cairn_write_at(fd, text, m.bytes, h->offset + m.at, path, error);
+    batch->arrived = m.bytes;
+    log->place = text.offset;
+    if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = cairn_write_at(fd, batch->text, m.bytes, log->place, batch->path, error);
     const int failure = status == CAIRN_OK ? cairn_sync_descriptor(fd) : 0;
 
-    return failure == 0 ? status : cairn_fail_errno(error, failure, path, "sync");
+    return failure == 0 ? status : cairn_fail_errno(error, failure, batch->path, "sync");
 }
 
 /* The recorded path may be that of the run's original, and so is never written to. */
@@ -208,23 +247,34 @@ static int open_file(int destination, const char *path)
     return stat(path, &file) == 0 && S_ISREG(file.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 }
 
-static cairn_status count_arrived(const header *h, const mark *m, int destination, const char *path,
-                                  const uint8_t *text, size_t *arrived, cairn_error *error)
+/* No mark is lost while its host is up, or on NFS, where closing a file stores it. */
+static bool was_not_begun(const cairn_batch_log *log, const inquiry *batch)
 {
-    const bool is_marked = m->sequence == h->sequence;
+    return batch->recorder.sequence == log->sequence && batch->mark.sequence < log->sequence &&
+           (batch->recorder.host == cairn_place_host() || cairn_fs_type_at(log->path) == CAIRN_FS_NFS);
+}
 
-    if (m->sequence > h->sequence || (is_marked && m->progress == CAIRN_BATCH_SYNCED)) {
-        *arrived = h->text_bytes;
+static cairn_status count_arrived(cairn_batch_log *log, inquiry *batch, cairn_error *error)
+{
+    if (batch->mark.sequence == log->sequence && batch->mark.place > log->place) {
+        log->place = batch->mark.place;
+    }
+    if (batch->mark.sequence > log->sequence || has_mark(log, batch, CAIRN_BATCH_SYNCED)) {
+        batch->arrived = log->text_bytes;
         return CAIRN_OK;
     }
-    int fd = open_file(destination, path);
-    const cairn_status status = fd >= 0 ? examine_file(fd, path, h, text, arrived, error) : CAIRN_OK;
+    int fd = was_not_begun(log, batch) ? -1 : open_file(batch->destination, batch->path);
 
-    cairn_close(&fd);
+    (void)cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS);
+    const cairn_status status = fd >= 0 ? examine_file(log, batch, fd, error) : CAIRN_OK;
+
     /* A host that is still up has lost nothing, so the user has moved or emptied the file. */
-    if (is_marked && m->progress == CAIRN_BATCH_WRITTEN && m->host == cairn_place_host()) {
-        *arrived = h->text_bytes;
+    if (has_mark(log, batch, CAIRN_BATCH_WRITTEN) && batch->mark.host == cairn_place_host()) {
+        batch->arrived = log->text_bytes;
+        log->may_double = false;
+        (void)cairn_sync_descriptor(fd);
     }
+    cairn_close(&fd);
     return status;
 }
 
@@ -252,8 +302,8 @@ static cairn_status read_slot(const cairn_batch_log *log, const uint8_t *data, s
     return cairn_format_check(log->path, found.format, FORMAT, error);
 }
 
-cairn_status cairn_batch_recover(cairn_batch_log *log, int fd, cairn_pack *state, cairn_pack *missing,
-                                 cairn_error *error)
+cairn_status cairn_batch_recover(cairn_batch_log *log, int fd, cairn_piece_list *pieces, cairn_pack *state,
+                                 cairn_pack *missing, cairn_error *error)
 {
     char *contents = NULL;
     size_t bytes = 0;
@@ -269,15 +319,15 @@ cairn_status cairn_batch_recover(cairn_batch_log *log, int fd, cairn_pack *state
         return status != CAIRN_OK ? status : CAIRN_E_NOT_FOUND;
     }
     const uint8_t *const text = data + h.body_start + h.path_bytes + h.state_bytes;
-    size_t arrived = 0;
-    mark m;
+    inquiry batch = {.destination = fd, .path = contents + h.body_start, .text = text, .pieces = pieces};
 
-    memcpy(&m, data + MARK_AT, sizeof m);
-    status = count_arrived(&h, &m, fd, contents + h.body_start, text, &arrived, error);
+    memcpy(&batch.mark, data + MARK_AT, sizeof batch.mark);
+    memcpy(&batch.recorder, data + RECORDER_AT, sizeof batch.recorder);
+    adopt(log, &h);
+    status = count_arrived(log, &batch, error);
     if (status == CAIRN_OK) {
-        adopt(log, &h);
         cairn_pack_bytes(state, text - h.state_bytes, h.state_bytes);
-        cairn_pack_bytes(missing, text + arrived, h.text_bytes - arrived);
+        cairn_pack_bytes(missing, text + batch.arrived, h.text_bytes - batch.arrived);
     }
     free(contents);
     return cairn_pack_ok(state) && cairn_pack_ok(missing) ? status : cairn_fail_errno(error, ENOMEM, log->path, "read");

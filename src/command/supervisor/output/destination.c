@@ -1,5 +1,6 @@
 #include "command/supervisor/output/destination.h"
 
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -164,22 +165,29 @@ static void place_pieces(cairn_destination *d, uint64_t index, uint64_t offset)
 }
 
 /* Standard error, or another process, may have got in before the batch. `before` is where the file
- * ended just before the write. */
-static uint64_t find_batch(const cairn_destination *d, uint64_t before)
+ * ended just before the write. The position tells where the batch has gone, unless another process
+ * shares that too. *file is set if the file had to be opened for reading. */
+static uint64_t find_batch(const cairn_destination *d, uint64_t before, int *file)
 {
-    if (cairn_output_fd_offset(d->fd) == before + d->text.bytes) {
+    const uint64_t offset = (uint64_t)lseek(d->fd, 0, SEEK_CUR) - d->text.bytes;
+
+    if (offset == before) {
         return before;
+    }
+    const cairn_output_extent extent = cairn_output_extent_of(offset, d->text.data, d->text.bytes);
+
+    *file = cairn_output_fd_reopen(d->fd);
+    if (cairn_output_extent_is_in(&extent, *file)) {
+        return offset;
     }
     const size_t capacity = MOVED_BYTES_MAX + d->text.bytes;
     char *const data = malloc(capacity);
-    int fd = cairn_output_fd_reopen(d->fd);
-    const ssize_t got = data != NULL ? cairn_pread_all(fd, data, capacity, before) : 0;
+    const ssize_t got = data != NULL ? cairn_pread_all(*file, data, capacity, before) : 0;
     const char *const found = got > 0 ? memmem(data, (size_t)got, d->text.data, d->text.bytes) : NULL;
-    const uint64_t offset = before + (found != NULL ? (uint64_t)(found - data) : 0);
+    const uint64_t distance = found != NULL ? (uint64_t)(found - data) : 0;
 
-    cairn_close(&fd);
     free(data);
-    return offset;
+    return before + distance;
 }
 
 /* ---------------------------------------------------------------- writing */
@@ -216,14 +224,45 @@ static bool sync_text(cairn_destination *d)
     return d->failure.status == CAIRN_OK;
 }
 
+/* Writes the text under the file's lock, and sets its place. *file is as for find_batch. */
+static bool append_text(cairn_destination *d, bool is_recorded, int *file)
+{
+    if (!d->only_grows) {
+        d->has_missed_lock = !cairn_neighbours_lock(d->fd, d->has_missed_lock ? 0 : CAIRN_NEIGHBOURS_LOCK_SECONDS);
+    }
+    if (is_recorded) {
+        cairn_batch_mark(&d->log, CAIRN_BATCH_IN_DOUBT, false);
+    }
+    const uint64_t before = cairn_output_fd_offset(d->fd);
+
+    if (!write_text(d)) {
+        return false;
+    }
+    d->log.place = find_batch(d, before, file);
+    if (is_recorded) {
+        cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN, false);
+    }
+    return true;
+}
+
+static void release(const cairn_destination *d, int *file)
+{
+    cairn_close(file);
+    cairn_neighbours_unlock(d->fd);
+}
+
 static void write_batch(cairn_destination *d)
 {
     const uint64_t first_piece = d->pieces.count;
     const uint64_t expected = cairn_output_fd_offset(d->fd);
 
     place_pieces(d, first_piece, expected);
+    if (d->is_shared) { /* after a crash, only they tell this run's lines from those of others */
+        (void)fdatasync(d->pieces.fd);
+    }
 
-    const bool is_recorded = cairn_batch_record(&d->log, d->fd, &d->state, &d->text, &d->record_failure) == CAIRN_OK;
+    const bool is_recorded =
+        cairn_batch_record(&d->log, d->fd, expected, &d->state, &d->text, &d->record_failure) == CAIRN_OK;
 
     /* A step's output may be the script's data, so no byte of it may come twice. */
     if (!is_recorded && d->console->diversion.step > 0) {
@@ -231,25 +270,27 @@ static void write_batch(cairn_destination *d)
         d->record_failure.status = CAIRN_OK;
         return;
     }
-    const uint64_t before = cairn_output_fd_offset(d->fd);
+    int file = -1; /* closing it releases the lock */
+    const bool is_written = append_text(d, is_recorded, &file);
 
-    if (!write_text(d)) {
+    if (!cairn_neighbours_may_collide(d->fd) || !is_written) { /* otherwise the text must be stored first */
+        release(d, &file);
+    }
+    if (!is_written) {
         return;
     }
-    const uint64_t offset = find_batch(d, before);
-
-    if (offset != expected) {
-        place_pieces(d, first_piece, offset);
+    if (d->log.place != expected) {
+        place_pieces(d, first_piece, d->log.place);
     }
     d->added_count = 0;
     if (is_recorded) {
-        cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN);
         /* A script may wait for this record. Once it exists, it can be renewed on a full disk. */
         (void)write_shown(d, d->state.data, d->state.bytes, 0);
-        cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT);
+        cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT, d->is_shared);
     } else if (sync_text(d) && write_shown(d, d->state.data, d->state.bytes, 0)) {
         cairn_batch_remove(&d->log);
     }
+    release(d, &file);
     cairn_close(&d->shown_file);
 }
 
@@ -379,10 +420,16 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-/* Whether a piece has gone out, although the reader that would say so is lost. */
-static bool has_arrived(const cairn_output_piece *piece, int file)
+/* Whether a piece has gone out, although the reader that would say so is lost. In a shared file the
+ * text may be another job's. There the record exists before any piece, so a rank beyond its end has
+ * shown nothing. */
+static bool has_arrived(const cairn_destination *d, const cairn_output_piece *piece, int file)
 {
-    return file < 0 || piece->text.offset == CAIRN_PIECE_IN_PIPE || cairn_output_extent_is_in(&piece->text, file);
+    if (file < 0 || piece->text.offset == CAIRN_PIECE_IN_PIPE) {
+        return true;
+    }
+    return !(d->is_shared && d->stored_count > 0 && piece->rank >= d->stored_count) &&
+           cairn_output_extent_is_in(&piece->text, file);
 }
 
 /* The pieces stand in for readers that are lost. Those of a batch that was never recorded go. */
@@ -393,7 +440,7 @@ static void match_pieces(cairn_destination *d, const bool *is_known)
     cairn_output_piece piece;
 
     for (uint64_t i = 0; i < count; i++) {
-        if (cairn_piece_list_get(&d->pieces, i, &piece) && !is_known[piece.rank] && has_arrived(&piece, file)) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece) && !is_known[piece.rank] && has_arrived(d, &piece, file)) {
             d->readers[piece.rank].shown = piece.to;
         }
     }
@@ -433,16 +480,20 @@ static cairn_status load(cairn_destination *d, bool *is_known, cairn_error *erro
     take_readers(d, data, status == CAIRN_OK ? bytes : 0, is_known);
     free(data);
     if (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND) {
-        status = cairn_batch_recover(&d->log, d->fd, &d->state, &d->text, error);
+        status = cairn_batch_recover(&d->log, d->fd, &d->pieces, &d->state, &d->text, error);
     }
     if (status != CAIRN_OK && (status != CAIRN_E_NOT_FOUND || d->log.sequence != 0)) {
         return status;
     }
     take_readers(d, d->state.data, d->state.bytes, is_known);
     match_pieces(d, is_known);
+    if (d->log.sequence != 0 && d->text.bytes < d->log.text_bytes) {
+        cairn_piece_list_move(&d->pieces, d->log.offset, d->log.text_bytes, d->log.place);
+    }
     for (uint32_t rank = 0; rank < d->count; rank++) {
         adopt_reader(d, rank);
     }
+    d->stored_count += d->is_shared && d->stored_count == 0;
     return CAIRN_OK;
 }
 
@@ -453,10 +504,13 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
     d->shown_file = -1;
     d->is_terminal = isatty(d->fd);
     d->is_file = cairn_output_fd_is_file(d->fd);
+    d->is_shared = d->is_file && !d->only_grows && cairn_neighbours_may_append(d->fd);
+    d->log.is_private = d->only_grows;
     (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
     (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
     cairn_piece_list_open(&d->pieces, d->directory, d->count);
     cairn_destination_note_size(d);
+    d->first_size = cairn_output_fd_size(d->fd);
     d->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
     d->readers = calloc(d->count, sizeof *d->readers);
     d->agreed = calloc(d->count, sizeof *d->agreed);
@@ -470,11 +524,22 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
 
 cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error *error)
 {
-    if (d->log.sequence == 0) {
+    if (d->log.sequence == 0 && !d->is_shared) {
         return CAIRN_OK;
     }
+    if (d->log.may_double) {
+        cairn_console_print(d->console, CAIRN_WARNING,
+                            "the file of %s may get the last lines before the failure twice, since those that it has "
+                            "may be another job's; the exact output is in %s",
+                            d->name, d->directory);
+    }
     if (d->text.bytes > 0 && d->is_file) {
+        const cairn_batch_log lost = d->log;
+
         write_batch(d);
+        if (d->text.bytes == lost.text_bytes) {
+            cairn_piece_list_move(&d->pieces, lost.offset, lost.text_bytes, d->log.place);
+        }
     } else if (d->text.bytes > 0) {
         (void)write_text(d);
     }

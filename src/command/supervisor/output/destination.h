@@ -40,6 +40,7 @@ typedef struct cairn_destination {
     cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
     cairn_pack text;
     bool is_terminal, is_file;
+    bool is_shared; /* cairn_neighbours_may_append */
 
     /* For rewind.h. */
     cairn_output_plan plan;
@@ -47,6 +48,7 @@ typedef struct cairn_destination {
     bool begins_anew;        /* the file lacked all of the earlier output */
     bool was_changed;        /* by somebody else, so that it is not known what it lacks */
     uint64_t base_size;      /* of the file, without what the console has written to it */
+    uint64_t first_size;     /* of the file; what precedes it was not written by this supervisor */
 
     char shown_path[CAIRN_PATH_BYTES];
     int shown_file;        /* open only while it is written, so that a server of NFS gets it */
@@ -60,7 +62,8 @@ typedef struct cairn_destination {
     size_t added_count, added_capacity;
     cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
     bool is_name_durable;
-    cairn_error failure; /* of the file; it lasts, and a resumed run finds out what has arrived */
+    bool has_missed_lock; /* the last wait for the file's lock was in vain, so the next does not wait */
+    cairn_error failure;  /* of the file; it lasts, and a resumed run finds out what has arrived */
     cairn_error record_failure;
 
     pthread_t thread;

@@ -84,6 +84,27 @@ void cairn_piece_list_put(cairn_piece_list *pieces, uint64_t index, cairn_output
     pieces->cache_count = 0;
 }
 
+void cairn_piece_list_move(cairn_piece_list *pieces, uint64_t expected, uint64_t bytes, uint64_t offset)
+{
+    const uint64_t count = pieces->count;
+    uint64_t first = count;
+    uint64_t sum = 0;
+    cairn_output_piece piece;
+
+    while (sum < bytes && first > 0 && cairn_piece_list_get(pieces, --first, &piece) &&
+           piece.text.offset != CAIRN_PIECE_IN_PIPE && piece.text.offset >= expected) {
+        sum += piece.text.bytes;
+    }
+    for (uint64_t i = first; sum == bytes && i < count && cairn_piece_list_get(pieces, i, &piece); i++) {
+        if (piece.text.offset != offset) {
+            piece.text.offset = offset;
+            cairn_piece_list_put(pieces, i, &piece, 1);
+            pieces->count = count;
+        }
+        offset += piece.text.bytes;
+    }
+}
+
 void cairn_piece_list_cut(cairn_piece_list *pieces, uint64_t count)
 {
     if (count < pieces->count && ftruncate(pieces->fd, (off_t)(count * sizeof(cairn_output_piece))) == 0) {

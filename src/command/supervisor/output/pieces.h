@@ -41,6 +41,9 @@ bool cairn_piece_list_is_aside(const char *directory, const char *file);
 bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *piece);
 /* Replaces the pieces from `index` on, which are at most `count`. It sets their checksums. */
 void cairn_piece_list_put(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *items, size_t count);
+/* The last pieces, which were to lie at `expected` or later and have so many bytes in all, begin at
+ * `offset` instead. It does nothing if there are no such pieces. */
+void cairn_piece_list_move(cairn_piece_list *pieces, uint64_t expected, uint64_t bytes, uint64_t offset);
 /* Keeps only the first pieces, durably. */
 void cairn_piece_list_cut(cairn_piece_list *pieces, uint64_t count);
 

@@ -1,11 +1,13 @@
 #include "command/supervisor/output/rewind.h"
 
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #define PLAN_STEPS_MAX  ((size_t)1 << 22) /* beyond them, the ranks' lines come in any order */
@@ -211,14 +213,20 @@ static uint64_t find_wrong(cairn_destination *d, uint32_t rank, uint64_t index)
     return index;
 }
 
-static bool read_other(int fd, uint64_t from, uint64_t to, cairn_pack *other)
+/* What was there before this supervisor began may be another job's, which must not move. */
+static bool read_other(const cairn_destination *d, int fd, uint64_t from, uint64_t to, cairn_pack *other)
 {
     if (to <= from || to - from > OTHER_BYTES_MAX - other->bytes) {
         return to == from;
     }
     uint8_t *const room = cairn_pack_extend(other, (size_t)(to - from));
 
-    return room != NULL && cairn_read_at(fd, room, (size_t)(to - from), from, "", NULL) == CAIRN_OK;
+    if (room == NULL || cairn_read_at(fd, room, (size_t)(to - from), from, "", NULL) != CAIRN_OK) {
+        return false;
+    }
+    return from >= d->first_size ||
+           (!(d->is_shared && getenv("SLURM_ARRAY_TASK_ID") != NULL) &&
+            cairn_neighbours_are_notices((char *)room, (size_t)((to < d->first_size ? to : d->first_size) - from)));
 }
 
 /* Proves that the file has the pieces from `first` on, and collects what else it has from there to
@@ -235,41 +243,54 @@ static bool prove(cairn_destination *d, int fd, uint64_t first, uint64_t *start,
         if (i == first) {
             *start = end = piece.text.offset;
         }
-        if (!read_other(fd, end, piece.text.offset, other)) {
+        if (!read_other(d, fd, end, piece.text.offset, other)) {
             return false;
         }
         end = end_of(&piece);
     }
-    return read_other(fd, end, cairn_destination_expected_size(d), other);
+    return read_other(d, fd, end, cairn_destination_expected_size(d), other);
 }
 
-/* No system call shortens a file only if it has not grown, so a file that has had another writer
- * during this supervisor's life is left alone. The tasks of a job array may share a log in which
- * they know the places of their own lines. */
-static bool may_shorten(const cairn_destination *d, int fd, const cairn_pack *other)
+static bool has_no_other_writer(const cairn_destination *d)
 {
-    return cairn_output_fd_size(fd) == cairn_destination_expected_size(d) &&
-           (other->bytes == 0 || getenv("SLURM_ARRAY_TASK_ID") == NULL);
+    return cairn_output_fd_size(d->fd) == cairn_destination_expected_size(d);
 }
 
-/* The other text is in its new place before the old one goes. If there is none, `fd` need not be
- * writable, which it is not if another user has opened the file for the run. */
-static bool shorten(cairn_destination *d, int fd, uint64_t start, const cairn_pack *other)
+/* With O_APPEND, pwrite(2) appends. The file cannot be opened again while others are excluded. */
+static bool overwrite(const cairn_destination *d, uint64_t start, const cairn_pack *text)
+{
+    const int flags = fcntl(d->fd, F_GETFL);
+    const bool is_written = fcntl(d->fd, F_SETFL, flags & ~O_APPEND) == 0 &&
+                            cairn_write_at(d->fd, text->data, text->bytes, start, d->name, NULL) == CAIRN_OK;
+
+    (void)fcntl(d->fd, F_SETFL, flags);
+    return is_written;
+}
+
+/* No system call shortens a file only if it has not grown, so others are excluded from the last
+ * check on. The other text is in its new place before the old one goes. */
+static bool shorten(cairn_destination *d, uint64_t start, const cairn_pack *other)
 {
     const off_t size = (off_t)(start + other->bytes);
 
-    if (cairn_write_at(fd, other->data, other->bytes, start, d->name, NULL) != CAIRN_OK ||
-        ftruncate(d->fd, size) != 0) {
+    if (!cairn_neighbours_exclude(d->fd)) {
         return false;
     }
-    (void)lseek(d->fd, size, SEEK_SET);
-    cairn_destination_note_size(d);
+    const bool is_shortened =
+        has_no_other_writer(d) && (other->bytes == 0 || overwrite(d, start, other)) && ftruncate(d->fd, size) == 0;
 
-    const int failure = cairn_sync_descriptor(fd);
+    if (is_shortened) {
+        (void)lseek(d->fd, size, SEEK_SET);
+        cairn_destination_note_size(d);
+        d->first_size = start < d->first_size ? start : d->first_size;
+    }
+    cairn_neighbours_admit(d->fd);
+
+    const int failure = is_shortened ? cairn_sync_descriptor(d->fd) : 0;
     if (failure != 0) {
         (void)cairn_fail_errno(&d->failure, failure, d->name, "sync");
     }
-    return true;
+    return is_shortened;
 }
 
 /* A reader's position must be one of the rank's present file, and only `agreed` is known to be. */
@@ -308,10 +329,11 @@ cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank)
     int fd = cairn_output_fd_reopen(d->fd);
     cairn_pack other = {0};
     uint64_t start = 0;
-    const bool is_shortened =
-        prove(d, fd, first, &start, &other) && may_shorten(d, fd, &other) && shorten(d, fd, start, &other);
+    const bool is_proven = has_no_other_writer(d) && prove(d, fd, first, &start, &other);
 
     cairn_close(&fd);
+    const bool is_shortened = is_proven && shorten(d, start, &other);
+
     free(other.data);
     if (!is_shortened) {
         return CAIRN_REWIND_REFUSED;

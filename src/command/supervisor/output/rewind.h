@@ -17,7 +17,8 @@ typedef enum cairn_rewind_result {
 } cairn_rewind_result;
 
 /* Removes the first piece that the rank's file no longer has from the destination, and all later
- * pieces. Any other text between them stays, and moves up. A failure to write lasts in `d`. */
+ * pieces. The run's other text between them stays, and moves up; another job's is a reason to
+ * refuse. A failure to write lasts in `d`. */
 cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank);
 
 #endif

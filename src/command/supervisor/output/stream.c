@@ -1,5 +1,6 @@
 #include "command/supervisor/output/stream.h"
 
+#include "command/supervisor/output/amend.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
 #include "foundation/base/fail.h"
@@ -133,6 +134,10 @@ static bool end_repeat(cairn_stream *s, uint32_t rank)
             return false;
         }
         note_difference(s, rank);
+        if (d->is_file && !d->only_grows && cairn_output_fd_appends(d->fd) && !d->has_damaged_source &&
+            (reader->flags & CAIRN_READER_IS_DATA) == 0) {
+            cairn_amend(d, rank, s->setup.label);
+        }
     }
     d->agreed[rank] = reader->shown = reader->read;
     return true;

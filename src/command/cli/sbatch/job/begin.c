@@ -51,7 +51,7 @@ static cairn_status store_submission(job *j, cairn_error *error)
             (void)(cairn_rundir_has(j->dir, RUNDIR_SNAPSHOTS) || unlink(path));
         }
         cairn_strings_free(&j->state);
-        job_log_truncate(&j->submission);
+        job_log_truncate(&j->submission, j->dir);
         FIELDS_EACH(line, &j->submission, "script") {
             cairn_pack_printf(&script, "%s\n", line);
         }
@@ -123,7 +123,7 @@ static void note_start(job *j)
     if (!fields_equal(&j->state, "job", j->start.id)) {
         add_ids(j);
     }
-    job_log_remove_notice(&j->submission, fields_get(&j->state, "own-id"));
+    job_log_remove_notice(fields_get(&j->state, "own-id"));
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
     const bool is_idle = fields_equal(&j->state, "progress", cairn_pack_string(&progress));
@@ -145,6 +145,7 @@ cairn_status job_begin(job *j, cairn_error *error)
     slurm_job said;
 
     choose_dir(j);
+    job_log_declare(&j->submission);
     cairn_status status = fields_read(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         return status;

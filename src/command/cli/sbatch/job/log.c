@@ -1,8 +1,12 @@
 #include "command/cli/sbatch/job/log.h"
 
 #include "command/cli/sbatch/submission.h"
+#include "command/supervisor/output/neighbours.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,30 +14,82 @@
 
 #define TAIL_BYTES 512
 
-/* A site's prolog may have written to a log that Slurm has just created. */
-static bool is_new(int fd, const cairn_strings *submission)
+static bool asks_to_append(const cairn_strings *submission)
+{
+    const char *const mode = fields_get(submission, "open-mode");
+
+    return mode != NULL && strchr("aA", mode[0]) != NULL;
+}
+
+void job_log_declare(const cairn_strings *submission)
+{
+    const bool is_own = fields_get(submission, "own-log") != NULL ||
+                        (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+
+    cairn_config_set(CONFIG_OWN_LOG, is_own ? "1" : NULL);
+    if (is_own) {
+        cairn_neighbours_declare_own_log();
+    }
+}
+
+/* ---------------------------------------------------------------- the first start */
+
+/* What was written since the submission is another job's, or that of a site's prolog. */
+static bool is_stale(int fd, const cairn_strings *submission)
 {
     struct statx file;
 
-    return fields_get(submission, "own-log") != NULL && statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &file) == 0 &&
-           (file.stx_mask & STATX_BTIME) != 0 &&
-           ((uint64_t)file.stx_btime.tv_sec * 1000000000) + file.stx_btime.tv_nsec > fields_number(submission, "time");
+    return statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &file) == 0 &&
+           S_ISREG(file.stx_mode) && file.stx_size > 0 &&
+           ((uint64_t)file.stx_mtime.tv_sec * 1000000000) + file.stx_mtime.tv_nsec < fields_number(submission, "time");
 }
 
-void job_log_truncate(const cairn_strings *submission)
+/* A file server's clock may lag. But a task records its logs before it prints, so one other task
+ * of the array tells whether this log is common to them. */
+static bool is_used_by_task(int fd, const cairn_strings *submission, const char *dir)
 {
-    const char *const mode = fields_get(submission, "open-mode");
-    char appends[SLURM_NAME_BYTES];
-    struct stat file;
+    char parent[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_strings state = {0};
+    bool is_used = false;
 
+    if (getenv("SLURM_ARRAY_TASK_ID") == NULL) {
+        return false;
+    }
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, dir));
+    CAIRN_DIR_EACH(entry, parent) {
+        if (fields_read(cairn_path_join(path, parent, entry.name), RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
+            fields_equal(&state, "token", fields_get(submission, "token"))) {
+            is_used = cairn_proc_fd_path(fd, path) &&
+                      (fields_equal(&state, "output", path) || fields_equal(&state, "error", path));
+            break;
+        }
+    }
+    cairn_strings_free(&state);
+    return is_used;
+}
+
+static bool truncates(const cairn_strings *submission)
+{
+    char appends[SLURM_NAME_BYTES];
+
+    return fields_get(submission, "open-mode") != NULL
+               ? !asks_to_append(submission)
+               : slurm_setting("JobFileAppend", appends) && strchr("0nN", appends[0]) != NULL;
+}
+
+void job_log_truncate(const cairn_strings *submission, const char *dir)
+{
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
-        if (fstat(fd, &file) == 0 && S_ISREG(file.st_mode) && file.st_size > 0 && !is_new(fd, submission) &&
-            (mode != NULL ? strchr("tT", mode[0]) != NULL
-                          : slurm_setting("JobFileAppend", appends) && strchr("0nN", appends[0]) != NULL)) {
-            (void)!ftruncate(fd, 0);
+        if (is_stale(fd, submission) && truncates(submission) &&
+            cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS)) {
+            (void)(is_used_by_task(fd, submission, dir) || !is_stale(fd, submission) || ftruncate(fd, 0) == 0);
+            cairn_neighbours_unlock(fd);
         }
     }
 }
+
+/* ---------------------------------------------------------------- later starts */
 
 /* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***"
  * may follow an incomplete line of the script. */
@@ -61,25 +117,25 @@ size_t job_log_find_notice(const char *text, const char *id)
     return (size_t)((bracket != NULL ? bracket : notice) - text);
 }
 
-/* Other tasks of an array may be writing to a log that they share. */
-void job_log_remove_notice(const cairn_strings *submission, const char *id)
+void job_log_remove_notice(const char *id)
 {
-    char path[CAIRN_PATH_BYTES];
     char tail[TAIL_BYTES + 1] = "";
-    struct stat file;
 
-    if (id == NULL || (getenv("SLURM_ARRAY_TASK_ID") != NULL && fields_get(submission, "own-log") == NULL) ||
-        fstat(STDERR_FILENO, &file) != 0 || !S_ISREG(file.st_mode) || !cairn_proc_fd_path(STDERR_FILENO, path)) {
+    if (id == NULL || !cairn_output_fd_is_file(STDERR_FILENO)) {
         return;
     }
-    const size_t bytes = file.st_size < TAIL_BYTES ? (size_t)file.st_size : TAIL_BYTES;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = cairn_output_fd_reopen(STDERR_FILENO);
+    const uint64_t size = cairn_output_fd_size(fd);
+    const size_t bytes = size < TAIL_BYTES ? (size_t)size : TAIL_BYTES;
+    const bool is_read = cairn_pread_all(fd, tail, bytes, size - bytes) == (ssize_t)bytes && strlen(tail) == bytes;
+    const size_t kept = is_read ? job_log_find_notice(tail, id) : bytes;
 
-    if (cairn_pread_all(fd, tail, bytes, (uint64_t)file.st_size - bytes) == (ssize_t)bytes && strlen(tail) == bytes &&
-        job_log_find_notice(tail, id) < bytes) {
-        (void)!ftruncate(STDERR_FILENO, file.st_size - (off_t)(bytes - job_log_find_notice(tail, id)));
-    }
     cairn_close(&fd);
+    if (kept < bytes && cairn_neighbours_exclude(STDERR_FILENO)) {
+        (void)(cairn_output_fd_size(STDERR_FILENO) != size ||
+               ftruncate(STDERR_FILENO, (off_t)(size - (bytes - kept))) == 0);
+        cairn_neighbours_admit(STDERR_FILENO);
+    }
 }
 
 void job_log_note_paths(cairn_strings *state)

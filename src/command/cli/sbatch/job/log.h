@@ -4,11 +4,15 @@
 
 #include "foundation/base/string_list.h"
 
-/* At the first start: empties them if plain sbatch would have. */
-void job_log_truncate(const cairn_strings *submission);
+/* Call it first. Tells this process and its supervisor whether the logs are this job's alone: their
+ * names have its id, or it is no task of an array and has not asked to append. */
+void job_log_declare(const cairn_strings *submission);
+/* At the first start of the job in `dir`: empties them if plain sbatch would have, unless something
+ * has written to them since the submission. */
+void job_log_truncate(const cairn_strings *submission, const char *dir);
 /* At a later one: removes the line with which Slurm has announced the end of job `id`, if that is
- * the last one. */
-void job_log_remove_notice(const cairn_strings *submission, const char *id);
+ * the last one, and no other job can append meanwhile. */
+void job_log_remove_notice(const char *id);
 /* The offset of that line in a text; the text's length if it has none. */
 size_t job_log_find_notice(const char *text, const char *id);
 /* Notes the paths of the standard streams in a state (chain.h). */

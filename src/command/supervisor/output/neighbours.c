@@ -1,0 +1,264 @@
+#include "command/supervisor/output/neighbours.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/lines/line_log.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LOCKED_BYTE    ((off_t)1 << 62)
+#define PAUSE_SECONDS  0.002
+#define LEASE_SECONDS  0.25              /* for a reader such as grep to close the file */
+#define EXAMINED_BYTES ((size_t)1 << 20) /* on each side of a text in doubt */
+#define DIGITS         "0123456789"
+
+static bool has_own_log;
+
+/* ---------------------------------------------------------------- whose file it is */
+
+void cairn_neighbours_declare_own_log(void)
+{
+    has_own_log = true;
+}
+
+/* Counts the numbers in a path that equal the value of a variable. */
+static unsigned count_number(const char *path, const char *variable)
+{
+    const char *const value = getenv(variable);
+    unsigned count = 0;
+
+    for (const char *at = path; value != NULL && (at = strpbrk(at, DIGITS)) != NULL; at += strspn(at, DIGITS)) {
+        count += cairn_leading_u64(at, 0) == cairn_leading_u64(value, UINT64_MAX);
+    }
+    return count;
+}
+
+/* As by %j, or by %A and %a. One task of an array has the id of the whole array. */
+static bool is_named_after_job(int fd)
+{
+    const char *const job = getenv("SLURM_JOB_ID");
+    const char *const array = getenv("SLURM_ARRAY_JOB_ID");
+    char path[CAIRN_PATH_BYTES];
+
+    if (job == NULL || !cairn_proc_fd_path(fd, path)) {
+        return false;
+    }
+    const char *const name = cairn_path_base(path);
+
+    if (array == NULL || count_number(name, "SLURM_ARRAY_JOB_ID") == 0) {
+        return count_number(name, "SLURM_JOB_ID") > 0;
+    }
+    const bool is_twice = getenv("SLURM_ARRAY_TASK_ID") != NULL && strcmp(array, getenv("SLURM_ARRAY_TASK_ID")) == 0;
+
+    return count_number(name, "SLURM_ARRAY_TASK_ID") > (is_twice ? 1U : 0U);
+}
+
+bool cairn_neighbours_may_append(int fd)
+{
+    const bool is_log = cairn_output_fds_are_one(fd, STDOUT_FILENO) || cairn_output_fds_are_one(fd, STDERR_FILENO);
+
+    return cairn_output_fd_appends(fd) && !(has_own_log && is_log) && !is_named_after_job(fd);
+}
+
+bool cairn_neighbours_may_collide(int fd)
+{
+    const uint32_t type = cairn_fs_type(fd);
+
+    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE;
+}
+
+/* ---------------------------------------------------------------- locks */
+
+/* It is a lock of the process, because tasks may have inherited one description of the file. */
+static bool set_lock(int fd, short type)
+{
+    return fcntl(fd, F_SETLK, &(struct flock){.l_type = type, .l_start = LOCKED_BYTE, .l_len = 1}) == 0;
+}
+
+bool cairn_neighbours_lock(int fd, double seconds)
+{
+    const double deadline = cairn_monotonic() + seconds;
+
+    while (!set_lock(fd, F_WRLCK) && (errno == EAGAIN || errno == EACCES)) {
+        if (cairn_monotonic() >= deadline) {
+            return false;
+        }
+        cairn_sleep(PAUSE_SECONDS);
+    }
+    return true;
+}
+
+void cairn_neighbours_unlock(int fd)
+{
+    (void)set_lock(fd, F_UNLCK);
+}
+
+/* The kernel grants a lease only while nothing else has the file open, and then holds back whoever
+ * opens it. It announces that by a signal, and SIGURG is ignored. */
+static bool take_lease(int fd)
+{
+    const double deadline = cairn_monotonic() + LEASE_SECONDS;
+    char path[CAIRN_PATH_BYTES];
+
+    if (fd == STDOUT_FILENO && cairn_output_fds_are_one(fd, STDERR_FILENO) && cairn_output_fd_appends(STDERR_FILENO)) {
+        (void)dup2(fd, STDERR_FILENO); /* as after `>>log 2>>log` */
+    }
+    (void)fcntl(fd, F_SETSIG, SIGURG);
+    while (fcntl(fd, F_SETLEASE, F_WRLCK) != 0) {
+        /* Only the owner gets one. If this user cannot open the file, neither can its other jobs. */
+        if (errno == EACCES) {
+            return access(cairn_proc_path(path, getpid(), "fd/%d", fd), W_OK) != 0;
+        }
+        if (errno != EAGAIN || cairn_monotonic() >= deadline) {
+            return false;
+        }
+        cairn_sleep(PAUSE_SECONDS);
+    }
+    return true;
+}
+
+/* A lease knows nothing of other hosts. Where appends collide, one that takes no lock and comes at
+ * this moment would be overwritten by any write of the program's too. */
+static bool excludes_other_programs(int fd)
+{
+    if (cairn_fs_kind_of(cairn_fs_type(fd)) == CAIRN_FS_LOCAL) {
+        return take_lease(fd);
+    }
+    return cairn_neighbours_may_collide(fd) && getenv("SLURM_ARRAY_TASK_ID") == NULL;
+}
+
+bool cairn_neighbours_exclude(int fd)
+{
+    const bool is_excluded = cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS) &&
+                             (!cairn_neighbours_may_append(fd) || excludes_other_programs(fd));
+
+    if (!is_excluded) {
+        cairn_neighbours_unlock(fd);
+    }
+    return is_excluded;
+}
+
+void cairn_neighbours_admit(int fd)
+{
+    (void)fcntl(fd, F_SETLEASE, F_UNLCK);
+    cairn_neighbours_unlock(fd);
+}
+
+/* ---------------------------------------------------------------- whose lines they are */
+
+static bool is_notice(const char *line, size_t bytes)
+{
+    static const char *const signs[] = {"slurmstepd", "error: *** ", "cairn: "};
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
+        if (memmem(line, bytes, signs[i], strlen(signs[i])) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool cairn_neighbours_are_notices(const char *text, size_t bytes)
+{
+    for (size_t length = 0; bytes > 0; text += length, bytes -= length) {
+        const char *const newline = memchr(text, '\n', bytes);
+
+        length = newline != NULL ? (size_t)(newline + 1 - text) : bytes;
+        if (!is_notice(text, length)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+typedef struct span {
+    size_t begin, end;
+} span;
+
+static bool is_line(const cairn_lines *lines, span line)
+{
+    return lines->end - lines->begin == line.end - line.begin &&
+           memcmp(lines->data + lines->begin, lines->data + line.begin, line.end - line.begin) == 0;
+}
+
+/* Marks the bytes of the earlier pieces in `is_own`, and returns the last line of the last one. The
+ * text has the file from `start` on. */
+static span mark_pieces(cairn_piece_list *pieces, const cairn_lines *text, uint64_t start, uint64_t recorded,
+                        bool *is_own)
+{
+    cairn_output_piece piece;
+    span last = {0};
+
+    for (uint64_t i = pieces->count; i-- > 0;) {
+        if (!cairn_piece_list_get(pieces, i, &piece) || piece.text.offset >= recorded) {
+            continue;
+        }
+        const uint64_t piece_end = piece.text.offset + piece.text.bytes;
+        const uint64_t end = piece_end < recorded ? piece_end : recorded;
+
+        if (end <= start) {
+            break;
+        }
+        const span own = {piece.text.offset > start ? (size_t)(piece.text.offset - start) : 0, (size_t)(end - start)};
+
+        memset(is_own + own.begin, true, own.end - own.begin);
+        if (last.end == 0) {
+            const char *const newline = memrchr(text->data, '\n', own.end - 1);
+
+            last = (span){newline != NULL ? (size_t)(newline + 1 - text->data) : 0, own.end};
+        }
+    }
+    return last;
+}
+
+/* Another job that prints as this one does has also printed the line before the text, or the text's
+ * first line a second time. Without an earlier line that cannot be told. Nor is it enough if the
+ * write may never have begun, and any other job prints here. */
+static bool is_unique(cairn_lines *text, const bool *is_own, span before, span first, const cairn_found_text *found)
+{
+    bool has_others = false;
+
+    while (cairn_lines_next(text)) {
+        if (is_own[text->begin]) {
+            continue;
+        }
+        if (is_line(text, before) || is_line(text, first)) {
+            return false;
+        }
+        has_others = has_others || !is_notice(text->data + text->begin, text->end - text->begin);
+    }
+    return !found->is_shared || (before.end > 0 && (found->was_written || !has_others));
+}
+
+bool cairn_neighbours_rule_out(int fd, cairn_piece_list *pieces, const cairn_found_text *found)
+{
+    const uint64_t start = found->recorded > EXAMINED_BYTES ? found->recorded - EXAMINED_BYTES : 0;
+    const size_t at = (size_t)(found->offset - start);
+    const size_t capacity = at + (size_t)found->bytes + EXAMINED_BYTES;
+    bool *const is_own = calloc(capacity, sizeof *is_own);
+    cairn_lines text = {.data = malloc(capacity)};
+    const ssize_t got = is_own != NULL && text.data != NULL ? cairn_pread_all(fd, text.data, capacity, start) : 0;
+    bool is_ruled_out = false;
+
+    if (got > 0 && (size_t)got >= at + found->bytes) {
+        const char *const newline = memchr(text.data + at, '\n', (size_t)found->bytes);
+        const span first = {at, newline != NULL ? (size_t)(newline + 1 - text.data) : at + (size_t)found->bytes};
+        const span before = mark_pieces(pieces, &text, start, found->recorded, is_own);
+
+        text.bytes = (size_t)got;
+        memset(is_own + at, true, (size_t)found->bytes);
+        /* Others append whole lines. */
+        is_ruled_out = text.data[at + found->bytes - 1] != '\n' || is_unique(&text, is_own, before, first, found);
+    }
+    free(is_own);
+    free(text.data);
+    return is_ruled_out;
+}
