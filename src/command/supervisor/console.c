@@ -1,6 +1,7 @@
 #include "command/supervisor/console.h"
 
 #include "command/supervisor/output/file.h"
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -113,15 +114,25 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
         return;
     }
     cairn_console_erase_bar(console);
+
+    const bool is_message =
+        bytes > strlen(CAIRN_NOTIFY_PREFIX) && memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0;
+    /* On NFS a message would overwrite the lines of other jobs. Unlocking stores it. */
+    const bool is_locked = is_message && cairn_neighbours_may_append(console->err) &&
+                           cairn_neighbours_may_collide(console->err) &&
+                           cairn_neighbours_lock(console->err, CAIRN_NEIGHBOURS_LOCK_SECONDS);
+
     /* The program's own lines stay as they are. */
-    if (console->timestamps && !console->err_mid_line && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
-        memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
+    if (console->timestamps && !console->err_mid_line && is_message) {
         (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
         console->err_bytes += strlen(stamp) + 1;
     }
     console->err_bytes += bytes;
     cairn_output_copy_add(&console->copy, data, bytes);
     (void)write_to(console, console->err, data, bytes);
+    if (is_locked) {
+        cairn_neighbours_unlock(console->err);
+    }
     console->err_mid_line = data[bytes - 1] != '\n';
 }
 
