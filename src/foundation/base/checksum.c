@@ -57,12 +57,13 @@ bool cairn_digest_parse(const char *text, cairn_digest *digest)
     return true;
 }
 
-static cairn_status digest_pieces(int fd, uint64_t offset, XXH3_state_t *state, char *piece, uint64_t *bytes,
-                                  const char *path, cairn_error *error)
+static cairn_status digest_pieces(int fd, uint64_t offset, uint64_t limit, XXH3_state_t *state, char *piece,
+                                  uint64_t *bytes, const char *path, cairn_error *error)
 {
     *bytes = 0;
     for (;;) {
-        ssize_t got = pread(fd, piece, PIECE_BYTES, (off_t)(offset + *bytes));
+        ssize_t got = pread(fd, piece, limit - *bytes < PIECE_BYTES ? (size_t)(limit - *bytes) : PIECE_BYTES,
+                            (off_t)(offset + *bytes));
 
         if (got < 0 && errno == EINTR) {
             continue;
@@ -78,8 +79,8 @@ static cairn_status digest_pieces(int fd, uint64_t offset, XXH3_state_t *state, 
     }
 }
 
-cairn_status cairn_digest_fd(int fd, uint64_t offset, cairn_digest *digest, uint64_t *bytes, const char *path,
-                             cairn_error *error)
+static cairn_status digest_range(int fd, uint64_t offset, uint64_t limit, cairn_digest *digest, uint64_t *bytes,
+                                 const char *path, cairn_error *error)
 {
     cairn_status status = CAIRN_E_BUG;
     XXH3_state_t *state = XXH3_createState();
@@ -91,7 +92,7 @@ cairn_status cairn_digest_fd(int fd, uint64_t offset, cairn_digest *digest, uint
         goto out;
     }
     (void)posix_fadvise(fd, (off_t)offset, 0, POSIX_FADV_SEQUENTIAL);
-    status = digest_pieces(fd, offset, state, piece, &read_bytes, path, error);
+    status = digest_pieces(fd, offset, limit, state, piece, &read_bytes, path, error);
     if (status == CAIRN_OK) {
         XXH128_hash_t hash = XXH3_128bits_digest(state);
 
@@ -104,4 +105,18 @@ out:
     free(piece);
     (void)XXH3_freeState(state);
     return status;
+}
+
+cairn_status cairn_digest_fd(int fd, uint64_t offset, cairn_digest *digest, uint64_t *bytes, const char *path,
+                             cairn_error *error)
+{
+    return digest_range(fd, offset, UINT64_MAX, digest, bytes, path, error);
+}
+
+cairn_status cairn_digest_start(int fd, uint64_t bytes, cairn_digest *digest, const char *path, cairn_error *error)
+{
+    uint64_t found = 0;
+    const cairn_status status = digest_range(fd, 0, bytes, digest, &found, path, error);
+
+    return status == CAIRN_OK && found < bytes ? cairn_fail(error, CAIRN_E_CORRUPT, "%s is too short", path) : status;
 }

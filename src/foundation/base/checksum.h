@@ -21,5 +21,7 @@ bool cairn_digest_parse(const char *text, cairn_digest *digest);
 /* Digest of bytes [offset, end) of an open file; *bytes (may be NULL) gets how many they were. */
 cairn_status cairn_digest_fd(int fd, uint64_t offset, cairn_digest *digest, uint64_t *bytes, const char *path,
                              cairn_error *error);
+/* The same for the first bytes of a file. CAIRN_E_CORRUPT: it is shorter. */
+cairn_status cairn_digest_start(int fd, uint64_t bytes, cairn_digest *digest, const char *path, cairn_error *error);
 
 #endif
