@@ -120,7 +120,34 @@ static void an_argument_is_the_users_change_only_after_a_known_end(void)
     end();
 }
 
+static void growth_is_told_from_an_edit(void)
+{
+    static const struct {
+        const char *contents;
+        cairn_input_kind kind;
+        bool has_grown;
+    } cases[] = {{"input more", CAIRN_NOTED_READ, true},  {"Input more", CAIRN_NOTED_READ, false},
+                 {"inpu", CAIRN_NOTED_READ, false},       {"input", CAIRN_NOTED_OVERTAKEN, true},
+                 {"Input", CAIRN_NOTED_OVERTAKEN, false}, {"input more", CAIRN_NOTED_STANDARD, false}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(cases); i++) {
+        cairn_input_note note = {.kind = cases[i].kind, .name = ODD_NAME};
+        cairn_input_changes changes;
+
+        begin();
+        CU_ASSERT(cairn_input_describe(&notes, ODD_NAME, &note));
+        cairn_input_notes_add(&notes, &note);
+        CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+        put(ODD_NAME, cases[i].contents, strlen(cases[i].contents));
+        CU_ASSERT_EQUAL(cairn_inputs_compare("dir", ".", &changes, NULL), CAIRN_OK);
+        CU_ASSERT(changes.count == 1 && changes.items[0].has_grown == cases[i].has_grown);
+        cairn_input_changes_free(&changes);
+        end();
+    }
+}
+
 UNIT_MAIN("input_notes", {"writes and reads the released notes", writes_and_reads_the_released_notes},
-          {"a torn line spoils no other", a_torn_line_spoils_no_other}, {"damage is reported", damage_is_reported},
+          {"a torn line spoils no other", a_torn_line_spoils_no_other},
+          {"growth is told from an edit", growth_is_told_from_an_edit}, {"damage is reported", damage_is_reported},
           {"an argument is the user's change only after a known end",
            an_argument_is_the_users_change_only_after_a_known_end})

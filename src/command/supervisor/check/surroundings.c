@@ -77,8 +77,9 @@ static void check_input_files(cairn_check *check, const char *place)
     }
     for (size_t i = 0; i < changes.count; i++) {
         cairn_check_warn(check, "the input file %s %s; %s", changes.items[i].name, changes.items[i].what,
-                         changes.items[i].may_be_own ? "the job itself may have done that"
-                                                     : "`cairn resume` continues, but `cairn run` does not");
+                         changes.items[i].has_grown    ? "that does not prevent a resume"
+                         : changes.items[i].may_be_own ? "the job itself may have done that"
+                                                       : "`cairn resume` continues, but `cairn run` does not");
     }
     cairn_input_changes_free(&changes);
 }

@@ -4,6 +4,8 @@
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
 
+#include <stdlib.h>
+
 #define NAMED_MAX 10
 
 /* The file of standard input does not matter if the user gives the same input from elsewhere.
@@ -11,6 +13,9 @@
 static bool matters(const cairn_input_change *change, const cairn_identity *identity, const cairn_run_record *record,
                     const cairn_run_options *options)
 {
+    if (change->has_grown) { /* the tasks of an array are expected to append to common files */
+        return getenv("SLURM_ARRAY_TASK_ID") == NULL;
+    }
     if (!change->is_standard_input || (options->is_resume && record->transparent > 0)) {
         return true;
     }
@@ -73,7 +78,7 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
 
     for (size_t i = 0; i < changes.count; i++) {
         if (matters(&changes.items[i], identity, record, options)) {
-            is_refused = is_refused || !changes.items[i].may_be_own;
+            is_refused = is_refused || !(changes.items[i].may_be_own || changes.items[i].has_grown);
             changes.items[kept++] = changes.items[i];
         }
     }

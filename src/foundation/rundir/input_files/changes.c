@@ -1,13 +1,17 @@
 #include "foundation/rundir/input_files/changes.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/file.h"
 #include "foundation/rundir/run_record.h"
 
 #include <errno.h>
+#include <fcntl.h>
 
 #define SECOND_NS 1000000000
 
 static const char changed[] = "has changed";
+static const char grown[] = "has grown";
+static const char overtaken[] = "has grown or changed just as the job read it";
 
 /* The index of the first note whose name is not below the first `length` bytes of `name`. */
 static size_t find(const cairn_input_list *notes, const char *name, size_t length)
@@ -55,19 +59,26 @@ static bool is_written(const cairn_input_list *notes, const char *name)
 
 static bool is_input(const cairn_input_note *note)
 {
-    return note->kind != CAIRN_NOTED_WRITTEN && note->kind != CAIRN_NOTED_UNSETTLED && note->kind != CAIRN_NOTED_ENDED;
+    return note->kind != CAIRN_NOTED_WRITTEN && note->kind != CAIRN_NOTED_APPENDED &&
+           note->kind != CAIRN_NOTED_UNSETTLED && note->kind != CAIRN_NOTED_ENDED;
+}
+
+static bool is_own(const cairn_input_list *notes, const cairn_input_note *note)
+{
+    return is_written(notes, note->name) || (note->target != note->name && is_written(notes, note->target));
 }
 
 bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note)
 {
-    return is_input(note) &&
-           (is_written(notes, note->name) || (note->target != note->name && is_written(notes, note->target)));
+    return is_input(note) && is_own(notes, note) &&
+           !has_note(notes, CAIRN_NOTED_APPENDED, note->target, strlen(note->target));
 }
 
 /* A file as it is now. It is read only if a note requires that, and only once. */
 typedef struct present_file {
     const char *path;
     cairn_input_note now;
+    uint64_t digested; /* the bytes that now.digest covers */
     int failure;
 } present_file;
 
@@ -85,28 +96,49 @@ static bool has_same_time(const cairn_input_note *note, const cairn_input_note *
     return now->modified_ns == note->modified_ns || now->modified_ns == note->modified_ns / SECOND_NS * SECOND_NS;
 }
 
+static void digest_start(present_file *file, uint64_t bytes)
+{
+    if (cairn_input_has_digest(&file->now) && file->digested == bytes) {
+        return;
+    }
+    int fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+    file->digested = bytes;
+    file->failure = fd < 0                                                                           ? errno
+                    : cairn_digest_start(fd, bytes, &file->now.digest, file->path, NULL) == CAIRN_OK ? 0
+                                                                                                     : EIO;
+    cairn_close(&fd);
+}
+
 /* Returns how the file differs from the note, or NULL. */
 static const char *compare(const cairn_input_note *note, present_file *file)
 {
-    cairn_input_note *const now = &file->now;
+    const cairn_input_note *const now = &file->now;
     /* No program can set the time of a change back. */
-    const bool is_untouched =
-        note->changed_ns != 0 && now->changed_ns == note->changed_ns && now->modified_ns == note->modified_ns;
+    const bool is_untouched = note->changed_ns != 0 && now->changed_ns == note->changed_ns &&
+                              now->modified_ns == note->modified_ns && now->size == note->size;
+    const bool may_grow = cairn_input_has_digest(note) && note->kind != CAIRN_NOTED_STANDARD;
+    const bool has_size = now->size == note->size || (may_grow && now->size > note->size);
 
-    if (file->failure == 0 && now->size == note->size && !is_untouched && cairn_input_has_digest(note) &&
-        !cairn_input_has_digest(now)) {
-        file->failure = cairn_input_measure(file->path, note->size + 1, now);
+    if (file->failure == 0 && has_size && !is_untouched && cairn_input_has_digest(note)) {
+        digest_start(file, note->size);
     }
-    if (file->failure != 0 && file->failure != EAGAIN) {
+    if (file->failure != 0) {
         return file->failure == ENOENT ? "is gone" : "cannot be read";
     }
-    if (file->failure == EAGAIN || note->kind == CAIRN_NOTED_OVERTAKEN || now->size != note->size) {
+    if (!has_size || (note->kind == CAIRN_NOTED_OVERTAKEN && !may_grow)) {
         return changed;
     }
     if (!cairn_input_has_digest(note)) {
         return has_same_time(note, now) ? NULL : "may have changed (its time differs, and it is too large to compare)";
     }
-    return is_untouched || cairn_digest_equal(now->digest, note->digest) ? NULL : changed;
+    if (!is_untouched && !cairn_digest_equal(now->digest, note->digest)) {
+        return changed;
+    }
+    if (note->kind == CAIRN_NOTED_OVERTAKEN) {
+        return overtaken;
+    }
+    return now->size > note->size ? grown : NULL;
 }
 
 /* Compares the `count` notes of one name. Sets change->what if one of them differs. */
@@ -116,8 +148,7 @@ static void compare_all(const cairn_input_list *notes, const cairn_input_note *f
     present_file file = look_at(path);
 
     for (const cairn_input_note *note = first; note < first + count; note++) {
-        const bool counts =
-            note->kind == CAIRN_NOTED_LEFT || (is_input(note) && !cairn_input_is_rewritten(notes, note));
+        const bool counts = note->kind == CAIRN_NOTED_LEFT || (is_input(note) && !is_own(notes, note));
         const char *const what = counts ? compare(note, &file) : NULL;
 
         if (what == NULL) {
@@ -129,7 +160,12 @@ static void compare_all(const cairn_input_list *notes, const cairn_input_note *f
             change->may_be_own || (note->kind == CAIRN_NOTED_ARGUMENT &&
                                    (!has_note(notes, CAIRN_NOTED_ENDED, ".", 1) ||
                                     has_note(notes, CAIRN_NOTED_UNSETTLED, note->name, strlen(note->name))));
-        change->what = what;
+        const bool has_grown = what == grown || what == overtaken;
+
+        if (change->what == NULL || change->has_grown) {
+            change->what = what;
+            change->has_grown = has_grown;
+        }
     }
 }
 

@@ -9,6 +9,7 @@ typedef struct cairn_input_change {
     const char *what; /* follows the name in a sentence, as "has changed" or "is gone" */
     bool is_standard_input;
     bool may_be_own; /* the job may have changed it, so it is no reason to refuse a resume */
+    bool has_grown;  /* it still begins with what was noted, which is no reason either */
 } cairn_input_change;
 
 typedef struct cairn_input_changes {
@@ -25,7 +26,7 @@ cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_in
                                   cairn_error *error);
 void cairn_input_changes_free(cairn_input_changes *changes);
 
-/* Whether the note is of a file that the job has read, and has changed too. */
+/* Whether the note is of a file that the job has read and changed, and has never appended to. */
 bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note);
 
 /* Whether the notes prove that the file at `path` has the contents that the job has read under

@@ -47,11 +47,13 @@ static int digest_file(const char *path, struct stat *about, cairn_digest *diges
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     int failure = fd >= 0 && fstat(fd, about) == 0 ? 0 : errno; /* NFS has fresh attributes only now */
 
-    if (failure == 0 && (cairn_digest_fd(fd, 0, digest, NULL, path, NULL) != CAIRN_OK || fstat(fd, &after) != 0)) {
-        failure = EIO;
+    const cairn_status status =
+        failure == 0 ? cairn_digest_start(fd, (uint64_t)about->st_size, digest, path, NULL) : CAIRN_OK;
+
+    if (failure == 0 && (status != CAIRN_OK || fstat(fd, &after) != 0)) {
+        failure = status == CAIRN_E_CORRUPT ? EAGAIN : EIO;
     }
-    if (failure == 0 &&
-        (after.st_size != about->st_size || nanoseconds(after.st_mtim) != nanoseconds(about->st_mtim))) {
+    if (failure == 0 && after.st_size <= about->st_size && nanoseconds(after.st_mtim) != nanoseconds(about->st_mtim)) {
         failure = EAGAIN;
     }
     cairn_close(&fd);
@@ -312,7 +314,7 @@ static bool parse(char *line, cairn_input_note *note)
 {
     const char *at = line;
 
-    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwlaue", *at) == NULL) {
+    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwplaue", *at) == NULL) {
         return false;
     }
     *note = (cairn_input_note){.kind = (cairn_input_kind)*at++};

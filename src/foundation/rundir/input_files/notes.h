@@ -15,6 +15,7 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_OVERTAKEN = 'o', /* the job has read it, and it has changed before it was examined */
     CAIRN_NOTED_STANDARD = 'i',  /* it is the job's standard input */
     CAIRN_NOTED_WRITTEN = 'w',   /* the job has changed it, so neither it nor anything below is an input */
+    CAIRN_NOTED_APPENDED = 'p',  /* the job has appended to it, as others may do too */
     CAIRN_NOTED_LEFT = 'l',      /* the job has read and changed it, and has left it so when it ended */
     /* The rest is for jobs whose writes are not seen. */
     CAIRN_NOTED_ARGUMENT = 'a',  /* the command names it */
@@ -37,7 +38,8 @@ static inline bool cairn_input_has_digest(const cairn_input_note *note)
 }
 
 /* Sets the size and the times, and the digest if the file has at most `digest_bytes`. Returns 0 or
- * an errno; what is no regular file counts as ENOENT. EAGAIN: it has changed meanwhile. */
+ * an errno; what is no regular file counts as ENOENT. EAGAIN: it has changed meanwhile, and not
+ * by growing. */
 int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_note *note);
 
 /* ---------------------------------------------------------------- writing */
