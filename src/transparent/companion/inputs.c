@@ -37,9 +37,9 @@ struct cairn_inputs {
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
-    jn_table written, decks; /* names */
-    jn_table rewritten;      /* those of `written` that existed before */
-    jn_table seen;           /* the paths that have been queued */
+    jn_table written, appended, decks; /* names */
+    jn_table rewritten;                /* those of `written` that existed before */
+    jn_table seen;                     /* the paths that have been queued */
     opened_file *queue;
     size_t first, count, capacity;
 };
@@ -88,6 +88,19 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
             insert(&inputs->rewritten, name);
             (void)cairn_input_notes_flush(&inputs->notes, NULL);
         }
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+void cairn_inputs_note_append(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (!contains(&inputs->appended, name, strlen(name)) && !cairn_input_is_in_dir(&inputs->notes, path)) {
+        insert(&inputs->appended, name);
+        cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_APPENDED, .name = name});
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 }

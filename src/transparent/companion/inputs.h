@@ -19,6 +19,8 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 /* The rest is thread-safe. */
 /* The program is about to create, change, move or remove what has this real path. */
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
+/* That change is a write with O_APPEND. */
+void cairn_inputs_note_append(cairn_inputs *inputs, const char *path);
 /* The program is about to open this absolute path for reading. The journal of a script or a step
  * sees that also in a program without an agent. */
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);

@@ -136,6 +136,11 @@ static void before_change(void *context, const char *path, bool exists)
     cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
 }
 
+static void before_append(void *context, const char *path)
+{
+    cairn_inputs_note_append(((companion *)context)->inputs, path);
+}
+
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
 static bool is_log(void *context, const char *path)
 {
@@ -197,6 +202,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_open = c->is_script ? before_open : NULL,
         .before_read = before_read,
         .before_change = before_change,
+        .before_append = before_append,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,

@@ -180,7 +180,12 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
 
     if ((change.flags & JN_UNTIMED) == 0) {
-        announce(request, target->path != NULL || named == NULL ? target->path : named->path, true);
+        const char *const path = target->path != NULL || named == NULL ? target->path : named->path;
+
+        announce(request, path, true);
+        if ((change.flags & JN_APPEND) != 0 && journal->options.before_append != NULL && path != NULL) {
+            journal->options.before_append(journal->options.context, path);
+        }
     }
     (void)jn_track(journal, target->path, JN_USAGE_CHANGES);
     /* Other calls may just have been found to have returned. The time is needed only after a

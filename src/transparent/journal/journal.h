@@ -52,6 +52,8 @@ typedef struct cairn_journal_options {
     /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, bool exists);
+    /* Follows that if the call is a write with O_APPEND. */
+    void (*before_append)(void *context, const char *path);
     /* Whether the owner notices foreign changes of this file, which is open for writing but has only
      * been read, so that it needs no guard. It may be NULL, and must not call the journal. */
     bool (*is_input)(void *context, const char *path);
