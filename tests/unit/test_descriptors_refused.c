@@ -281,19 +281,35 @@ static void changed_files(void)
 
 static void take_lock(void)
 {
-    put(open("locked", O_RDWR | O_CREAT, 0600), 10);
+    make_file("locked", "1");
+    put(open("locked", O_RDONLY), 10);
     MUST(flock(10, LOCK_SH) == 0);
 }
 
+static void check_lock(void)
+{
+    MUST(access("released", F_OK) == 0 && flock(open("locked", O_RDONLY), LOCK_EX | LOCK_NB) != 0);
+}
+
+/* The holder changes the file, and ends only when the restore has opened it. */
 static void foreign_lock(void)
 {
-    bed b = {.prepare = take_lock};
+    bed b = {.prepare = take_lock, .check = check_lock};
 
     bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    make_file("locked", "2");
     const int fd = open("locked", O_RDONLY);
-    MUST(flock(fd, LOCK_EX) == 0);
-    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/locked is locked by another process");
-    MUST(close(fd) == 0);
+    const int openings = inotify_init();
+
+    MUST(flock(fd, LOCK_EX) == 0 && inotify_add_watch(openings, "locked", IN_OPEN) >= 0);
+    const pid_t holder = fork();
+
+    if (holder == 0) {
+        _exit(read(openings, (char[256]){0}, 256) <= 0 || creat("released", 0600) < 0);
+    }
+    MUST(close(fd) == 0 && close(openings) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(bed_succeeds(holder));
     free(b.section);
 }
 

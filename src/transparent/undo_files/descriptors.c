@@ -34,7 +34,7 @@ typedef struct open_files {
 /* A file that is open in the snapshot, and that the program may yet open again. */
 typedef struct late_file {
     const cairn_file_position *saved;
-    uint64_t sample;
+    uint64_t end, sample; /* of the bytes that show whether it is overwritten */
 } late_file;
 
 static open_files noted;
@@ -231,13 +231,13 @@ static int reconnect(const open_file *file)
     return failure;
 }
 
-/* The bytes before the position, which appending leaves as they are. */
-static uint64_t sample_of(const cairn_file_position *saved)
+/* The bytes before `end`, which appending leaves as they are. */
+static uint64_t sample_of(const late_file *file)
 {
     char data[SAMPLE_BYTES];
-    const size_t wanted = saved->position < sizeof data ? (size_t)saved->position : sizeof data;
+    const size_t wanted = file->end < sizeof data ? (size_t)file->end : sizeof data;
 
-    return cairn_digest_of(data, worker_read(saved->path, data, wanted, saved->position - wanted)).low;
+    return cairn_digest_of(data, worker_read(file->saved->path, data, wanted, file->end - wanted)).low;
 }
 
 /* Takes a file out of `late`. Several descriptors of one file are matched in their order. */
@@ -340,7 +340,12 @@ void descriptors_restore(const cairn_process *p, const cairn_file_state *saved, 
     locks_take_again(p);
     restore_implicit_units(p);
     for (size_t i = 0; i < late_count; i++) {
-        late[i].sample = sample_of(late[i].saved);
+        struct stat about;
+        const uint64_t size = stat(late[i].saved->path, &about) == 0 ? (uint64_t)about.st_size : 0;
+
+        /* The position may lie in lines of another job, which that one has taken back. */
+        late[i].end = size < late[i].saved->position ? size : late[i].saved->position;
+        late[i].sample = sample_of(&late[i]);
     }
     free_list(&noted);
 }
@@ -351,7 +356,7 @@ void descriptors_check_late(const cairn_process *p)
     for (size_t i = 0; i < late_count; i++) {
         const char *path = late[i].saved->path;
 
-        if (access(path, F_OK) == 0 && sample_of(late[i].saved) != late[i].sample) {
+        if (access(path, F_OK) == 0 && sample_of(&late[i]) != late[i].sample) {
             files_end(p, CAIRN_EXIT_JOB_USAGE,
                       "rank %u had %s open in the snapshot, and has overwritten it after the restart. The next resume "
                       "brings it back. Open it before cairn_restore, or for appending",

@@ -40,16 +40,17 @@ void locks_note(const cairn_process *p, int fd, const char *path)
     free(text);
 }
 
-/* Taking a lock that is still held changes nothing. */
+/* Taking a lock that is still held changes nothing. One that another job has is awaited. */
 void locks_take_again(const cairn_process *p)
 {
     for (size_t i = 0; i < lock_count; i++) {
         const noted_lock *lock = &locks[i];
         cairn_error error;
 
-        if ((lock->held.command == CAIRN_HELD_FLOCK
-                 ? flock(lock->fd, LOCK_NB | (lock->held.range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH))
-                 : fcntl(lock->fd, lock->held.command, &lock->held.range)) != 0) {
+        if (TEMP_FAILURE_RETRY(lock->held.command == CAIRN_HELD_FLOCK
+                                   ? flock(lock->fd, lock->held.range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH)
+                                   : fcntl(lock->fd, lock->held.command == F_SETLK ? F_SETLKW : F_OFD_SETLKW,
+                                           &lock->held.range)) != 0) {
             (void)cairn_fail_errno(&error, errno, lock->path, "lock it again after the rollback");
             files_fail(p, &error);
         }

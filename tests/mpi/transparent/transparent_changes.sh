@@ -121,7 +121,7 @@ cp -a "$work/read-write" "$room/saved" && rm "$work/read-write" && mv "$room/sav
 
 echo "- only --force reads on in a large open file that has changed"
 let_exit 3
-echo more >>"$work/large"
+printf X | dd of="$work/large" conv=notrunc status=none
 run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 66 "a large open file"
 expect_text "$err" 'large has changed since the snapshot.* with --force' "a large open file"
@@ -130,7 +130,7 @@ expect_code 3 "--force"
 expect_text "$err" 'warning: the input file model.py has changed' "--force"
 expect_text "$err" 'warning: .*large, which the program has open, has changed; as --force demands' "--force"
 expect_no_text "$err" 'resuming' "--quiet"
-truncate -s 2M "$work/large"
+truncate -s 0 "$work/large" && truncate -s 2M "$work/large"
 
 echo "- a requeue continues with a warning; the program's own failure changes nothing"
 SLURM_JOB_ID=1 SLURM_RESTART_COUNT=1 run_transparent "${command[@]}"

@@ -63,7 +63,7 @@ void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs);
 /* `--force`: whether this process opens a large input file although it has changed. */
 void cairn_descriptors_force(bool is_forced);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
- * has changed, or something else has locked it. The reader is at the section UNNAMED. */
+ * has changed. It waits for locks that others hold. The reader is at the section UNNAMED. */
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,
                                     cairn_image_reader *unnamed, cairn_error *error);
 /* After that: describes the last difference of this kind that the program may notice, or is "". */

@@ -12,6 +12,8 @@ cairn_status cairn_fd_find_position(cairn_descriptors *model, fd_description *de
 void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object);
 /* Opens what the process would have now of a file that another part has changed, or returns -1. */
 int cairn_fd_open_shared(const fd_object *object, int flags);
+/* Whether an input still has what the image has kept of it, in the same place: all, or its end. */
+bool cairn_fd_has_former_end(const fd_object *object);
 /* Opens a file without a name that has the contents which the image has kept, or returns -1. */
 int cairn_fd_open_kept(const fd_object *object, int flags);
 

@@ -51,7 +51,7 @@ bool cairn_fd_probe_semaphore(int fd, uint64_t count, bool *semaphore);
 /* Appends the locks that are held through this entry, which is the newest slot. */
 cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn_error *error);
 /* Takes a description's lock. For a process's lock it only waits until nothing is in the way. */
-cairn_status cairn_fd_take_lock(const cairn_descriptors *model, const fd_lock *lock, cairn_error *error);
-cairn_status cairn_fd_fail_locked(const char *path, cairn_error *error);
+/* Waits for as long as another process holds one of them. */
+cairn_status cairn_fd_take_locks(const cairn_descriptors *model, cairn_error *error);
 
 #endif

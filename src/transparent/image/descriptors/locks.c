@@ -2,6 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/rank/held_lock.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -9,8 +10,10 @@
 #include <errno.h>
 #include <sys/file.h>
 
-/* A killed process keeps its locks until the kernel has freed its memory. */
-#define RELEASE_TIMEOUT 2.0
+/* A restore waits for a lock that another job holds, as the program would have. */
+#define PAUSE_SECONDS   0.02
+#define NOTE_SECONDS    1.0
+#define WARNING_SECONDS 60.0
 
 cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
@@ -35,41 +38,69 @@ cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn
     return CAIRN_OK;
 }
 
-cairn_status cairn_fd_fail_locked(const char *path, cairn_error *error)
+/* A lock of a process is only tested, since the restored process must take it. */
+static bool set_lock(int fd, const fd_lock *lock, bool releases)
 {
-    return cairn_fail(
-        error, CAIRN_E_MISMATCH,
-        "%s is locked by another process, and the program has locked it in the snapshot; end that process", path);
-}
-
-static bool try_lock(int fd, const fd_lock *lock)
-{
-    struct flock range = {
-        .l_type = lock->exclusive ? F_WRLCK : F_RDLCK, .l_start = (off_t)lock->start, .l_len = (off_t)lock->length};
+    struct flock range = {.l_type = releases          ? F_UNLCK
+                                    : lock->exclusive ? F_WRLCK
+                                                      : F_RDLCK,
+                          .l_start = (off_t)lock->start,
+                          .l_len = (off_t)lock->length};
 
     if (lock->kind == FD_LOCK_FLOCK) {
-        return cairn_flock(fd, (lock->exclusive ? LOCK_EX : LOCK_SH) | LOCK_NB);
+        return cairn_flock(fd, releases ? LOCK_UN : (lock->exclusive ? LOCK_EX : LOCK_SH) | LOCK_NB);
     }
-    if (fcntl(fd, lock->kind == FD_LOCK_DESCRIPTION ? F_OFD_SETLK : F_GETLK, &range) != 0) {
+    if (lock->kind == FD_LOCK_DESCRIPTION) {
+        return fcntl(fd, F_OFD_SETLK, &range) == 0;
+    }
+    if (!releases && fcntl(fd, F_GETLK, &range) != 0) {
         return false;
     }
     errno = EAGAIN;
-    return lock->kind == FD_LOCK_DESCRIPTION || range.l_type == F_UNLCK;
+    return range.l_type == F_UNLCK;
 }
 
-cairn_status cairn_fd_take_lock(const cairn_descriptors *model, const fd_lock *lock, cairn_error *error)
+static const fd_description *description_of(const cairn_descriptors *model, uint32_t lock)
 {
-    const fd_description *description = &model->descriptions[model->slots[lock->slot].description];
-    const char *path = model->objects[description->object].path;
+    return &model->descriptions[model->slots[model->locks[lock].slot].description];
+}
 
-    for (const double deadline = cairn_monotonic() + RELEASE_TIMEOUT; !try_lock(description->fd, lock);) {
+/* Takes all locks or none, so that two restores cannot wait for each other. Returns the index of
+ * one that has failed, with errno set, or their count. */
+static uint32_t try_locks(const cairn_descriptors *model)
+{
+    uint32_t taken = 0;
+
+    while (taken < model->lock_count && set_lock(description_of(model, taken)->fd, &model->locks[taken], false)) {
+        taken++;
+    }
+    const int failure = errno;
+
+    for (uint32_t i = 0; taken < model->lock_count && i < taken; i++) {
+        (void)set_lock(description_of(model, i)->fd, &model->locks[i], true);
+    }
+    errno = failure;
+    return taken;
+}
+
+cairn_status cairn_fd_take_locks(const cairn_descriptors *model, cairn_error *error)
+{
+    const double began = cairn_monotonic();
+    unsigned messages = 0;
+
+    for (uint32_t lock = 0; (lock = try_locks(model)) < model->lock_count;) {
+        const char *const path = model->objects[description_of(model, lock)->object].path;
+
         if (errno != EAGAIN && errno != EACCES) {
             return cairn_fail_errno(error, errno, path, "lock it again for the program");
         }
-        if (cairn_monotonic() > deadline) {
-            return cairn_fd_fail_locked(path, error);
+        if (messages < 2 && cairn_monotonic() - began > (messages == 0 ? NOTE_SECONDS : WARNING_SECONDS)) {
+            cairn_notify(messages++ == 0 ? CAIRN_NOTE : CAIRN_WARNING,
+                         "%s is locked by another process, and the program has locked it in the snapshot; waiting "
+                         "for the lock",
+                         path);
         }
-        cairn_sleep(0.02);
+        cairn_sleep(PAUSE_SECONDS);
     }
     return CAIRN_OK;
 }

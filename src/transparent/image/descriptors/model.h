@@ -46,8 +46,8 @@ typedef enum fd_kind {
 typedef enum fd_check {
     FD_CHECK_NOTHING,
     FD_CHECK_SCRATCH,  /* it is on the same local disk */
-    FD_CHECK_TIME,     /* the same size and modification time */
-    FD_CHECK_DIGEST,   /* the same contents */
+    FD_CHECK_TIME,     /* the same size and modification time, unless it has only grown */
+    FD_CHECK_DIGEST,   /* the same contents, to which more may have been appended */
     FD_CHECK_BY_OWNER, /* nothing: it is one of cairn_writable_inputs */
     FD_CHECKS
 } fd_check;
@@ -101,8 +101,8 @@ typedef struct fd_object {
             uint64_t mask;
         } signal;
     };
-    /* A pipe's bytes, an unnamed file's extents as offset and length, the end of an input
-     * (sharing.c), or what sockets/stored.c and terminals.c describe. */
+    /* A pipe's bytes, an unnamed file's extents as offset and length, an input or its end
+     * (named.c), or what directories.c, sockets/stored.c and terminals.c describe. */
     cairn_pack content;
     const uint8_t *stored; /* the bytes of those extents, in a section before version 3; or NULL */
     fd_socket *socket;     /* of FD_SOCKET, and otherwise NULL */

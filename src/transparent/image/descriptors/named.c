@@ -23,6 +23,7 @@
  * limits. */
 #define DIGEST_FILE_BYTES ((uint64_t)1 << 20)
 #define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
+#define TAIL_BYTES        4096 /* of an input that is too large to be kept whole */
 
 static bool accepts_changed_inputs;
 static cairn_writable_inputs writable_inputs;
@@ -91,6 +92,19 @@ static cairn_status describe_proc(fd_scan *scan, const fd_entry *entry, uint64_t
                            entry->link);
 }
 
+static void keep_tail(const fd_entry *entry, fd_object *object)
+{
+    const uint64_t size = object->named.size;
+    const size_t bytes = size < TAIL_BYTES ? size : TAIL_BYTES;
+    uint8_t *tail = bytes > 0 ? cairn_pack_extend(&object->content, bytes) : NULL;
+    int fd = tail != NULL ? cairn_fd_open_entry(entry, O_RDONLY) : -1;
+
+    if (fd < 0 || cairn_pread_all(fd, tail, bytes, size - bytes) != (ssize_t)bytes) {
+        object->content.bytes = 0;
+    }
+    cairn_close(&fd);
+}
+
 static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_object *object, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -114,6 +128,9 @@ static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_obje
             cairn_pack_bytes(&object->content, contents, bytes);
         }
         free(contents);
+    }
+    if (object->named.check == FD_CHECK_TIME) {
+        keep_tail(entry, object);
     }
     return CAIRN_OK;
 }
@@ -169,6 +186,10 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
     static const char changed[] = "has changed since the snapshot, in which the program has it open for reading";
     cairn_digest digest = {0};
 
+    /* Another job may append to it, as it could while the program ran. */
+    if ((uint64_t)about->st_size > object->named.size && cairn_fd_has_former_end(object)) {
+        return CAIRN_OK;
+    }
     if ((uint64_t)about->st_size != object->named.size) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; %s",
                           object->path, changed, object->named.size, (uint64_t)about->st_size, cure);
@@ -267,12 +288,28 @@ static cairn_status open_present(cairn_descriptors *model, fd_description *descr
                       object->path, model->host, strerror(why));
 }
 
+static bool holds_lock(const cairn_descriptors *model, const fd_description *description)
+{
+    for (uint32_t i = 0; i < model->lock_count; i++) {
+        if (&model->descriptions[model->slots[model->locks[i].slot].description] == description) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Earlier releases kept the contents only in job scripts and their steps. */
 cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
     const cairn_status status = open_present(model, description, flags, error);
+
+    /* A lock on a copy would exclude nobody. */
+    if (status == CAIRN_E_MISMATCH && object->named.check == FD_CHECK_DIGEST && description->position == 0 &&
+        description->fd >= 0 && holds_lock(model, description)) {
+        return CAIRN_OK;
+    }
     const bool is_kept =
         object->named.check == FD_CHECK_DIGEST && object->content.bytes == object->named.size &&
         cairn_digest_equal(cairn_digest_of(object->content.data, object->content.bytes), object->named.digest);

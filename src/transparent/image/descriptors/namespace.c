@@ -38,7 +38,6 @@ static bool is_removed(int fd)
 static cairn_status move(cairn_descriptors *model, uint32_t index, const char *path, cairn_error *error)
 {
     fd_description *description = &model->descriptions[index];
-    cairn_status status = CAIRN_OK;
 
     cairn_close(&description->fd);
     description->fd = cairn_fd_open(path, (int)description->flags);
@@ -48,12 +47,7 @@ static cairn_status move(cairn_descriptors *model, uint32_t index, const char *p
           (description->position != 0 && lseek(description->fd, (off_t)description->position, SEEK_SET) == -1)))) {
         return cairn_fail_errno(error, errno, path, "open it for the program");
     }
-    for (uint32_t i = 0; i < model->lock_count && status == CAIRN_OK; i++) {
-        if (model->slots[model->locks[i].slot].description == index) {
-            status = cairn_fd_take_lock(model, &model->locks[i], error);
-        }
-    }
-    return status;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_descriptors_move(cairn_descriptors *descriptors, pid_t inside, const pid_t *pids, cairn_error *error)
@@ -68,5 +62,5 @@ cairn_status cairn_descriptors_move(cairn_descriptors *descriptors, pid_t inside
             status = move(descriptors, i, path, error);
         }
     }
-    return status;
+    return status == CAIRN_OK ? cairn_fd_take_locks(descriptors, error) : status;
 }

@@ -61,9 +61,9 @@ static long serve(int *socket, int fd, const fd_request *request)
     if (request->operation == FD_SPENT_WATCH) {
         return add_spent_watch(request);
     }
-    if (request->operation == FD_FLOCK) {
+    if (request->operation == FD_FLOCK) { /* another job may get the lock in between, and is awaited */
         (void)call(SYS_flock, request->number, LOCK_UN, 0, 0);
-        return call(SYS_flock, request->number, (request->range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH) | LOCK_NB, 0, 0);
+        return call(SYS_flock, request->number, (request->range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH), 0, 0);
     }
     if (request->operation == FD_LISTEN) {
         return call(SYS_listen, request->number, request->argument, 0, 0);
@@ -74,7 +74,7 @@ static long serve(int *socket, int fd, const fd_request *request)
         (void)call(SYS_close, fd, 0, 0, 0);
         return result;
     }
-    return request->operation == FD_LOCK ? call(SYS_fcntl, request->number, F_SETLK, (long)&request->range, 0) : 0;
+    return request->operation == FD_LOCK ? call(SYS_fcntl, request->number, F_SETLKW, (long)&request->range, 0) : 0;
 }
 
 int cairn_descriptors_receive(int socket)

@@ -130,9 +130,7 @@ cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_e
             cairn_close(&object->fd);
         }
     }
-    for (uint32_t i = 0; i < descriptors->lock_count && status == CAIRN_OK; i++) {
-        status = cairn_fd_take_lock(descriptors, &descriptors->locks[i], error);
-    }
+    status = status == CAIRN_OK ? cairn_fd_take_locks(descriptors, error) : status;
     return status == CAIRN_OK ? cairn_fd_fill_sockets(descriptors, error) : status;
 }
 
@@ -216,9 +214,6 @@ static cairn_status send_lock(const cairn_descriptors *model, const fd_lock *loc
                                           .l_len = (off_t)lock->length}};
     const int why = ask(socket, &request, -1);
 
-    if (why == EAGAIN || why == EACCES) {
-        return cairn_fd_fail_locked(model->objects[model->descriptions[slot->description].object].path, error);
-    }
     return why == 0 ? CAIRN_OK : fail_request(why, "a lock on the descriptor", slot->number, error);
 }
 

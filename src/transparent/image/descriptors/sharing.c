@@ -13,8 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAIL_BYTES 4096 /* of an input that is too large to be kept whole */
-#define DELETED    " (deleted)"
+#define DELETED " (deleted)"
 
 static struct {
     cairn_sharing (*sharing_of)(void *context, const char *path); /* NULL: the tree is no part */
@@ -92,31 +91,14 @@ static bool is_log(const fd_entry *entry)
 
 void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object)
 {
-    const uint64_t size = object->named.size;
-
     if (!cairn_sharing_is_on()) {
         return;
     }
     (void)identify(AT_FDCWD, object->path, &object->named.born_ns);
     object->named.inode = entry->inode;
-    if (object->named.check != FD_CHECK_TIME && object->named.check != FD_CHECK_DIGEST) {
-        return;
-    }
-    if (is_log(entry)) {
+    if ((object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) && is_log(entry)) {
         object->named.check = FD_CHECK_NOTHING;
-        return;
     }
-    if (object->named.check == FD_CHECK_DIGEST) { /* it is kept whole */
-        return;
-    }
-    const size_t bytes = size < TAIL_BYTES ? size : TAIL_BYTES;
-    uint8_t *tail = bytes > 0 ? cairn_pack_extend(&object->content, bytes) : NULL;
-    int fd = tail != NULL ? cairn_fd_open_entry(entry, O_RDONLY) : -1;
-
-    if (fd < 0 || cairn_pread_all(fd, tail, bytes, size - bytes) != (ssize_t)bytes) {
-        object->content.bytes = 0;
-    }
-    cairn_close(&fd);
 }
 
 /* ---------------------------------------------------------------- at a restore */
@@ -142,8 +124,7 @@ static int open_renamed(const fd_object *object, int flags)
     return -1;
 }
 
-/* A file that has come back from a copy has another inode, and is known by its former end. */
-static bool has_only_grown(const fd_object *object)
+bool cairn_fd_has_former_end(const fd_object *object)
 {
     const cairn_pack *tail = &object->content;
     char *found = malloc(tail->bytes + 1);
@@ -193,7 +174,8 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     if ((fd = open_renamed(object, flags)) >= 0) {
         return fd;
     }
-    if (stat(object->path, &about) == 0 && S_ISREG(about.st_mode) && (!is_input || has_only_grown(object))) {
+    /* A file that has come back from a copy has another inode. */
+    if (stat(object->path, &about) == 0 && S_ISREG(about.st_mode) && (!is_input || cairn_fd_has_former_end(object))) {
         return cairn_fd_open_own(object->path, flags, object->named.mode);
     }
     const bool is_whole = is_input && object->content.bytes == object->named.size;

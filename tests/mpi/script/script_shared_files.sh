@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# Tasks print to one file, and read and lock files that the others append to.
+# shellcheck disable=SC2016 # the jobs are scripts
+in_memory=yes
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+gates=$room/state
+
+# start_task NUMBER OPTION... -- PROGRAM ARG...: its output is appended to all.txt.
+start_task() {
+    dir=$room/state/$1 err=$room/err$1 show=$room/err$1
+    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --grace "$patience" --interval off "${@:2}" \
+        >>"$work/all.txt" 2>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
+stop_task() {
+    kill -USR2 "$pid"
+    finish
+    expect_code 85 "a stop"
+}
+
+has_copies() {
+    has_lines "$work/all.txt" "^$1\$" "$2"
+}
+
+echo "- tasks that print the same lines come through a stop and a kill"
+: >"$work/all.txt" && give "$work"
+write_job <<END
+for n in 1 2 3; do echo "line \$n"; until [ -e $gates/\$1-\$n ]; do sleep 0.05; done; done
+END
+start_task 1 -n 1 -- "$job" 1
+await "task 1" has_copies 'line 1' 1
+stop_task
+start_task 2 -n 1 -- "$job" 2
+await "task 2" has_copies 'line 1' 2
+take_snapshot
+touch "$gates/2-1"
+await "task 2" has_copies 'line 2' 1
+await "its record" test -s "$(compgen -G "$dir/transparent/*/output/shown")"
+kill_job
+touch "$gates"/{1,2}-{1,2,3}
+start_task 1 -n 1 -- "$job" 1
+first=$pid
+start_task 2 -n 1 -- "$job" 2
+for pid in $pid $first; do
+    finish
+    expect_code 0 "the same lines"
+done
+expect_lines "$work/all.txt" "the same lines" 'line '{1,2,3}{,}
+expect_no_text <(cat "$room"/err[12]) warning "the same lines"
+
+echo "- a script that reads and locks common files waits for the lock, and is not refused"
+fresh
+echo other | tee "$work"/{read,appended,large} >/dev/null
+truncate -s 2M "$work/large"
+echo 0 >"$work/counter" && : >"$work/all.txt" && give "$work"
+write_job <<END
+grep -q other read && grep -q other appended && echo own >>appended
+exec 3<read 4<large 5<counter
+flock 5
+echo ready
+until [ -e $gates/go ]; do sleep 0.05; done
+flock -n counter true || echo locked
+xargs <&3
+tail -n 1 <&4
+END
+start_task 1 --script -- "$job"
+await "the script" has_copies ready 1
+stop_task
+printf '\nmore\n' | tee -a "$work"/{read,large} >/dev/null
+printf 'other\nown\n' >"$work/appended"
+run "${as_user[@]}" "$cairn" verify "$dir"
+expect_code 0 "verify"
+expect_text <(cat "$out" "$err") 'read has grown; that does not prevent' "verify"
+expect_no_text <(cat "$out" "$err") appended "verify"
+
+exec {lock}<"$work/counter" && flock "$lock"
+start_task 1 --script -- "$job" {lock}<&-
+await "the wait" grep -rqs 'counter is locked by another process' "$dir/log"
+expect_text "$err" 'warning: the input file read has grown' "a job that is no task"
+stop_task
+touch "$gates/go"
+SLURM_ARRAY_TASK_ID=1 start_task 1 --script -- "$job" {lock}<&-
+await "the second wait" has_lines "$dir/log/output" 'counter is locked by another process' 2
+exec {lock}<&-
+finish
+expect_code 0 "common files"
+expect_no_text "$err" warning "a task of an array"
+expect_lines "$work/all.txt" "common files" ready locked 'other more' more
+
+echo "- a step that appends is not corrected at the cost of another task's line"
+fresh
+: >"$work/all.txt" && give "$work"
+write_job <<END
+mpirun -n 1 sh -c 'ls $gates | grep -c again; until [ -e $gates/go ]; do sleep 0.05; done' >>all.txt
+END
+start_task 1 --script -- "$job"
+await "the step" has_copies 0 1
+echo 0 >>"$work/all.txt"
+touch "$gates/again"
+in_step 1 kill_program 0
+await_step 1 2
+touch "$gates/go"
+finish
+expect_code 0 "a step"
+expect_lines "$work/all.txt" "a step" 0 0
+expect_text "$err" "warning: a step's output .*/exact-stdout$" "a step"
+
+expect_none_left "the end"
+report
