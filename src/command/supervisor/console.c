@@ -9,6 +9,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -28,7 +29,12 @@ cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cai
         return status;
     }
     console->copy.dir = dir;
-    console->log = fopen(path, "ae");
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE);
+
+    console->log = fd >= 0 ? fdopen(fd, "a") : NULL;
+    if (console->log == NULL) {
+        cairn_close(&fd);
+    }
     return console->log != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_ACCESS, "%s: %s", path, strerror(errno));
 }
 

@@ -203,7 +203,7 @@ void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt)
 static cairn_status open_named(const char *path, int flags, int *fd, cairn_error *error)
 {
     char parent[CAIRN_PATH_BYTES];
-    const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
+    const cairn_status status = cairn_make_user_directories(cairn_path_parent(parent, path), error);
 
     *fd = status == CAIRN_OK ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | flags, 0666) : -1;
     return status == CAIRN_OK && *fd < 0 ? cairn_fail_errno(error, errno, path, "open") : status;

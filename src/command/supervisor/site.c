@@ -1,11 +1,14 @@
 #include "command/supervisor/site.h"
 
 #include "command/site/local.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <cairn/version.h>
+#include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 static cairn_probe_mode mode_of(const cairn_run_options *options)
@@ -50,9 +53,14 @@ static void write_log(const cairn_run_options *options, json_t *results)
                                                 cairn_probe_mode_name(mode_of(options)), "mount",
                                                 cairn_probe_describe_mount(options->dir), "results", results));
     (void)cairn_rundir_path(path, options->dir, RUNDIR_SITE, NULL);
-    if (json_dump_file(log, path, JSON_INDENT(2)) != 0) {
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
+    char *const text = json_dumps(log, JSON_INDENT(2));
+
+    if (fd < 0 || text == NULL || !cairn_write_all(fd, text, strlen(text))) {
         (void)unlink(path);
     }
+    cairn_close(&fd);
+    free(text);
     json_decref(log);
 }
 

@@ -35,7 +35,7 @@ static int open_format(char path[CAIRN_PATH_BYTES], const char *directory, int f
 {
     errno = ENAMETOOLONG;
     return snprintf(path, CAIRN_PATH_BYTES, "%s/format", directory) < CAIRN_PATH_BYTES
-               ? open(path, flags | O_CLOEXEC, 0666)
+               ? open(path, flags | O_CLOEXEC, CAIRN_FILE_MODE)
                : -1;
 }
 

@@ -53,12 +53,12 @@ cairn_status cairn_sync_ancestors(const char *path, cairn_error *error)
     return status;
 }
 
-static cairn_status make_directory(const char *path, unsigned *made, cairn_error *error)
+static cairn_status make_directory(const char *path, mode_t mode, unsigned *made, cairn_error *error)
 {
     struct stat found;
     int why;
 
-    if (mkdir(path, 0777) == 0) {
+    if (mkdir(path, mode) == 0) {
         (*made)++;
         return CAIRN_OK;
     }
@@ -69,7 +69,7 @@ static cairn_status make_directory(const char *path, unsigned *made, cairn_error
     return cairn_fail_errno(error, why, path, "create the directory");
 }
 
-cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error)
+static cairn_status make_directories(const char *path, mode_t mode, unsigned *made, cairn_error *error)
 {
     char part[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
@@ -86,11 +86,16 @@ cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, c
     for (size_t i = 1; i < length && status == CAIRN_OK; i++) {
         if (part[i] == '/' && part[i - 1] != '/') {
             part[i] = '\0';
-            status = make_directory(part, made, error);
+            status = make_directory(part, mode, made, error);
             part[i] = '/';
         }
     }
-    return status == CAIRN_OK ? make_directory(part, made, error) : status;
+    return status == CAIRN_OK ? make_directory(part, mode, made, error) : status;
+}
+
+cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error)
+{
+    return make_directories(path, CAIRN_DIRECTORY_MODE, made, error);
 }
 
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error)
@@ -111,6 +116,14 @@ cairn_status cairn_make_directories(const char *path, cairn_error *error)
 {
     unsigned made = 0;
     cairn_status status = cairn_make_directories_unsynced(path, &made, error);
+
+    return status == CAIRN_OK ? cairn_sync_above(path, made, error) : status;
+}
+
+cairn_status cairn_make_user_directories(const char *path, cairn_error *error)
+{
+    unsigned made = 0;
+    const cairn_status status = make_directories(path, 0777, &made, error);
 
     return status == CAIRN_OK ? cairn_sync_above(path, made, error) : status;
 }
@@ -172,7 +185,7 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
     if (cairn_path_format(temporary, error, "%s.tmp", path) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
-    fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, temporary, "create");
     }

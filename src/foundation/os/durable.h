@@ -8,12 +8,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Creates a directory and its missing parents, and syncs each new entry into its parent. */
+/* Creates a directory and its missing parents with CAIRN_DIRECTORY_MODE, and syncs each new entry
+ * into its parent. */
 cairn_status cairn_make_directories(const char *path, cairn_error *error);
 /* The same without syncing; *made is the number of new directories. They are durable after
  * cairn_sync_above(path, made), which is cheapest once the files in them have been synced. */
 cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error);
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error);
+/* As cairn_make_directories, for the user's own files: the umask alone says who may write there. */
+cairn_status cairn_make_user_directories(const char *path, cairn_error *error);
 /* Syncs a directory: the entries that were created, renamed and removed in it are durable. */
 cairn_status cairn_sync_directory(const char *path, cairn_error *error);
 

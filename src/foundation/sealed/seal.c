@@ -129,7 +129,7 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
 int cairn_seal_create(const char *path, bool is_private)
 {
     if (!is_private) {
-        return open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+        return open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     }
     return unlink(path) != 0 && errno != ENOENT ? -1 : open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 }

@@ -219,7 +219,7 @@ cairn_status cairn_trace_frame_copy(const cairn_trace_frame *frame, const char *
 {
     cairn_status status;
 
-    *fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    *fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     if (*fd < 0) {
         return cairn_fail_errno(error, errno, path, "cannot be made");
     }

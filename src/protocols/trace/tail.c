@@ -1,5 +1,6 @@
 #include "protocols/trace/tail.h"
 
+#include "foundation/base/limits.h"
 #include "foundation/os/file.h"
 
 #include <fcntl.h>
@@ -31,7 +32,7 @@ cairn_trace_tail *cairn_trace_tail_map(const char *path, size_t ring_bytes)
     void *mapped = MAP_FAILED;
 
     (void)unlink(path); /* not truncated: a rank of an earlier launch may still have it mapped */
-    int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd >= 0 && allocate(fd, bytes)) {
         mapped = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);

@@ -105,7 +105,7 @@ static bool note_saved(const section *s, bool is_saved)
         (void)unlink(path);
         return false;
     }
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool is_first = fd >= 0 || errno != EEXIST;
     cairn_close(&fd);
     return is_first;

@@ -37,7 +37,7 @@ static cairn_status new_file(cairn_spill *spill, int *fd, char *path, cairn_erro
             CAIRN_OK) {
             return CAIRN_E_INVALID;
         }
-        *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     } while (*fd < 0 && errno == EEXIST); /* of a process that died in this one's place */
     return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create a spill file");
 }

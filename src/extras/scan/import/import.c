@@ -176,7 +176,7 @@ cairn_status cairn_import_run(cairn_import *import, const cairn_plan *plan, cons
     }
     status = check_files(plan, error);
     if (status == CAIRN_OK) {
-        status = cairn_make_directories(folder, error);
+        status = cairn_make_user_directories(folder, error);
     }
     if (status == CAIRN_OK) {
         status = lock(folder, &fd, error);

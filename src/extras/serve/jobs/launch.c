@@ -77,8 +77,8 @@ bool serve_launch_prepare(serve_request *r, char id[SERVE_JOB_ID_BYTES], char di
     if (!serve_launch_was_done(r, id) && !has_capacity(r)) {
         return false;
     }
-    (void)mkdir(serve_job_dir(dir, r->server, ""), 0777);
-    while (mkdir(serve_job_dir(dir, r->server, format_id(id, number)), 0777) != 0) {
+    (void)mkdir(serve_job_dir(dir, r->server, ""), CAIRN_DIRECTORY_MODE);
+    while (mkdir(serve_job_dir(dir, r->server, format_id(id, number)), CAIRN_DIRECTORY_MODE) != 0) {
         if (errno != EEXIST) {
             (void)cairn_fail_errno(&error, errno, dir, "create");
             return serve_fail_on_files(r, &error);
@@ -112,7 +112,7 @@ static int lock_keeper(serve_request *r, const char *dir, short type)
 {
     char path[CAIRN_PATH_BYTES];
     struct flock lock = {.l_type = type, .l_whence = SEEK_SET};
-    int fd = open(serve_job_launch_file(path, dir, RUNDIR_JOB_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(serve_job_launch_file(path, dir, RUNDIR_JOB_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &lock) == 0) {
         return fd;
@@ -167,7 +167,7 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
         argv[count++] = command + at;
     }
     int output = open(serve_job_launch_file(path, dir, RUNDIR_JOB_OUTPUT), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
-                      bytes == 0 ? 0600 : 0666);
+                      bytes == 0 ? 0600 : CAIRN_FILE_MODE);
     const cairn_child child = {.argv = argv,
                                .program = "/bin/sh",
                                .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, output}, {KEEPER_FD, keeper}},
@@ -187,7 +187,7 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
 static bool write_command(serve_request *r, const char *dir, const cairn_pack *command)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_COMMAND), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_COMMAND), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool written = fd >= 0 && cairn_write_all(fd, command->data, command->bytes) && fdatasync(fd) == 0;
 
     cairn_close(&fd);
@@ -303,7 +303,8 @@ bool serve_relaunch(serve_request *r, const serve_job *job)
                                       &bytes, &error) != CAIRN_OK) {
         return serve_fail_on_files(r, &error);
     }
-    if (!is_servers && mkdir(serve_job_file(path, job->dir, RUNDIR_SERVE_RESUME), 0777) != 0 && errno != EEXIST) {
+    if (!is_servers && mkdir(serve_job_file(path, job->dir, RUNDIR_SERVE_RESUME), CAIRN_DIRECTORY_MODE) != 0 &&
+        errno != EEXIST) {
         return fail_to_start(r, errno);
     }
     int keeper = lock_keeper(r, job->dir, F_WRLCK);

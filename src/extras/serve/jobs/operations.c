@@ -27,7 +27,7 @@ static serve_outcome start_outcome(const serve_job *job)
     if (job->state == SERVE_STARTING || job->exiting) {
         return SERVE_OPERATION_IN_PROGRESS;
     }
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     cairn_close(&fd);
     return SERVE_OPERATION_SUCCEEDED;
 }

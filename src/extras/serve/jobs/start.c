@@ -163,7 +163,8 @@ static bool adopt_snapshot(serve_request *r, const json_t *from, const char *dir
 static void note_slot(const char *dir, const char *slot)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_SLOT), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    int fd =
+        open(serve_job_file(path, dir, RUNDIR_JOB_SLOT), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd >= 0) {
         (void)cairn_write_all(fd, slot, strlen(slot));

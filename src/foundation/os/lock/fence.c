@@ -78,7 +78,7 @@ cairn_status cairn_lock_stage(cairn_lock *lock, const char *name, char path[stat
 
     cairn_lock_enter(lock, &mask);
     (void)stage_of(lock, stage);
-    const bool exists = !lock->is_lost && (mkdir(stage, 0777) == 0 || errno == EEXIST);
+    const bool exists = !lock->is_lost && (mkdir(stage, CAIRN_DIRECTORY_MODE) == 0 || errno == EEXIST);
     lock->has_stage = lock->has_stage || exists;
     cairn_status status = verify(lock, error);
     if (status == CAIRN_OK && lock->is_removed) {
@@ -100,7 +100,7 @@ cairn_status cairn_lock_replace_file(cairn_lock *lock, const char *path, const v
     if (status != CAIRN_OK) {
         return status;
     }
-    const int fd = open(staged, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
+    const int fd = open(staged, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, CAIRN_FILE_MODE);
     status = fd < 0 ? cairn_fail_errno(error, errno, path, "create")
                     : cairn_publish_file(fd, staged, path, cairn_write_at(fd, data, bytes, 0, path, error), error);
     return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(staged, path), error)
@@ -144,7 +144,7 @@ cairn_status cairn_lock_detach_file(cairn_lock *lock, const char *path, cairn_er
     if (from < 0) {
         return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
     }
-    const int to = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    const int to = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     status = to >= 0 ? copy_contents(from, to, path, error) : cairn_fail_errno(error, errno, temporary, "create");
     cairn_close(&from); /* NFS would keep a file that is open under a hidden name */
     return to >= 0 ? cairn_publish_file(to, temporary, path, status, error) : status;

@@ -113,10 +113,10 @@ int cairn_lease_create(const char *directory, const char *name)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_path_format(draft, NULL, "%s-%" PRIx64, directory, cairn_lease_digest(name));
-    if (mkdir(draft, 0777) != 0 && errno != EEXIST) {
+    if (mkdir(draft, CAIRN_DIRECTORY_MODE) != 0 && errno != EEXIST) {
         return errno;
     }
-    const int fd = open(cairn_path_join(path, draft, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    const int fd = open(cairn_path_join(path, draft, name), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd >= 0 && close(fd) == 0 && rename(draft, directory) == 0) {
         return 0;
     }

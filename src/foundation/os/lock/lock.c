@@ -82,7 +82,8 @@ static cairn_status bar_old_releases(cairn_lock *lock, const cairn_lock_survey *
             return CAIRN_OK;
         }
     }
-    if (mkdir(path, 0777) != 0 && errno == EEXIST && stat(path, &about) == 0 && !S_ISDIR(about.st_mode)) {
+    if (mkdir(path, CAIRN_DIRECTORY_MODE) != 0 && errno == EEXIST && stat(path, &about) == 0 &&
+        !S_ISDIR(about.st_mode)) {
         return CAIRN_E_AGAIN; /* one has just come */
     }
     lock->bars_old_releases = true;
@@ -99,7 +100,7 @@ static cairn_status replace_file(cairn_lock *lock, cairn_error *error)
         return status;
     }
     cairn_close(&lock->file);
-    lock->file = open(temporary, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    lock->file = open(temporary, O_RDWR | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     lock->has_flock = lock->file >= 0 && cairn_flock(lock->file, LOCK_EX | LOCK_NB);
     return lock->file >= 0 && rename(temporary, lock->path) == 0
                ? CAIRN_OK

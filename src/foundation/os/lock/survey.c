@@ -270,7 +270,7 @@ int cairn_lock_open(const char *path, int flags)
     char parent[CAIRN_PATH_BYTES];
 
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, path));
-    return open(path, flags | O_CLOEXEC, 0666);
+    return open(path, flags | O_CLOEXEC, CAIRN_FILE_MODE);
 }
 
 bool cairn_lock_has_lease(const char *path)

@@ -324,7 +324,7 @@ cairn_status cairn_input_copy_store(cairn_input_copy *copy, const char *data, si
 cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_END), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_END), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
@@ -339,7 +339,7 @@ cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error)
 cairn_status cairn_input_copy_report_taken(const cairn_input_copy *copy, uint64_t taken, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_WANTED), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_WANTED), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");

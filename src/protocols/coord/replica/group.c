@@ -140,7 +140,7 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, void (
     (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
     status = cairn_make_directories(cairn_path_parent(folder, path), error);
     if (status == CAIRN_OK) {
-        const int fd = open(draft_of(draft, dir), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+        const int fd = open(draft_of(draft, dir), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
 
         status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, draft, "create");
         if (check != NULL) {

@@ -245,7 +245,7 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
     if (status != CAIRN_OK) {
         return status;
     }
-    fd = open(making, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
+    fd = open(making, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }

@@ -34,7 +34,8 @@ static cairn_status mark(int directory, const char *path, cairn_error *error)
 {
     char name[CAIRN_RUNDIR_NAME_BYTES];
     char record[CAIRN_RUNDIR_NAME_BYTES];
-    int fd = openat(directory, cairn_rundir_name(name, RUNDIR_KEEP, 0), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = openat(directory, cairn_rundir_name(name, RUNDIR_KEEP, 0), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                    CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return errno == EEXIST ? CAIRN_OK : cairn_fail_errno(error, errno, path, "mark the snapshot");

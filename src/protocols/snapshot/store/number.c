@@ -27,7 +27,7 @@ enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64, UNLISTED_MAX = 64 };
 static int open_mark(char path[CAIRN_PATH_BYTES], const char *dir, int flags)
 {
     (void)cairn_rundir_path(path, dir, RUNDIR_LAST_NUMBER, NULL);
-    return open(path, flags | O_CLOEXEC | O_NONBLOCK, 0666);
+    return open(path, flags | O_CLOEXEC | O_NONBLOCK, CAIRN_FILE_MODE);
 }
 
 static cairn_status read_mark(const char *dir, uint64_t *number, cairn_error *error)

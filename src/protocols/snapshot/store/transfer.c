@@ -101,7 +101,7 @@ static cairn_status copy_file(const transfer *t, size_t index, cairn_error *erro
     }
     /* A process image or another private file stays private. */
     int out = open(cairn_path_join(path, t->to, t->files.names[index]), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                   (file.st_mode & 0666) | 0600);
+                   (file.st_mode & CAIRN_FILE_MODE) | 0600);
     const cairn_status status =
         out >= 0 ? copy_data(t, index, out, file.st_size, error) : cairn_fail_errno(error, errno, path, "create");
 

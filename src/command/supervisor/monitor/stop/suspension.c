@@ -35,7 +35,7 @@ static void suspend_job(const cairn_suspension *suspension, const char *mark, co
     if (suspension->launcher > 0) {
         suspend_launch(suspension);
     }
-    int fd = open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     cairn_close(&fd);
 }
 

@@ -131,7 +131,7 @@ static cairn_status lock_and_open(txn_log **out, const char *dir, uint32_t numbe
     status =
         status == CAIRN_OK ? cairn_format_check_directory(cairn_path_parent(directory, lock), FORMAT, error) : status;
     status = status == CAIRN_OK ? cairn_lock_take_with(&log->lock, lock, &options, error) : status;
-    if (status == CAIRN_OK && (log->fd = open(log->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, 0666)) < 0) {
+    if (status == CAIRN_OK && (log->fd = open(log->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, CAIRN_FILE_MODE)) < 0) {
         status = cairn_fail_errno(error, errno, log->path, "open");
     }
     status = status == CAIRN_OK ? cairn_lock_verify(log->lock, error) : status; /* or it may be a taker's copy */

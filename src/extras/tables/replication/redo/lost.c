@@ -51,7 +51,7 @@ json_t *redo_loss_json(const tb_loss *loss)
 /* A torn line is removed. It will be written again: the copy has not logged yet that it is gone. */
 static cairn_status append(const char *path, const char *text, size_t bytes, cairn_error *error)
 {
-    int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool written = fd >= 0 && cairn_line_log_append(fd, NULL, text, bytes);
 
     cairn_close(&fd);
