@@ -1,8 +1,10 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
+#include "command/cli/run/task.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/index.h"
 #include "foundation/base/parse.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/state.h"
@@ -58,7 +60,8 @@ static bool is_dir(const char *real)
 
 static bool is_default_dir(const char *name)
 {
-    return cairn_starts_with(name, "cairn-") && (is_dir(name) || cairn_rundir_is_held(name, false, NULL));
+    return cairn_starts_with(name, "cairn-") && (is_dir(name) || cairn_rundir_is_held(name, false, NULL)) &&
+           !run_is_of_other_task(name);
 }
 
 cairn_names cairn_cli_default_dirs(void)
@@ -75,9 +78,29 @@ cairn_names cairn_cli_default_dirs(void)
     return dirs;
 }
 
+/* The runs of colleagues count only if the user has none. */
+static void prefer_own(cairn_names *dirs)
+{
+    size_t own = 0;
+
+    for (size_t i = 0; i < dirs->count && dirs->count > 1; i++) {
+        char *const name = dirs->names[i];
+
+        if (cairn_rundir_check_owner(name, NULL) == CAIRN_OK) {
+            dirs->names[i] = dirs->names[own];
+            dirs->names[own++] = name;
+        }
+    }
+    while (own > 0 && dirs->count > own) {
+        free(dirs->names[--dirs->count]);
+    }
+}
+
 bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
 {
     cairn_names dirs = cairn_cli_default_dirs();
+
+    prefer_own(&dirs);
     const size_t count = dirs.count;
     cairn_pack names = {0};
 
@@ -174,8 +197,13 @@ bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_
     char record[CAIRN_PATH_BYTES];
     char name[CAIRN_RUNDIR_NAME_BYTES];
     uint64_t found = 0;
+    cairn_error error;
 
     argument = cairn_cli_job_dir(argument);
+    if (cairn_rundir_check_reader(argument, &error) != CAIRN_OK) {
+        (void)cairn_cli_fail(command, &error);
+        return false;
+    }
     const bool is_located = locate(argument, dir, &found);
 
     if (found == 0 && !is_dir(argument) &&

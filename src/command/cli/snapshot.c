@@ -5,6 +5,7 @@
 #include "command/cli/snapshots/steps.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/state.h"
@@ -247,6 +248,11 @@ int cairn_cli_snapshot(int argc, char **argv)
         return CAIRN_EXIT_USAGE;
     }
     const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
+    cairn_error error;
+
+    if (cairn_rundir_check_requester(dir, &error) != CAIRN_OK) {
+        return cairn_cli_fail("snapshot", &error);
+    }
     if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
         return fail(dir, CAIRN_EXIT_FAILURE, "not the directory of a run");
     }

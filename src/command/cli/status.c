@@ -7,6 +7,7 @@
 #include "command/cli/sbatch/chain.h"
 #include "command/client/run_steps.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 
 #include <unistd.h>
 
@@ -120,8 +121,9 @@ static void print_text(const cli_run *runs, size_t count, bool is_full, cairn_pa
 static cairn_status read_run(cli_run *run, bool is_full)
 {
     const unsigned flags = RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS;
-    cairn_status status = cairn_run_status_read(run->dir, flags, &run->status, &run->error);
+    cairn_status status = cairn_rundir_check_reader(run->dir, &run->error);
 
+    status = status == CAIRN_OK ? cairn_run_status_read(run->dir, flags, &run->status, &run->error) : status;
     if (status != CAIRN_OK) {
         return status;
     }

@@ -7,6 +7,7 @@
 #include "command/client/run_status.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
@@ -41,7 +42,8 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
     {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written; with --strict, the run has ended without a last snapshot"},
+    {CAIRN_EXIT_CANNOT_WRITE,
+     "DIR cannot be written, or is another user's; with --strict, the run has ended without a last snapshot"},
     {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
     {0, NULL},
 };
@@ -206,6 +208,11 @@ int cairn_cli_stop(int argc, char **argv)
         return CAIRN_EXIT_USAGE;
     }
     const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
+    cairn_error error;
+
+    if (cairn_rundir_check_requester(dir, &error) != CAIRN_OK) {
+        return cairn_cli_fail("stop", &error);
+    }
     if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK) &&
         !cairn_cli_is_queued(dir, NULL)) {
         fprintf(stderr, "cairn: stop: %s: %s\n", dir,

@@ -6,8 +6,11 @@
 #include "command/supervisor/restart/branch.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
+#include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "protocols/snapshot/store/aside.h"
@@ -24,6 +27,40 @@ const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point p
     }
     return cairn_run_uses_resume_arguments(run) ? "; with the arguments of --resume-with"
                                                 : "; no snapshot was committed yet: starting from the beginning";
+}
+
+/* ---------------------------------------------------------------- whose DIR and its files are */
+
+static cairn_status advise_on_contents(cairn_error *error)
+{
+    (void)cairn_text_append(error->text, sizeof error->text, ": move it away, or give Cairn a --dir of its own");
+    return CAIRN_E_STATE;
+}
+
+cairn_status cairn_run_check_dir(const cairn_run_options *options, cairn_error *error)
+{
+    cairn_error why;
+
+    if (options->step > 0) {
+        return CAIRN_OK;
+    }
+    if (cairn_rundir_check_owner(options->dir, &why) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_ACCESS, "%.400s. For a run of your own, use another --dir", why.text);
+    }
+    if (cairn_rundir_check_unused(options->dir, &why) != CAIRN_OK) {
+        *error = why;
+        return advise_on_contents(error);
+    }
+    return CAIRN_OK;
+}
+
+void cairn_run_keep_other(const char *dir, cairn_rundir_entry entry, cairn_console *console)
+{
+    cairn_error warning;
+
+    if (cairn_rundir_keep_other(dir, entry, &warning)) {
+        cairn_console_print(console, CAIRN_WARNING, "%s", warning.text);
+    }
 }
 
 /* ---------------------------------------------------------------- a new run */
@@ -98,6 +135,11 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
     const bool interrupts = options->start_over && was_interrupted(run);
     uint64_t own = 0;
+
+    if (options->step == 0 && !options->has_changed_mode &&
+        cairn_rundir_check_reusable(options->dir, error) != CAIRN_OK) {
+        return advise_on_contents(error);
+    }
     cairn_status status = cairn_origin_check(run, &own, error);
 
     if (status == CAIRN_OK && own != 0 && run->record != NULL) {
@@ -107,6 +149,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_run_keep_other(options->dir, RUNDIR_RECORD, run->console);
     if (options->from != NULL) {
         return cairn_branch_begin(run, error);
     }
@@ -344,6 +387,7 @@ cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, c
 
 cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
 {
+    cairn_run_keep_other(run->options->dir, RUNDIR_RECORD, run->console);
     run->record->launches++;
     free(run->record->local);
     run->record->local = run->options->local == NULL ? NULL : strdup(run->options->local);
@@ -359,6 +403,7 @@ bool cairn_run_finish(cairn_run *run)
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
+    cairn_run_keep_other(dir, RUNDIR_RECORD, run->console);
     const bool is_recorded = cairn_run_record_finish(dir, run->record, &error) == CAIRN_OK;
     if (!is_recorded) {
         cairn_console_print(run->console, CAIRN_WARNING, "the job is done, but that could not be recorded: %s",

@@ -5,6 +5,7 @@
 
 #include "command/supervisor/identity.h"
 #include "command/supervisor/restart/point.h"
+#include "foundation/rundir/paths.h"
 
 /* The run as it was before --from N. */
 typedef struct cairn_run_before {
@@ -48,5 +49,11 @@ static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)
 
 /* For the end of a message: what the next launch begins with, or "" if that is a snapshot. */
 const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point);
+
+/* Checks, before anything is written, that DIR holds no run of another user (CAIRN_E_ACCESS), and
+ * that it has no other files under Cairn's names if it is new (CAIRN_E_STATE). */
+cairn_status cairn_run_check_dir(const cairn_run_options *options, cairn_error *error);
+/* Call this before replacing a file of DIR: the job may have put one of its own there. */
+void cairn_run_keep_other(const char *dir, cairn_rundir_entry entry, cairn_console *console);
 
 #endif

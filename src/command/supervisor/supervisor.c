@@ -26,8 +26,8 @@
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
-#include "foundation/os/durable.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/signals.h"
@@ -85,6 +85,9 @@ static int examine(supervisor *s)
     cairn_run_options *const options = &s->options;
     cairn_error error;
 
+    if (cairn_run_check_dir(options, &error) != CAIRN_OK) {
+        return fail(s, &error, error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status));
+    }
     if (cairn_step_refuse_alone(options, &error) != CAIRN_OK ||
         (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK)) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
@@ -151,14 +154,14 @@ static int examine(supervisor *s)
 /* Every failure means that DIR cannot be written. */
 static cairn_status make_directory(const char *path, cairn_error *error)
 {
-    unsigned made;
-
-    if (cairn_make_directories_unsynced(path, &made, error) != CAIRN_OK) {
+    if (cairn_rundir_make(path, error) != CAIRN_OK) {
         return CAIRN_E_ACCESS;
     }
-    return access(path, R_OK | W_OK | X_OK) == 0
-               ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_ACCESS, "%s: cannot be written: %s", path, strerror(errno));
+    if (access(path, R_OK | W_OK | X_OK) == 0) {
+        return CAIRN_OK;
+    }
+    (void)cairn_fail(error, CAIRN_E_ACCESS, "%s: cannot be written: %s", path, strerror(errno));
+    return cairn_rundir_name_owner(path, error);
 }
 
 static cairn_status claim_directory(supervisor *s, const cairn_identity *identity, cairn_error *error)
@@ -170,6 +173,8 @@ static cairn_status claim_directory(supervisor *s, const cairn_identity *identit
 
     if (status == CAIRN_OK) {
         status = cairn_dir_lock_take(&s->lock, &s->options, identity, &s->console, error);
+        /* Another user may have begun a run since the first look. */
+        status = cairn_run_check_dir(&s->options, error) != CAIRN_OK ? error->status : status;
     }
     for (size_t i = 0; status == CAIRN_OK && i < CAIRN_COUNT_OF(subdirectories); i++) {
         status = cairn_rundir_path(path, dir, subdirectories[i], error);

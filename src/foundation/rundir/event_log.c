@@ -42,7 +42,7 @@ static bool replace_unsynced(const char *path, const cairn_pack *text)
     char temporary[CAIRN_PATH_BYTES];
 
     (void)cairn_path_format(temporary, NULL, "%s.tmp", path);
-    const int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    const int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool is_written = fd >= 0 && cairn_write_all(fd, text->data, text->bytes);
     if (fd >= 0 && close(fd) == 0 && is_written && rename(temporary, path) == 0) {
         return true;
@@ -120,7 +120,7 @@ static void write_alive(const cairn_event_log *log, cairn_run_event event)
         memcpy(line, text.data, text.bytes - 1);
         line[sizeof line - 1] = '\n';
         (void)cairn_rundir_path(path, log->dir, RUNDIR_ALIVE, NULL);
-        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0666);
+        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK, CAIRN_FILE_MODE);
         if (fd >= 0) {
             (void)cairn_write_at(fd, line, sizeof line, 0, path, NULL);
         }

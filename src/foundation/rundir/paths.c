@@ -90,6 +90,34 @@ bool cairn_rundir_match(const char *name, cairn_rundir_entry entry, uint64_t *nu
     return true;
 }
 
+static bool is_child(cairn_rundir_entry entry, const cairn_rundir_entry *parent)
+{
+    const char *rest = entries[entry].pattern;
+
+    return (parent == NULL || (cairn_take_text(&rest, entries[*parent].pattern) && cairn_take_text(&rest, "/"))) &&
+           strpbrk(rest, "/*") == NULL;
+}
+
+bool cairn_rundir_identify(const char *name, const cairn_rundir_entry *parent, cairn_rundir_entry *entry)
+{
+    char stem[CAIRN_RUNDIR_NAME_BYTES];
+    const char *const dot = strrchr(name, '.');
+    const bool is_in_log = parent != NULL && *parent == RUNDIR_LOG; /* supervisor/output_copy.c */
+    const bool is_temporary = dot != NULL && (strcmp(dot, ".tmp") == 0 || (is_in_log && strcmp(dot, ".new") == 0));
+
+    if (snprintf(stem, sizeof stem, "%.*s", (int)(is_temporary ? (size_t)(dot - name) : strlen(name)), name) >=
+        (int)sizeof stem) {
+        return false;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
+        if (is_child((cairn_rundir_entry)i, parent) && cairn_rundir_match(stem, (cairn_rundir_entry)i, NULL)) {
+            *entry = (cairn_rundir_entry)i;
+            return true;
+        }
+    }
+    return false;
+}
+
 cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uint64_t **numbers, size_t *count,
                                cairn_error *error)
 {

@@ -38,6 +38,9 @@ cairn_status cairn_rundir_child(char path[CAIRN_PATH_BYTES], const char *parent,
 const char *cairn_rundir_name(char name[CAIRN_RUNDIR_NAME_BYTES], cairn_rundir_entry entry, uint64_t number);
 /* The reverse: whether cairn_rundir_name writes exactly `name` for some number. `number` may be NULL. */
 bool cairn_rundir_match(const char *name, cairn_rundir_entry entry, uint64_t *number);
+/* Finds the entry that has this name, or whose temporary file has it, in the directory `parent`.
+ * NULL stands for DIR. An entry whose last component is * is never found. */
+bool cairn_rundir_identify(const char *name, const cairn_rundir_entry *parent, cairn_rundir_entry *entry);
 
 /* Lists the numbers of the entries of this kind in `parent`, highest first; the caller frees them.
  * A missing directory has none. */

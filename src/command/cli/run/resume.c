@@ -14,6 +14,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
 
@@ -121,6 +122,10 @@ static int load(resumption *r)
 {
     cairn_pack advice = {0};
     cairn_error error;
+
+    if (cairn_rundir_check_owner(r->dir, &error) != CAIRN_OK) {
+        return report(CAIRN_EXIT_USAGE, "%s", error.text);
+    }
     cairn_status status = cairn_check_record(r->dir, &r->record, &error);
 
     if (status != CAIRN_OK) {

@@ -16,6 +16,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
@@ -176,7 +177,9 @@ static int recall_script(call *c)
     if (!cairn_cli_locate("sbatch", resumed, given, NULL) || realpath(given, dir) == NULL) {
         return CAIRN_EXIT_FAILURE;
     }
-    const cairn_status status = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error);
+    cairn_status status = cairn_rundir_check_owner(dir, &error);
+
+    status = status == CAIRN_OK ? fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error) : status;
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOT_FOUND ? fail(dir, "no job of `cairn sbatch` has started here")
                                            : fail("", error.text);
@@ -391,11 +394,13 @@ static int complete(call *c)
 
     if (cairn_random(&token, sizeof token, &error) != CAIRN_OK ||
         cairn_path_absolute(path, workdir != NULL ? workdir : fields_get(&c->submission, "cwd"), &error) != CAIRN_OK ||
-        (dir != NULL && !c->resumes && contents_check_free(dir, &c->submission, &error) != CAIRN_OK)) {
+        (dir != NULL && !c->resumes &&
+         (contents_check_dir(dir, fields_get(&c->seen, "array") != NULL, &error) != CAIRN_OK ||
+          contents_check_free(dir, &c->submission, &error) != CAIRN_OK))) {
         return fail("", error.text);
     }
     if (dir == NULL) {
-        fields_set(&c->submission, "parent", "%s/" INDEX_DEFAULT_PARENT, path);
+        fields_set(&c->submission, "parent", "%s", index_parent(path, path, fields_get(&c->seen, "test-only") == NULL));
     }
     if (index_root(path)) {
         fields_set(&c->submission, "index", "%s", path);
@@ -429,7 +434,8 @@ static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
     if (fields_get(&c->seen, "array") != NULL) {
         fields_set(&queued, "array", "1");
     }
-    if (given != NULL || access(cairn_path_parent(workdir, parent), F_OK) == 0) {
+    if ((given != NULL || access(cairn_path_parent(workdir, parent), F_OK) == 0) &&
+        cairn_rundir_make(dir, NULL) == CAIRN_OK) {
         (void)fields_write(dir, RUNDIR_SBATCH_QUEUED, &queued, &(cairn_error){0});
     }
     index_add(fields_get(&c->submission, "index"), id, dir);

@@ -4,7 +4,8 @@
 #include "command/supervisor/record.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
-#include "foundation/os/dir.h"
+#include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/step.h"
@@ -82,7 +83,7 @@ static void remove_entries(const char *dir, const cairn_rundir_entry *entries, s
 
     for (size_t i = 0; i < count; i++) {
         if (cairn_rundir_child(path, dir, entries[i], 0, NULL) == CAIRN_OK) {
-            (void)cairn_remove_tree(path, &(cairn_error){0});
+            (void)cairn_rundir_remove(path, entries[i], NULL);
         }
     }
 }
@@ -101,6 +102,22 @@ void contents_remove_bulk(const char *dir)
         remove_entries(step, of_run, CAIRN_COUNT_OF(of_run));
         remove_entries(step, of_step, CAIRN_COUNT_OF(of_step));
     }
+}
+
+cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *error)
+{
+    cairn_error why;
+
+    if (cairn_rundir_check_owner(dir, &why) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_ACCESS, "%.400s. For a run of your own, give another --cairn-dir", why.text);
+    }
+    if (is_array
+            ? cairn_rundir_check_name(dir, RUNDIR_SBATCH, &why) != CAIRN_OK
+            : cairn_rundir_check_unused(dir, &why) != CAIRN_OK || cairn_rundir_check_reusable(dir, &why) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%.400s: move it away, or give Cairn a --cairn-dir of its own",
+                          why.text);
+    }
+    return CAIRN_OK;
 }
 
 cairn_status contents_check_free(const char *dir, const cairn_strings *submission, cairn_error *error)

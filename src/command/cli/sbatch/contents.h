@@ -9,9 +9,12 @@ bool contents_is_finished(const char *dir);
 bool contents_is_own_status(const char *dir, int status);
 /* Writes a text that changes whenever the run has saved more of its work. */
 void contents_progress(const char *dir, cairn_pack *text);
-/* Removes all of a finished run that `cairn status` does not need, unless a snapshot is to be
- * kept. */
+/* Removes what Cairn has written for a finished run and `cairn status` does not need, unless a
+ * snapshot is to be kept. */
 void contents_remove_bulk(const char *dir);
+/* Checks that DIR is not another user's, and has no other files under Cairn's names. The directory
+ * of an array holds no run itself. */
+cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *error);
 /* Checks that a new submission can have DIR: it holds no run, or a finished one of `cairn
  * sbatch`. */
 cairn_status contents_check_free(const char *dir, const cairn_strings *submission, cairn_error *error);

@@ -257,7 +257,7 @@ void slurm_log(const char *path, const char *id, const char *format, ...)
     char stamp[CAIRN_TIMESTAMP_BYTES];
     cairn_pack line = {0};
     va_list arguments;
-    int fd = path != NULL ? open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666) : -1;
+    int fd = path != NULL ? open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE) : -1;
 
     cairn_pack_printf(&line, "%s cairn: job %s: ", cairn_timestamp(stamp, time(NULL)), id[0] != '\0' ? id : "?");
     va_start(arguments, format);

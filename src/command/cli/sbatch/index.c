@@ -3,11 +3,39 @@
 #include "command/cli/sbatch/control.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+#define PARENT ".cairn"
+
+static const char *personal_parent(char parent[CAIRN_PATH_BYTES], const char *workdir)
+{
+    char user[CAIRN_USER_NAME_BYTES];
+
+    (void)cairn_path_format(parent, NULL, "%s/" PARENT "-%s", workdir, cairn_user_name(user, geteuid()));
+    return parent;
+}
+
+const char *index_parent(char parent[CAIRN_PATH_BYTES], const char *workdir, bool creates)
+{
+    char common[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)cairn_path_join(common, workdir, PARENT);
+    if (access(personal_parent(parent, workdir), F_OK) == 0) {
+        return parent;
+    }
+    (void)(creates && mkdir(common, 0777));
+    if (stat(common, &about) != 0 || about.st_uid == geteuid() || access(common, R_OK | W_OK | X_OK) == 0) {
+        memcpy(parent, common, sizeof common);
+    }
+    return parent;
+}
 
 bool index_root(char root[CAIRN_PATH_BYTES])
 {
@@ -70,8 +98,16 @@ static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_B
         return false;
     }
     (void)cairn_rundir_path(path, cairn_path_join(dir, array, id + length + 1), RUNDIR_SBATCH, NULL);
-    return access(dir, F_OK) == 0 ||
-           (slurm_read_job(id, &job) && slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
+    return access(dir, F_OK) == 0 || (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && slurm_read_job(id, &job) &&
+                                      slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
+}
+
+static bool find_in_workdir(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    return find_in(personal_parent(parent, workdir), id, dir) ||
+           find_in(cairn_path_join(parent, workdir, PARENT), id, dir);
 }
 
 /* cairn_batch calls the DIR of its first call PROGRAM-ID.cairn. */
@@ -98,12 +134,11 @@ bool index_find(const char *id, char dir[CAIRN_PATH_BYTES])
     if (!slurm_is_id(id)) {
         return false;
     }
-    if (find_in(INDEX_DEFAULT_PARENT, id, dir) ||
+    if (find_in_workdir(".", id, dir) ||
         (index_root(root) && access(root, F_OK) == 0 && index_of_cluster(root, path) && find_in(path, id, dir)) ||
         find_by_name(".", id, dir)) {
         return true;
     }
     return slurm_read_job(id, &job) && job.workdir[0] == '/' &&
-           (find_in(cairn_path_join(path, job.workdir, INDEX_DEFAULT_PARENT), id, dir) ||
-            find_by_name(job.workdir, id, dir));
+           (find_in_workdir(job.workdir, id, dir) || find_by_name(job.workdir, id, dir));
 }

@@ -6,8 +6,10 @@
 
 #include "foundation/os/path.h"
 
-/* The parent of the default DIRs, in a job's working directory. */
-#define INDEX_DEFAULT_PARENT ".cairn"
+/* Writes and returns the parent of the default DIRs in a job's working directory, which may be
+ * `parent` itself. That is .cairn, or .cairn-USER for a user who cannot write a colleague's .cairn.
+ * With `creates`, a missing one is made first, so that two users do not both count on it. */
+const char *index_parent(char parent[CAIRN_PATH_BYTES], const char *workdir, bool creates);
 
 /* Writes the directory that has the index of each cluster. Returns false if the user has no
  * home. */

@@ -2,6 +2,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/supervisor/restart/files.h"
+#include "foundation/rundir/claim/owner.h"
 #include "protocols/snapshot/store/aside.h"
 
 #include <inttypes.h>
@@ -125,6 +126,9 @@ int cairn_cli_keep(int argc, char **argv)
     cairn_error error;
     const int code = cairn_cli_which(&cairn_keep_usage, argc, argv, &which);
 
+    if (code < 0 && cairn_rundir_check_owner(which.dir, &error) != CAIRN_OK) {
+        return cairn_cli_fail("keep", &error);
+    }
     if (code >= 0 || which.release) {
         return code >= 0 ? code : release(which.dir, which.number);
     }

@@ -7,6 +7,7 @@
 #include "foundation/rundir/paths.h"
 
 #include "foundation/base/text.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/store/aside.h"
 
@@ -257,6 +258,11 @@ int cairn_cli_prune(int argc, char **argv)
     code = cairn_cli_dir_operand("prune", argv[optind], dir);
     if (code >= 0) {
         return code;
+    }
+    cairn_error error;
+
+    if (cairn_rundir_check_owner(dir, &error) != CAIRN_OK) {
+        return cairn_cli_fail("prune", &error);
     }
     if (options.aside) {
         return prune_aside(dir, options.json);

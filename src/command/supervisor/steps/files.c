@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -63,7 +64,7 @@ void cairn_step_discard_state(const char *step)
     prune_pool(step);
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         (void)cairn_rundir_path(path, step, entries[i], NULL);
-        (void)cairn_remove_tree(path, NULL);
+        (void)cairn_rundir_remove(path, entries[i], NULL);
     }
 }
 
@@ -81,7 +82,7 @@ void cairn_step_discard_streams(const char *step)
 }
 
 /* Files that a rollback has taken away may be the user's, and move to DIR's own place for them. */
-static cairn_status discard_step(const char *dir, const char *step, cairn_error *error)
+static cairn_status discard_step(const cairn_run *run, const char *step, cairn_error *error)
 {
     char unclaimed[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
@@ -91,17 +92,25 @@ static cairn_status discard_step(const char *dir, const char *step, cairn_error 
         cairn_processes_kill((cairn_run_key){record->run, step});
     }
     (void)cairn_rundir_path(unclaimed, step, RUNDIR_UNCLAIMED, NULL);
-    (void)cairn_rundir_path(path, dir, RUNDIR_UNCLAIMED, NULL);
+    (void)cairn_rundir_path(path, run->options->dir, RUNDIR_UNCLAIMED, NULL);
     cairn_status status = CAIRN_OK;
 
-    if (record != NULL && access(unclaimed, F_OK) == 0) {
+    if (access(unclaimed, F_OK) == 0) {
         status = cairn_make_directories(path, error);
-        if (status == CAIRN_OK && rename(unclaimed, cairn_path_join(path, path, record->run)) != 0) {
+        (void)(record != NULL
+                   ? cairn_path_format(path, NULL, "%s/%s", path, record->run)
+                   : cairn_path_format(path, NULL, "%s/%s-%s", path, run->record->run, cairn_path_base(step)));
+        if (status == CAIRN_OK && rename(unclaimed, path) != 0) {
             status = cairn_fail_errno(error, errno, unclaimed, "rename");
         }
     }
     cairn_run_record_free(record);
-    return status == CAIRN_OK ? cairn_remove_tree(step, error) : status;
+    status = status == CAIRN_OK ? cairn_rundir_remove(step, RUNDIR_STEP, error) : status;
+    /* The new run needs the number. */
+    return status == CAIRN_OK && access(step, F_OK) == 0
+               ? cairn_fail(error, CAIRN_E_STATE,
+                            "%s has files that are not Cairn's: move it away, or give Cairn a --dir of its own", step)
+               : status;
 }
 
 void cairn_steps_discard_shared(const char *dir)
@@ -109,21 +118,9 @@ void cairn_steps_discard_shared(const char *dir)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_STEP_COPIES, NULL);
-    (void)cairn_remove_tree(path, NULL);
+    (void)cairn_rundir_remove(path, RUNDIR_STEP_COPIES, NULL);
     (void)cairn_rundir_path(path, dir, RUNDIR_CLAIMS, NULL);
-    (void)cairn_remove_tree(path, NULL);
-}
-
-static bool is_cairns(const char *name)
-{
-    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_COPIES, RUNDIR_CLAIMS,     RUNDIR_SCRIPT_UNSAVED,
-                                                 RUNDIR_ALLOCATION,  RUNDIR_LOST_HOSTS, RUNDIR_INVENTORY};
-    bool found = false;
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
-        found = found || cairn_rundir_match(name, entries[i], NULL);
-    }
-    return found;
+    (void)cairn_rundir_remove(path, RUNDIR_CLAIMS, NULL);
 }
 
 /* The new record comes first, so that the earlier run is never resumed without its steps. DIR may
@@ -133,6 +130,7 @@ cairn_status cairn_steps_discard_earlier(const cairn_run *run, cairn_error *erro
     const char *const dir = run->options->dir;
     char steps[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
+    cairn_rundir_entry kind;
 
     if (run->record->launches > 0 || !cairn_rundir_has(dir, RUNDIR_STEPS) ||
         !(run->options->script || cairn_rundir_has(dir, RUNDIR_FLOOR))) {
@@ -143,13 +141,13 @@ cairn_status cairn_steps_discard_earlier(const cairn_run *run, cairn_error *erro
     (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
     CAIRN_DIR_EACH(entry, steps) {
         (void)cairn_path_join(path, steps, entry.name);
-        if (status == CAIRN_OK && cairn_rundir_match(entry.name, RUNDIR_STEP, NULL)) {
-            status = discard_step(dir, path, error);
-        } else if (status == CAIRN_OK && is_cairns(entry.name)) {
-            status = cairn_remove_tree(path, error);
+        if (status == CAIRN_OK && cairn_rundir_identify(entry.name, &(cairn_rundir_entry){RUNDIR_STEPS}, &kind) &&
+            kind != RUNDIR_GUESS) {
+            status = kind == RUNDIR_STEP ? discard_step(run, path, error) : cairn_rundir_remove(path, kind, error);
         }
     }
     status = status == CAIRN_OK ? cairn_sync_directory(steps, error) : status;
     (void)cairn_rundir_path(path, dir, RUNDIR_FLOOR, NULL);
-    return status == CAIRN_OK ? cairn_remove_tree(path, error) : status;
+    return status == CAIRN_OK && unlink(path) != 0 && errno != ENOENT ? cairn_fail_errno(error, errno, path, "remove")
+                                                                      : status;
 }

@@ -30,7 +30,8 @@ cairn_status cairn_snapshot_reply_write(const char *path, const cairn_snapshot_r
     memset(line + BODY_START + length, ' ', BODY_BYTES - (size_t)length);
     cairn_digest_print(cairn_digest_of(line + BODY_START, BODY_BYTES), line);
     line[BODY_START - 1] = ' ';
-    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | (creates ? O_CREAT : 0), 0666);
+    const int fd =
+        open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | (creates ? O_CREAT : 0), CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }
@@ -76,7 +77,7 @@ cairn_status cairn_snapshot_request_make(const char *dir, char reply[CAIRN_PATH_
     }
     (void)cairn_rundir_numbered(path, dir, RUNDIR_SNAPSHOT_REQUEST, id, NULL);
     if (status == CAIRN_OK) {
-        int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
 
         status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
         cairn_close(&fd);

@@ -3,6 +3,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -18,8 +19,11 @@ cairn_status cairn_stacks_request_make(const char *dir, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
+    if (cairn_rundir_check_requester(dir, error) != CAIRN_OK) {
+        return CAIRN_E_ACCESS;
+    }
     (void)cairn_rundir_path(path, dir, RUNDIR_STACKS_REQUEST, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd < 0 && errno != EEXIST) {
         return cairn_fail_errno(error, errno, path, "create");
     }

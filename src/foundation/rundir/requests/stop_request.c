@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/state.h"
 
@@ -16,6 +17,13 @@
 
 #define MAGIC      "cairn-stop 1 "
 #define LINE_BYTES 256
+
+static bool is_other_file(const char *path)
+{
+    char line[LINE_BYTES];
+
+    return cairn_file_read_start(path, line, sizeof line) > 0 && !cairn_starts_with(line, "cairn-stop ");
+}
 
 cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error)
 {
@@ -28,10 +36,17 @@ cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error
                                 cairn_timestamp(now, time(NULL)));
 
     (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
+    if (cairn_rundir_check_requester(dir, error) != CAIRN_OK) {
+        return CAIRN_E_ACCESS;
+    }
+    if (is_other_file(path)) {
+        return cairn_fail(error, CAIRN_E_ACCESS,
+                          "%s is not Cairn's, and is not replaced: move it away, or send SIGTERM to `cairn run`", path);
+    }
     const cairn_status status = cairn_replace_file(path, line, (size_t)length, error);
 
     /* An empty file is a request too, and may still fit on a full disk. */
-    if (status == CAIRN_E_FULL && kind == CAIRN_STOP_FOR_GOOD && mknod(path, S_IFREG | 0666, 0) == 0) {
+    if (status == CAIRN_E_FULL && kind == CAIRN_STOP_FOR_GOOD && mknod(path, S_IFREG | CAIRN_FILE_MODE, 0) == 0) {
         return CAIRN_OK;
     }
     return status;

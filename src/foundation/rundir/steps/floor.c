@@ -18,7 +18,7 @@ cairn_status cairn_floor_raise(const char *dir, uint64_t snapshot, cairn_error *
         return CAIRN_OK;
     }
     (void)cairn_rundir_path(path, dir, RUNDIR_FLOOR, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }

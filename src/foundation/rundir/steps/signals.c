@@ -19,7 +19,7 @@ static cairn_status append(const char *dir, const char *text, cairn_error *error
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_SIGNALS, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE);
     int failure = fd >= 0 && cairn_write_all(fd, text, strlen(text)) ? 0 : errno;
 
     failure = failure == 0 && text[0] != '\0' ? cairn_sync_descriptor(fd) : failure;

@@ -71,7 +71,7 @@ cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *e
 
     (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
     if (next == 1) {
-        if (mkdir(steps, 0777) != 0 && errno != EEXIST) {
+        if (mkdir(steps, CAIRN_DIRECTORY_MODE) != 0 && errno != EEXIST) {
             return cairn_fail_errno(error, errno, steps, "create the directory");
         }
         const cairn_status status = cairn_sync_directory(dir, error);
@@ -81,7 +81,7 @@ cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *e
     }
     for (;; next++) {
         (void)cairn_rundir_numbered(path, dir, RUNDIR_STEP, next, NULL);
-        if (mkdir(path, 0777) == 0) {
+        if (mkdir(path, CAIRN_DIRECTORY_MODE) == 0) {
             break;
         }
         if (errno != EEXIST) {

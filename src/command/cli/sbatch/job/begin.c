@@ -8,16 +8,35 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
 #include "foundation/usage/usage.h"
+#include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
 #include <unistd.h>
 
 #define IDLE_STARTS_MAX 5
 
-static void choose_dir(job *j)
+/* The working directory may not have existed at the submission, and a colleague's job may have come
+ * first since. */
+static void choose_default_dir(job *j)
+{
+    const int length = (int)strcspn(j->start.id, "_");
+    char parent[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(j->dir, NULL, "%s/%.*s", fields_get(&j->submission, "parent"), length, j->start.id);
+    if (access(j->dir, F_OK) != 0) {
+        (void)index_parent(parent, cairn_path_parent(parent, fields_get(&j->submission, "parent")), true);
+        fields_set(&j->submission, "parent", "%s", parent);
+        (void)cairn_path_format(j->dir, NULL, "%s/%.*s", parent, length, j->start.id);
+    }
+}
+
+/* Nothing is written to a DIR that is refused. */
+static cairn_status enter_dir(job *j, cairn_error *error)
 {
     const char *const given = fields_get(&j->submission, "dir");
     const char *const task = strchr(j->start.id, '_');
@@ -26,14 +45,26 @@ static void choose_dir(job *j)
     if (given != NULL) {
         (void)cairn_path_format(j->dir, NULL, "%s", given);
     } else {
-        (void)cairn_path_format(j->dir, NULL, "%s/%.*s", fields_get(&j->submission, "parent"),
-                                (int)strcspn(j->start.id, "_"), j->start.id);
+        choose_default_dir(j);
     }
-    if (task != NULL && fields_get(&j->submission, "continues") == NULL) {
+    const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
+
+    if (task != NULL && is_new_run) {
+        (void)cairn_rundir_make(j->dir, NULL);
         (void)cairn_path_format(j->dir, NULL, "%s/%s", j->dir, task + 1);
     }
+    const cairn_status reading = fields_read(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
+
+    j->is_first_start = !fields_equal(&j->state, "token", fields_get(&j->submission, "token"));
+    const cairn_status status = j->is_first_start && is_new_run ? contents_check_dir(j->dir, false, error)
+                                                                : cairn_rundir_check_owner(j->dir, error);
+    if (status != CAIRN_OK || (reading != CAIRN_OK && reading != CAIRN_E_NOT_FOUND)) {
+        return status != CAIRN_OK ? status : reading;
+    }
     (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
-    (void)cairn_make_directories(cairn_path_parent(path, j->log), &(cairn_error){0});
+    (void)cairn_rundir_make(j->dir, NULL);
+    (void)cairn_make_directories(cairn_path_parent(path, j->log), NULL);
+    return CAIRN_OK;
 }
 
 static cairn_status store_submission(job *j, cairn_error *error)
@@ -41,17 +72,21 @@ static cairn_status store_submission(job *j, cairn_error *error)
     const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
     cairn_status status = is_new_run ? contents_check_free(j->dir, &j->submission, error) : CAIRN_OK;
     cairn_pack script = {0};
+    cairn_error warning;
     char path[CAIRN_PATH_BYTES];
 
     if (status == CAIRN_OK && is_new_run) {
+        job_log_truncate(&j->submission);
+        if (cairn_rundir_keep_other(j->dir, RUNDIR_RECORD, &warning)) {
+            slurm_log(NULL, j->start.id, "%s", warning.text);
+        }
         /* A later start must not take an earlier run for this one. */
         if (cairn_rundir_has(j->dir, RUNDIR_RECORD) &&
             cairn_rundir_path(path, j->dir, RUNDIR_RECORD, NULL) == CAIRN_OK) {
             contents_remove_bulk(j->dir);
-            (void)(cairn_rundir_has(j->dir, RUNDIR_SNAPSHOTS) || unlink(path));
+            (void)(cairn_store_has_committed(j->dir) || unlink(path));
         }
         cairn_strings_free(&j->state);
-        job_log_truncate(&j->submission);
         FIELDS_EACH(line, &j->submission, "script") {
             cairn_pack_printf(&script, "%s\n", line);
         }
@@ -143,13 +178,11 @@ static void note_start(job *j)
 cairn_status job_begin(job *j, cairn_error *error)
 {
     slurm_job said;
+    cairn_status status = enter_dir(j, error);
 
-    choose_dir(j);
-    cairn_status status = fields_read(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
-    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+    if (status != CAIRN_OK) {
         return status;
     }
-    j->is_first_start = !fields_equal(&j->state, "token", fields_get(&j->submission, "token"));
     j->exit_status = check_predecessor(j);
     status = j->exit_status == CONTINUE && j->is_first_start ? store_submission(j, error) : CAIRN_OK;
     if (status != CAIRN_OK || j->exit_status != CONTINUE) {

@@ -1,0 +1,15 @@
+/* The default DIR in a task of a job array. Tasks that share a working directory must not take each
+ * other's runs for their own, so each default DIR names its task in RUNDIR_ARRAY_TASK. */
+#ifndef CAIRN_CLI_RUN_TASK_H
+#define CAIRN_CLI_RUN_TASK_H
+
+#include "foundation/os/path.h"
+
+/* `dir` is the usual default. The first task that comes keeps it, as does one with a working
+ * directory of its own. For the others "-task-N" is appended, and then the result is true. Outside
+ * an array this does nothing. */
+bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES]);
+/* Whether this process is in a task, and DIR is the default of another one. */
+bool run_is_of_other_task(const char *dir);
+
+#endif
