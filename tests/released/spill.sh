@@ -8,7 +8,7 @@ in_memory=yes
 
 cd "$room" || exit 1
 for archive in "$top"/tests/released/spill/*.tar.zst; do
-    zstd -dqc "$archive" | tar -x || give_up "$archive cannot be unpacked"
+    zstd -dqc "$archive" | tar -x --no-same-owner || give_up "$archive cannot be unpacked"
 done
 # Long keys fill 16 MB with few rows, and compress well.
 awk 'BEGIN {

@@ -9,7 +9,7 @@ in_memory=yes
 here=$top/tests/released
 cd "$room" || exit 1
 for archive in "$here"/*.tar.zst; do
-    zstd -dqc "$archive" | tar -x || give_up "$archive cannot be unpacked"
+    zstd -dqc "$archive" | tar -x --no-same-owner || give_up "$archive cannot be unpacked"
 done
 zstd -dqc "$here/scan.want.zst" >scan.want
 cp "$here"/*.want .
@@ -31,7 +31,7 @@ go_on() {
 }
 export PATH=$jobs:$PATH # the arguments of a run are its own: a job is named as it was then
 go_on heat 2 heat --size 48 --steps 4000 --work 4000
-chown "$(id -u)" bank.cairn/run.json && chmod go-w bank.cairn/run.json
+chmod go-w bank.cairn/run.json
 "$cairn" resume bank.cairn --interval 1 >bank.got 2>bank.err </dev/null & # it finds the arguments and the ranks
 runs[bank]=$!
 started+=("$!")

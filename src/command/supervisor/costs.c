@@ -1,5 +1,6 @@
 #include "command/supervisor/costs.h"
 
+#include "command/supervisor/record.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
@@ -103,6 +104,7 @@ void cairn_costs_report(const cairn_costs *costs, double response, uint32_t rest
         cairn_console_print(console, CAIRN_NOTE, "cannot report the costs: out of memory");
         return;
     }
+    cairn_run_keep_other(options->dir, RUNDIR_COSTS, console);
     if (cairn_rundir_path(path, options->dir, RUNDIR_COSTS, &error) != CAIRN_OK ||
         cairn_replace_file(path, json, strlen(json), &error) != CAIRN_OK) {
         cairn_console_print(console, CAIRN_NOTE, "%s", error.text);

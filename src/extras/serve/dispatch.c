@@ -3,6 +3,7 @@
 #include "extras/serve/jobs/job.h"
 #include "extras/serve/kv/idempotency.h"
 #include "extras/serve/routes.h"
+#include "foundation/rundir/claim/owner.h"
 
 static void call_handler(serve_request *r, void *state)
 {
@@ -12,7 +13,11 @@ static void call_handler(serve_request *r, void *state)
 
 static void handle(serve_request *r)
 {
-    if ((r->route->flags & SERVE_BLOCKING) != 0) {
+    cairn_error error;
+
+    if (r->route->role == SERVE_RUN && cairn_rundir_check_owner(r->server->options->dir, &error) != CAIRN_OK) {
+        serve_fail(r, SERVE_FORBIDDEN, "%s", error.text);
+    } else if ((r->route->flags & SERVE_BLOCKING) != 0) {
         serve_defer(r, SERVE_FILE_POOL, call_handler, NULL, NULL);
     } else {
         r->route->handler(r);

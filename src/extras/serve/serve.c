@@ -15,6 +15,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -134,11 +135,17 @@ static cairn_status open_loop(event_loop *loop, cairn_error *error)
     return serve_workers_start(server, error);
 }
 
-/* The path that an option gives, or else the default in DIR. */
+/* The path that an option gives, or else the default in DIR. A file of another user there would
+ * keep the owner's server from starting. */
 static cairn_status choose_path(char path[CAIRN_PATH_BYTES], const char *given, const char *dir,
                                 cairn_rundir_entry entry, cairn_error *error)
 {
-    return given != NULL ? cairn_path_format(path, error, "%s", given) : cairn_rundir_path(path, dir, entry, error);
+    if (given != NULL) {
+        return cairn_path_format(path, error, "%s", given);
+    }
+    const cairn_status status = cairn_rundir_check_owner(dir, error);
+
+    return status == CAIRN_OK ? cairn_rundir_path(path, dir, entry, error) : status;
 }
 
 static cairn_status load_tokens(event_loop *loop, cairn_error *error)

@@ -7,6 +7,8 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
@@ -130,12 +132,28 @@ static bool is_dir_hidden(const char *dir)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
+/* `cairn run` does this for its jobs. */
+static cairn_status make_dir(const char *dir, cairn_error *error)
+{
+    cairn_error why;
+
+    if (cairn_rundir_check_owner(dir, &why) != CAIRN_OK || cairn_rundir_check_unused(dir, &why) != CAIRN_OK) {
+        return cairn_fail(error, why.status, "%.400s: use another directory", why.text);
+    }
+    const cairn_status status = cairn_rundir_make(dir, error);
+
+    return status == CAIRN_OK ? cairn_sync_ancestors(dir, error) : status;
+}
+
 static cairn_status find_run(cairn_process *p, uint64_t *latest)
 {
     const char *run = cairn_config_text(CONFIG_RUN);
     char path[CAIRN_PATH_BYTES];
-    cairn_status status;
+    cairn_status status = run == NULL ? make_dir(p->dir, &p->error) : CAIRN_OK;
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
     status = cairn_make_directories(path, &p->error); /* also ends a cached absence of DIR */
     if (is_dir_hidden(p->dir)) {

@@ -107,11 +107,8 @@ expect_text "$out" 'my own heat' "then one in the working directory"
 cp "$cairn" installed/bin/cairn && cp own/heat installed/libexec/cairn/heat
 run installed/bin/cairn run -n 1 -- heat
 expect_text "$out" 'my own heat' "an installed job"
-echo "- a kill that nobody obeys, and a file of the user's own"
-mkdir "$room/theirs"
-echo mine >"$room/theirs/stop"
+echo "- a kill that nobody obeys"
 run "$cairn" run --dir "$room/theirs" -n 1 --kill 0@1 -- true
 expect_code 0 "a program without Cairn"
 expect_text "$err" '--kill did nothing, since true does not use Cairn' "a program without Cairn"
-expect_text "$room/theirs/stop" mine "a file of the user's own"
 report

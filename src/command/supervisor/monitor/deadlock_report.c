@@ -2,12 +2,14 @@
 
 #include "command/diagnosis/diagnosis.h"
 #include "command/supervisor/modules.h"
+#include "command/supervisor/record.h"
 #include "foundation/base/json.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/files.h"
 
 #include <jansson.h>
 #include <unistd.h>
@@ -42,7 +44,7 @@ void cairn_deadlock_remove_states(const char *dir, bool incomplete_only)
     CAIRN_DIR_EACH(entry, directory) {
         const bool is_complete = cairn_rundir_match(entry.name, RUNDIR_PART, NULL);
 
-        if (is_complete ? !incomplete_only : strstr(entry.name, ".h5.tmp") != NULL) {
+        if (is_complete ? !incomplete_only : cairn_store_is_named(entry.name, RUNDIR_PART)) {
             (void)unlinkat(entry.fd, entry.name, 0);
         }
     }
@@ -199,6 +201,7 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
         }
         cairn_deadlock_report_states(deadlock, dir, console);
     }
+    cairn_run_keep_other(dir, RUNDIR_DEADLOCK_REPORT, console);
     if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK && write_json(details, snapshot, path)) {
         cairn_console_print(console, CAIRN_NOTE, "%s has the wait of each rank and the message counts of all channels",
                             path);

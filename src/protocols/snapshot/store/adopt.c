@@ -7,6 +7,7 @@
 #include "protocols/snapshot/store/files.h"
 
 #include "foundation/os/dir.h"
+#include "foundation/rundir/claim/contents.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -69,7 +70,7 @@ static cairn_status collect(const char *dir, const char *source, uint64_t number
 
     (void)cairn_rundir_path(incoming, dir, RUNDIR_INCOMING, NULL);
     (void)cairn_rundir_path(snapshots, incoming, RUNDIR_SNAPSHOTS, NULL);
-    cairn_status status = cairn_remove_tree(snapshots, error);
+    cairn_status status = cairn_rundir_remove(snapshots, RUNDIR_SNAPSHOTS, error);
     if (status == CAIRN_OK) {
         status = cairn_store_transfer(cairn_store_snapshot_path(from, source, number),
                                       cairn_store_snapshot_path(to, incoming, number), &has_copied, error);
@@ -85,7 +86,7 @@ static cairn_status collect(const char *dir, const char *source, uint64_t number
     } else if (status == CAIRN_E_CORRUPT) { /* the user needs the name of the original */
         (void)cairn_store_check(source, number, NULL, CAIRN_DEPTH_FULL, error);
     }
-    (void)cairn_remove_tree(snapshots, NULL);
+    (void)cairn_rundir_remove(snapshots, RUNDIR_SNAPSHOTS, NULL);
     (void)rmdir(incoming);
     return status;
 }

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static cairn_status remove_name(int folder, const char *path, const char *name, bool *any, cairn_error *error)
@@ -32,9 +33,13 @@ static cairn_status remove_name(int folder, const char *path, const char *name, 
 cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    struct stat about;
 
     *any = false;
-    if (cairn_store_holds_newer(cairn_store_snapshot_path(path, dir, number), error)) {
+    if (lstat(cairn_store_snapshot_path(path, dir, number), &about) == 0 && S_ISLNK(about.st_mode)) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s is a symbolic link, and Cairn removes nothing behind one", path);
+    }
+    if (cairn_store_holds_newer(path, error)) {
         return CAIRN_E_VERSION;
     }
     cairn_dir entry = cairn_dir_open(path);

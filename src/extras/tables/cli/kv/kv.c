@@ -8,6 +8,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 
 #include <limits.h>
@@ -462,7 +463,8 @@ int cairn_cli_kv(int argc, char **argv)
     }
     k.options.target = cairn_cli_job_dir(k.options.target);
     if ((on_table || (line.command->traits & OFFLINE) == 0) &&
-        cairn_client_open(&k.client, k.options.target, k.options.timeout, &k.error) != CAIRN_OK) {
+        (cairn_rundir_check_requester(k.options.target, &k.error) != CAIRN_OK ||
+         cairn_client_open(&k.client, k.options.target, k.options.timeout, &k.error) != CAIRN_OK)) {
         return kv_fail(&k, "");
     }
     code = kv_record_open(&k);

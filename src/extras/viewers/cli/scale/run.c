@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/child.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define TAIL_BYTES 2000
@@ -177,16 +179,32 @@ static void print_tail(int output)
     }
 }
 
+/* A run replaces its output file and starts over in its DIR. They are made together, so one without
+ * the other is the user's. */
+static cairn_status make_dir(const char *dir, const char *output, cairn_error *error)
+{
+    struct stat about;
+    const bool has_output = lstat(output, &about) == 0;
+
+    if (has_output ? !S_ISREG(about.st_mode) || access(dir, F_OK) != 0 : cairn_rundir_has(dir, RUNDIR_RECORD)) {
+        return cairn_fail(error, CAIRN_E_ACCESS, "%s is not from `cairn scale`: move it away, or use another --dir",
+                          has_output ? output : dir);
+    }
+    const cairn_status status = cairn_rundir_check_owner(dir, error);
+
+    return status == CAIRN_OK ? cairn_rundir_make(dir, error) : status;
+}
+
 static int run_command(const scale_options *o, const command *c)
 {
     char path[CAIRN_PATH_BYTES];
     const struct sigaction passing = {.sa_handler = pass_on};
     cairn_error error;
 
-    if (cairn_make_directories(o->dir, &error) != CAIRN_OK) {
+    (void)cairn_path_format(path, NULL, "%s/output-%s", o->dir, c->name);
+    if (make_dir(c->dir, path, &error) != CAIRN_OK) {
         return cairn_cli_fail("scale", &error);
     }
-    (void)cairn_path_format(path, NULL, "%s/output-%s", o->dir, c->name);
     int output = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (output < 0) {
         (void)cairn_fail_errno(&error, errno, path, "cannot be written");

@@ -9,16 +9,21 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define JOBS_NAME  ".cairn" /* holds the DIRs of `cairn sbatch` */
+#define JOBS_NAME  ".cairn" /* holds the DIRs of `cairn sbatch`, perhaps with "-USER" */
 #define RUN_PREFIX "cairn-"
 
 /* The length of the start of DIR's path that an entry with this name may be, or 0. */
 static size_t length_up_to(const char *dir, const char *name)
 {
-    if (strcmp(name, JOBS_NAME) == 0) {
-        const char *const found = strstr(dir, "/" JOBS_NAME "/");
+    if (strncmp(name, JOBS_NAME, strlen(JOBS_NAME)) == 0) {
+        const size_t length = strlen(name);
 
-        return found != NULL ? (size_t)(found - dir) + strlen("/" JOBS_NAME) : 0;
+        for (const char *at = dir; (at = strstr(at, "/" JOBS_NAME)) != NULL; at++) {
+            if (strncmp(at + 1, name, length) == 0 && at[1 + length] == '/') {
+                return (size_t)(at - dir) + 1 + length;
+            }
+        }
+        return 0;
     }
     const char *const last = strrchr(dir, '/');
 
