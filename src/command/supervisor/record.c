@@ -6,6 +6,7 @@
 #include "command/supervisor/restart/branch.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
+#include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/time.h"
@@ -129,6 +130,28 @@ static bool was_interrupted(const cairn_run *run)
     return !has_failed;
 }
 
+/* These may have come since an earlier run. */
+static void keep_others(const cairn_run *run)
+{
+    const cairn_run_options *const options = run->options;
+    const struct {
+        cairn_rundir_entry entry;
+        bool is_replaced;
+    } files[] = {
+        {RUNDIR_RECORD, true},
+        {RUNDIR_INVOCATION, true},
+        {RUNDIR_WORKDIR, options->transparent || options->undo_files},
+        {RUNDIR_SESSION, options->script},
+        {RUNDIR_FLOOR, options->script || cairn_rundir_has(options->dir, RUNDIR_STEPS)},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(files) && options->step == 0; i++) {
+        if (files[i].is_replaced) {
+            cairn_run_keep_other(options->dir, files[i].entry, run->console);
+        }
+    }
+}
+
 static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
@@ -149,7 +172,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     if (status != CAIRN_OK) {
         return status;
     }
-    cairn_run_keep_other(options->dir, RUNDIR_RECORD, run->console);
+    keep_others(run);
     if (options->from != NULL) {
         return cairn_branch_begin(run, error);
     }

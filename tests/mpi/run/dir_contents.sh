@@ -102,6 +102,13 @@ done
 expect_code 0 "$what"
 expect_mine snap_000.hdf5 genome.fa figure.png data snapshots/000001/field.h5
 
+what="files that have come since the last run"
+put session workdir floor invocation.json
+user "$cairn" run --dir . --script -- true
+expect_code 0 "$what"
+[ "$(cat "$work"/unclaimed/*-{session,workdir,floor,invocation.json} | xargs)" = "mine mine mine mine" ] ||
+    fail "$what: they are not kept"
+
 what="a resume is not refused, and a file called stop is not replaced"
 echo "- $what"
 fresh && dir=$work

@@ -165,10 +165,10 @@ static const cairn_usage_row rows[] = {
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the job is done"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_USAGE, "wrong usage, or DIR has other files under Cairn's names"},
     {CAIRN_EXIT_NO_SNAPSHOT, "snapshots exist but none can be used"},
     {CAIRN_EXIT_GAVE_UP, "still failing after all restarts"},
-    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written, or holds another user's run"},
     {CAIRN_EXIT_IO, "standard output cannot be written"},
     {CAIRN_EXIT_STOPPED, "stopped on request; `cairn resume` resumes the run"},
     {CAIRN_EXIT_DEADLOCK, "--watch has found a deadlock"},

@@ -2,6 +2,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -30,7 +31,8 @@ static bool is_among(cairn_rundir_entry entry, const cairn_rundir_entry *entries
 
 /* ---------------------------------------------------------------- by its contents */
 
-/* A text that every release has written near the start of the file, or NULL. */
+/* A text that every release has written near the start of the file; "" if `fits` knows its form,
+ * and NULL if it has none. */
 static const char *signature_of(cairn_rundir_entry entry)
 {
     static const struct {
@@ -38,7 +40,10 @@ static const char *signature_of(cairn_rundir_entry entry)
         const char *text;
     } signatures[] = {
         {RUNDIR_RECORD, "\"launches\":"},
-        {RUNDIR_LOCK, "process "},
+        {RUNDIR_LOCK, ""},
+        {RUNDIR_FLOOR, ""},
+        {RUNDIR_SESSION, ""},
+        {RUNDIR_INVOCATION, "\"format\":"},
         {RUNDIR_STOP, "cairn-stop "},
         {RUNDIR_WORKDIR, "cairn-workdir "},
         {RUNDIR_LAST_NUMBER, "cairn last-number "},
@@ -59,15 +64,28 @@ static const char *signature_of(cairn_rundir_entry entry)
     return NULL;
 }
 
+static bool fits(const char *start, cairn_rundir_entry entry)
+{
+    switch (entry) {
+    case RUNDIR_LOCK:
+        return cairn_rundir_holder_of(start).pid > 0;
+    case RUNDIR_FLOOR:
+        return start[0] == '\0';
+    case RUNDIR_SESSION:
+        return cairn_take_u64(&start, &(uint64_t){0}) && cairn_take_text(&start, " ") &&
+               strspn(start, "0123456789abcdef") == CAIRN_RUN_BYTES - 1;
+    default:
+        return strstr(start, signature_of(entry)) != NULL;
+    }
+}
+
 static bool has_signature(const char *path, cairn_rundir_entry entry)
 {
-    const char *const signature = signature_of(entry);
     char start[256];
     struct stat file;
 
-    return signature != NULL && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
-           cairn_file_read_start(path, start, sizeof start) > 0 && strstr(start, signature) != NULL &&
-           (entry != RUNDIR_LOCK || cairn_rundir_holder_of(start).pid > 0);
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && cairn_file_read_start(path, start, sizeof start) > 0 &&
+           fits(start, entry);
 }
 
 /* Another process may just have created it, and `touch DIR/stop` is a request. */
@@ -189,7 +207,11 @@ static cairn_status check_new(const char *path, cairn_rundir_entry entry, cairn_
         return check_names(path, entry, true, error);
     }
     if (signature_of(entry) != NULL || stat(path, &file) != 0 || !S_ISDIR(file.st_mode)) {
-        return is_own_file(path, entry) ? CAIRN_OK : refuse(path, error);
+        /* Only a run writes these. */
+        const bool is_early =
+            IS_ONE_OF(entry, RUNDIR_FLOOR, RUNDIR_SESSION, RUNDIR_INVOCATION, RUNDIR_COSTS, RUNDIR_DEADLOCK_REPORT);
+
+        return !is_early && is_own_file(path, entry) ? CAIRN_OK : refuse(path, error);
     }
     CAIRN_DIR_EACH(child, path) {
         if (child.name[0] != '.' && !is_of_submission(entry, cairn_path_join(below, path, child.name))) {
@@ -269,9 +291,11 @@ bool cairn_rundir_keep_other(const char *dir, cairn_rundir_entry entry, cairn_er
 {
     char path[CAIRN_PATH_BYTES];
     char kept[CAIRN_PATH_BYTES];
+    struct stat file;
 
     (void)cairn_rundir_path(path, dir, entry, NULL);
-    if (is_own_file(path, entry)) {
+    /* A directory cannot be replaced by a file, and the caller fails. */
+    if (is_own_file(path, entry) || (stat(path, &file) == 0 && S_ISDIR(file.st_mode))) {
         return false;
     }
     (void)cairn_rundir_path(kept, dir, RUNDIR_UNCLAIMED, NULL);
