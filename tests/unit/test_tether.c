@@ -2,6 +2,7 @@
  * exist.
  * Method: real children that are killed, stopped, or end by themselves; this process waits for what its epoll and pipes
  * tell. A stand-in for a stranger: a listening socket that says something else, nothing, or breaks the connection. */
+#include "protocols/detector/proof.h"
 #include "protocols/detector/tether.h"
 #include "support/unit.h"
 
@@ -132,6 +133,17 @@ static cairn_tether_word ask_for(cairn_tether *t, uint32_t who, cairn_tether_wor
     return word;
 }
 
+static uint8_t probe_for(cairn_tether *t, uint32_t who, uint64_t timeout)
+{
+    const uint64_t end = now() + timeout;
+    uint8_t answer;
+
+    while ((answer = cairn_tether_probe(t, who, now())) == 0 && now() < end) {
+        (void)poll(NULL, 0, 5);
+    }
+    return answer;
+}
+
 static void says_who_was_killed(void)
 {
     cairn_tether *t = make(4);
@@ -238,38 +250,157 @@ static int answer(cairn_tether *t, int stranger)
     return accept(stranger, NULL, NULL);
 }
 
+/* A message as it is on the wire. */
+typedef struct message {
+    uint64_t nonce;
+    uint32_t peer, kind;
+    uint64_t proof;
+} message;
+
+enum { WELCOME = 0x101 };
+
+static bool is_readable(int fd, int milliseconds)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, milliseconds) == 1;
+}
+
+static message reply_to(message request, uint32_t kind, uint64_t token)
+{
+    request.kind = kind;
+    request.proof = cairn_proof_of(token, request.nonce, (uint64_t)request.peer << 32U | kind);
+    return request;
+}
+
+/* The stranger's next caller, and what that says first. */
+static int greeted(cairn_tether *t, int listener, uint64_t token, message *hello)
+{
+    const int fd = answer(t, listener);
+
+    for (uint64_t end = now() + PATIENCE_US; !is_readable(fd, 0) && now() < end;) {
+        CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE);
+    }
+    CU_ASSERT_EQUAL_FATAL(recv(fd, hello, sizeof *hello, MSG_DONTWAIT), sizeof *hello);
+    CU_ASSERT_PTR_NULL(memmem(hello, sizeof *hello, &token, sizeof token));
+    return fd;
+}
+
+static void say(int fd, message m)
+{
+    CU_ASSERT_EQUAL(write(fd, &m, sizeof m), sizeof m);
+}
+
 static void strangers_and_broken_lines_are_nobodys_end(void)
 {
-    static const uint64_t token = UINT64_C(0x0102030405060708);
     const struct linger torn = {.l_onoff = 1, .l_linger = 0};
     cairn_tether *t = make(1);
     cairn_tether_address address;
     int listener = stranger(&address);
-    int fd;
+    message hello;
 
     hold(t, 0, &address);
-    fd = answer(t, listener); /* says nothing, and goes */
+    int fd = greeted(t, listener, address.token, &hello); /* says nothing, and goes */
+    const message earlier = hello;
+
     (void)close(fd);
-    fd = answer(t, listener); /* says something else, and goes */
-    CU_ASSERT_EQUAL(write(fd, "GET / HTTP", 8), 8);
+    fd = greeted(t, listener, address.token, &hello); /* has another token */
+    say(fd, reply_to(hello, WELCOME, address.token + 1));
     (void)close(fd);
-    fd = answer(t, listener); /* says half of it, and goes */
-    CU_ASSERT_EQUAL(write(fd, &token, 5), 5);
+    fd = greeted(t, listener, address.token, &hello); /* repeats what was right on another line */
+    say(fd, reply_to(earlier, WELCOME, address.token));
     (void)close(fd);
-    fd = answer(t, listener); /* is the right one, and its connection is torn */
-    CU_ASSERT_EQUAL(write(fd, &token, sizeof token), sizeof token);
+    fd = greeted(t, listener, address.token, &hello); /* is the right one, and its connection is torn */
+    say(fd, reply_to(hello, WELCOME, address.token));
     CU_ASSERT_TRUE(tied(t, 0));
     CU_ASSERT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_LINGER, &torn, sizeof torn), 0);
     (void)close(fd);
-    fd = answer(t, listener); /* is tied again, in two pieces, and ends */
-    CU_ASSERT_EQUAL(write(fd, &token, 3), 3);
-    CU_ASSERT_EQUAL(poll_for(t, 20000), CAIRN_TETHER_NONE);
-    CU_ASSERT_EQUAL(write(fd, (const char *)&token + 3, 5), 5);
+    fd = greeted(t, listener, address.token, &hello); /* is tied again, and ends */
+    say(fd, reply_to(hello, WELCOME, address.token));
     CU_ASSERT_TRUE(tied(t, 0));
     (void)close(fd);
     CU_ASSERT_EQUAL(poll_for(t, PATIENCE_US), 0);
     (void)close(listener);
     cairn_tether_close(t);
+}
+
+static int call(const cairn_tether_address *address, int type)
+{
+    const struct sockaddr_in to = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)address->port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    const int fd = socket(AF_INET, type, 0);
+
+    CU_ASSERT_EQUAL_FATAL(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
+    return fd;
+}
+
+/* The child takes its callers in order. So when a later one has its reply, these have all of theirs. */
+static void callers_without_the_token_get_nothing(void)
+{
+    cairn_tether *t = make(1);
+    child c = begin_child();
+    int silent[CAIRN_TETHER_TAKEN_MAX];
+    const int wrong = call(&c.address, SOCK_STREAM);
+    const int prober = call(&c.address, SOCK_DGRAM);
+    const int knowing = call(&c.address, SOCK_DGRAM);
+    char byte;
+
+    say(wrong, reply_to((message){0}, WELCOME - 1, c.address.token + 1));
+    CU_ASSERT_TRUE(is_readable(wrong, (int)(PATIENCE_US / 1000)));
+    CU_ASSERT_TRUE(recv(wrong, &byte, 1, MSG_DONTWAIT) <= 0);
+    for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
+        silent[i] = call(&c.address, SOCK_STREAM);
+    }
+    hold(t, 0, &c.address);
+    CU_ASSERT_TRUE(tied(t, 0));
+    for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
+        CU_ASSERT_TRUE(recv(silent[i], &byte, 1, MSG_DONTWAIT) <= 0);
+        (void)close(silent[i]);
+    }
+    say(prober, reply_to((message){0}, 0, c.address.token + 1));
+    say(knowing, reply_to((message){0}, 0, c.address.token));
+    CU_ASSERT_TRUE(is_readable(knowing, (int)(PATIENCE_US / 1000)));
+    CU_ASSERT_FALSE(is_readable(prober, 0));
+    (void)close(wrong);
+    (void)close(prober);
+    (void)close(knowing);
+    end_child(&c);
+    cairn_tether_close(t);
+}
+
+/* A peer's address may lead to somebody else's socket. */
+static void probes_give_no_token_away(void)
+{
+    cairn_tether *t = make(2);
+    const cairn_tether_address *own = cairn_tether_own_address(t);
+    const int fd = call(own, SOCK_DGRAM);
+    struct sockaddr_in at = {0};
+    message probes[2];
+
+    CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&at, &(socklen_t){sizeof at}), 0);
+    const cairn_tether_address address = {
+        .token = UINT64_C(0x1122334455667788), .port = ntohs(at.sin_port), .count = 1, .hosts = {at.sin_addr.s_addr}};
+
+    for (uint32_t i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL(cairn_tether_meet(t, i, &address), CAIRN_OK);
+        CU_ASSERT_EQUAL(cairn_tether_probe(t, i, now()), 0);
+        CU_ASSERT_TRUE_FATAL(is_readable(fd, (int)(PATIENCE_US / 1000)));
+        CU_ASSERT_EQUAL(read(fd, &probes[i], sizeof *probes), sizeof *probes);
+    }
+    CU_ASSERT_PTR_NULL(memmem(probes, sizeof probes, &address.token, sizeof address.token));
+    CU_ASSERT_PTR_NULL(memmem(probes, sizeof probes, &own->token, sizeof own->token));
+    say(fd, reply_to(probes[0], STATE, address.token + 1));
+    say(fd, reply_to(probes[1], STATE, address.token));
+    CU_ASSERT_EQUAL(probe_for(t, 1, PATIENCE_US), STATE);
+    CU_ASSERT_EQUAL(cairn_tether_probe(t, 0, now()), 0);
+    (void)close(fd);
+    cairn_tether_close(t);
+}
+
+/* The key and the message are the bytes 0 to 15; `openssl mac SIPHASH` gives the same. */
+static void proofs_are_siphash(void)
+{
+    const uint64_t low = UINT64_C(0x0706050403020100);
+
+    CU_ASSERT_EQUAL(cairn_proof_of(low, low, UINT64_C(0x0f0e0d0c0b0a0908)), UINT64_C(0x3f2acc7f57c29bdb));
 }
 
 /* One more than it has room for is told nothing; when one lets go there is room again. */
@@ -304,17 +435,6 @@ static void no_more_than_there_is_room_for(void)
     }
     CU_ASSERT_EQUAL(count, CAIRN_TETHER_TAKEN_MAX);
     cairn_tether_close(t);
-}
-
-static uint8_t probe_for(cairn_tether *t, uint32_t who, uint64_t timeout)
-{
-    const uint64_t end = now() + timeout;
-    uint8_t answer;
-
-    while ((answer = cairn_tether_probe(t, who, now())) == 0 && now() < end) {
-        (void)poll(NULL, 0, 5);
-    }
-    return answer;
 }
 
 static void probes_are_answered_unless_stopped(void)
@@ -411,6 +531,8 @@ UNIT_MAIN("tether", {"says_who_was_killed", says_who_was_killed},
           {"who_answered_and_does_not_any_more", who_answered_and_does_not_any_more},
           {"the_address_that_is_good_is_found", the_address_that_is_good_is_found},
           {"strangers_and_broken_lines_are_nobodys_end", strangers_and_broken_lines_are_nobodys_end},
+          {"callers_without_the_token_get_nothing", callers_without_the_token_get_nothing},
+          {"probes_give_no_token_away", probes_give_no_token_away}, {"proofs_are_siphash", proofs_are_siphash},
           {"no_more_than_there_is_room_for", no_more_than_there_is_room_for},
           {"probes_are_answered_unless_stopped", probes_are_answered_unless_stopped},
           {"survives_without_descriptors", survives_without_descriptors},

@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/host.h"
 #include "foundation/os/thread.h"
+#include "protocols/detector/proof.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -37,12 +38,28 @@
 #define PORT_TRIES      32u              /* ports chosen by the kernel, until one is free for TCP too */
 #define STATE_BITS      UINT64_C(0xff)
 
-/* A probe, or the answer to it. */
-typedef struct datagram {
-    uint64_t to, from; /* tokens */
-    uint32_t peer;     /* the probed process, as the prober numbers it */
-    uint32_t state;    /* 0: this is a probe */
-} datagram;
+/* The kinds of messages. Those from 1 to STATE_BITS answer a probe with that state. */
+enum { PROBE = 0, HELLO = 0x100, WELCOME = 0x101 };
+
+/* All that is ever sent. A request and its reply are signed with the token of the one who is asked. */
+typedef struct message {
+    uint64_t nonce;
+    uint32_t peer; /* the one who is asked, as the asker numbers it */
+    uint32_t kind;
+    uint64_t proof;
+} message;
+
+/* What the answering thread shares of a peer. */
+typedef struct probed {
+    _Atomic uint64_t token;
+    _Atomic uint64_t answer; /* the token that it was checked with, with the state in STATE_BITS */
+} probed;
+
+/* A connection that another process has made. */
+typedef struct caller {
+    int fd; /* < 0: the place is free */
+    bool is_welcome;
+} caller;
 
 typedef enum line_state { LINE_NONE, LINE_WANTED, LINE_CONNECTING, LINE_NAMING, LINE_TIED } line_state;
 
@@ -56,8 +73,7 @@ typedef struct peer {
     int line;
     uint32_t line_to; /* which address */
     uint64_t line_at; /* when its state is to change */
-    unsigned char said[sizeof(uint64_t)];
-    size_t said_bytes;
+    uint64_t nonce;   /* of its HELLO */
 
     int question;
     uint32_t question_to; /* the one that is good, once there was an answer */
@@ -78,14 +94,25 @@ struct cairn_tether {
     pthread_t thread;
     bool has_thread;
     atomic_bool closing;
-    _Atomic uint64_t *answers; /* [peers] the answering peer's token, with its state in STATE_BITS */
-    uint64_t token;
+    probed *probed; /* [peers] */
+    uint64_t token, next_nonce;
     cairn_tether_address address;
-    int taken[CAIRN_TETHER_TAKEN_MAX]; /* others hold these; < 0: free */
+    caller taken[CAIRN_TETHER_TAKEN_MAX];
+    uint32_t next_place;
     uint32_t peers;
     uint32_t used; /* entries of `peer` that are initialised */
     peer peer[];
 };
+
+static message sign(uint64_t token, uint64_t nonce, uint32_t who, uint32_t kind)
+{
+    return (message){nonce, who, kind, cairn_proof_of(token, nonce, (uint64_t)who << 32U | kind)};
+}
+
+static bool is_signed(const message *m, uint64_t token, uint32_t kind)
+{
+    return m->kind == kind && m->proof == sign(token, m->nonce, m->peer, kind).proof;
+}
 
 /* ---------------------------------------------------------------- being held */
 
@@ -179,6 +206,7 @@ static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
     const uint32_t count = o->interface == NULL && o->loopback ? 1 : find_addresses(o->interface, addresses);
 
     if (count == 0 || (t->epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+        cairn_random(&t->next_nonce, sizeof t->next_nonce, NULL) != CAIRN_OK ||
         (t->token == 0 && cairn_random(&t->token, sizeof t->token, NULL) != CAIRN_OK)) {
         return false;
     }
@@ -202,21 +230,25 @@ static void *answer_probes(void *argument)
     while (!atomic_load(&t->closing)) {
         struct sockaddr_in from;
         socklen_t bytes = sizeof from;
-        datagram in;
+        message in;
         const ssize_t got = recvfrom(t->datagrams, &in, sizeof in, MSG_TRUNC, (struct sockaddr *)&from, &bytes);
 
         if (got < 0 && (errno == EBADF || errno == ENOTSOCK)) {
             break; /* the program has closed the descriptor */
         }
-        if (got != sizeof in || in.to != t->token) {
+        if (got != sizeof in) {
             continue;
         }
-        if (in.state == 0) {
-            const datagram out = {in.from, t->token, in.peer, t->state != NULL ? t->state(t->context) : 1u};
+        if (is_signed(&in, t->token, PROBE)) {
+            const message out = sign(t->token, in.nonce, in.peer, t->state != NULL ? t->state(t->context) : 1u);
 
             (void)sendto(t->datagrams, &out, sizeof out, MSG_DONTWAIT, (struct sockaddr *)&from, bytes);
-        } else if (in.peer < t->peers) {
-            atomic_store(&t->answers[in.peer], (in.from & ~STATE_BITS) | (in.state & STATE_BITS));
+        } else if (in.peer < t->peers && in.kind != PROBE && in.kind <= STATE_BITS) {
+            const uint64_t token = atomic_load(&t->probed[in.peer].token);
+
+            if (is_signed(&in, token, in.kind)) {
+                atomic_store(&t->probed[in.peer].answer, (token & ~STATE_BITS) | in.kind);
+            }
         }
     }
     return NULL;
@@ -245,7 +277,7 @@ cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_t
 {
     cairn_tether *t = calloc(1, sizeof *t + peers * sizeof t->peer[0]);
 
-    if (t == NULL || (t->answers = calloc(peers + 1, sizeof *t->answers)) == NULL) {
+    if (t == NULL || (t->probed = calloc(peers + 1, sizeof *t->probed)) == NULL) {
         free(t);
         return CAIRN_E_NOMEM;
     }
@@ -255,7 +287,7 @@ cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_t
     t->state = options->state;
     t->context = options->context;
     for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
-        t->taken[i] = -1;
+        t->taken[i].fd = -1;
     }
     if (!listen_here(t, options) || !start_thread(t)) {
         cairn_tether_close(t);
@@ -279,12 +311,12 @@ void cairn_tether_close(cairn_tether *t)
         cairn_tether_forget(t, i);
     }
     for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
-        close_fd(&t->taken[i]);
+        close_fd(&t->taken[i].fd);
     }
     close_fd(&t->listener);
     close_fd(&t->datagrams);
     close_fd(&t->epoll);
-    free((void *)t->answers);
+    free(t->probed);
     free(t);
 }
 
@@ -303,26 +335,47 @@ static void pause_listener(cairn_tether *t, uint64_t until)
     (void)epoll_ctl(t->epoll, EPOLL_CTL_MOD, t->listener, &event);
 }
 
-/* Whoever is told the token holds a tether until this process ends or it lets go itself. Who finds no place is told
- * nothing. */
+/* A caller that proves to know the token is welcomed, and holds a tether until this process ends or
+ * it lets go itself. All others are told nothing. One whose HELLO comes in pieces calls again. */
+static void hear(const cairn_tether *t, caller *c)
+{
+    message in;
+    const ssize_t got = recv(c->fd, &in, sizeof in, 0);
+
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+        return;
+    }
+    c->is_welcome = !c->is_welcome && got == sizeof in && is_signed(&in, t->token, HELLO);
+    if (c->is_welcome) {
+        const message out = sign(t->token, in.nonce, in.peer, WELCOME);
+
+        c->is_welcome = send(c->fd, &out, sizeof out, MSG_NOSIGNAL) == sizeof out;
+    }
+    if (!c->is_welcome) {
+        close_fd(&c->fd);
+    }
+}
+
+/* The places are given out in turn, and a caller that is still silent then loses its own. So
+ * strangers cannot keep the ranks out. */
 static void take(cairn_tether *t, uint64_t now)
 {
     int fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    uint32_t place = 0;
 
     if (fd < 0) {
         pause_listener(t, now + ACCEPT_PAUSE_US);
         return;
     }
-    while (place < CAIRN_TETHER_TAKEN_MAX && t->taken[place] >= 0) {
-        place++;
-    }
-    if (place < CAIRN_TETHER_TAKEN_MAX && attend(t, fd, EPOLLIN, TAKEN_FIRST + place)) {
-        t->taken[place] = fd;
-        if (send(fd, &t->token, sizeof t->token, MSG_NOSIGNAL) == sizeof t->token) {
+    for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
+        const uint32_t place = t->next_place++ % CAIRN_TETHER_TAKEN_MAX;
+        caller *c = &t->taken[place];
+
+        if (!c->is_welcome && attend(t, fd, EPOLLIN, TAKEN_FIRST + place)) {
+            close_fd(&c->fd);
+            c->fd = fd;
+            hear(t, c);
             return;
         }
-        t->taken[place] = -1;
     }
     close_fd(&fd);
 }
@@ -352,7 +405,8 @@ cairn_status cairn_tether_meet(cairn_tether *t, uint32_t who, const cairn_tether
     for (; p->address_count < address->count; p->address_count++) {
         p->addresses[p->address_count].s_addr = address->hosts[p->address_count];
     }
-    atomic_store(&t->answers[who], 0);
+    atomic_store(&t->probed[who].token, p->token);
+    atomic_store(&t->probed[who].answer, 0);
     return CAIRN_OK;
 }
 
@@ -416,7 +470,7 @@ static void tie(cairn_tether *t, uint32_t who, uint64_t now)
         return;
     }
     p->line = begin_connect(p, p->line_to);
-    p->said_bytes = 0;
+    p->nonce = t->next_nonce++;
     if (p->line < 0 || !attend(t, p->line, EPOLLIN | EPOLLOUT | EPOLLET, who)) {
         try_next(p, now);
         return;
@@ -425,37 +479,30 @@ static void tie(cairn_tether *t, uint32_t who, uint64_t now)
     p->line_at = now + TIE_US;
 }
 
-/* true: its process has ended. */
-static bool read_line(peer *p, uint64_t now)
+/* Sends HELLO once the line is connected, and awaits WELCOME. true: its process has ended. */
+static bool serve_line(peer *p, uint32_t who, uint64_t now)
 {
     while (p->state != LINE_NONE && p->state != LINE_WANTED) {
-        unsigned char more;
-        bool tied = p->state == LINE_TIED;
-        ssize_t got = tied ? recv(p->line, &more, 1, 0)
-                           : recv(p->line, p->said + p->said_bytes, sizeof p->said - p->said_bytes, 0);
+        const bool greets = p->state == LINE_CONNECTING;
+        message m = sign(p->token, p->nonce, who, HELLO);
+        const ssize_t bytes = greets ? send(p->line, &m, sizeof m, MSG_NOSIGNAL) : recv(p->line, &m, sizeof m, 0);
 
-        if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+        if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) {
             return false;
         }
-        if (got == 0 && tied) {
+        if (bytes == 0 && p->state == LINE_TIED) {
             return true;
         }
-        if (got <= 0 || tied) { /* broken, or somebody who talks on it */
-            try_next(p, now);
-            return false;
+        if (bytes == sizeof m && greets) {
+            p->state = LINE_NAMING;
+        } else if (bytes == sizeof m && p->state == LINE_NAMING && m.nonce == p->nonce &&
+                   is_signed(&m, p->token, WELCOME)) {
+            p->state = LINE_TIED;
+            p->answered = true;
+            p->question_to = p->line_to;
+        } else {
+            try_next(p, now); /* broken, or somebody else's port */
         }
-        p->state = LINE_NAMING;
-        p->said_bytes += (size_t)got;
-        if (p->said_bytes < sizeof p->said) {
-            continue;
-        }
-        if (memcmp(p->said, &p->token, sizeof p->token) != 0) {
-            try_next(p, now); /* somebody else's port */
-            return false;
-        }
-        p->state = LINE_TIED;
-        p->answered = true;
-        p->question_to = p->line_to;
     }
     return false;
 }
@@ -473,8 +520,8 @@ uint32_t cairn_tether_poll(cairn_tether *t, uint64_t now_us)
         if (what == LISTENER) {
             take(t, now_us);
         } else if (what >= TAKEN_FIRST) {
-            close_fd(&t->taken[what - TAKEN_FIRST]); /* let go, or not as it should be */
-        } else if (read_line(&t->peer[what], now_us)) {
+            hear(t, &t->taken[what - TAKEN_FIRST]);
+        } else if (serve_line(&t->peer[what], (uint32_t)what, now_us)) {
             cairn_tether_forget(t, (uint32_t)what);
             return (uint32_t)what;
         }
@@ -570,10 +617,10 @@ void cairn_tether_relent(cairn_tether *t, uint32_t who)
 
 /* ---------------------------------------------------------------- probing */
 
-static void send_probe(const cairn_tether *t, uint32_t who, uint32_t address)
+static void send_probe(cairn_tether *t, uint32_t who, uint32_t address)
 {
     const peer *p = &t->peer[who];
-    const datagram probe = {.to = p->token, .from = t->token, .peer = who};
+    const message probe = sign(p->token, t->next_nonce++, who, PROBE);
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(p->port), .sin_addr = p->addresses[address]};
 
     (void)sendto(t->datagrams, &probe, sizeof probe, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to);
@@ -585,7 +632,7 @@ uint8_t cairn_tether_probe(cairn_tether *t, uint32_t who, uint64_t now_us)
         return 0;
     }
     peer *p = &t->peer[who];
-    const uint64_t answer = atomic_exchange(&t->answers[who], 0);
+    const uint64_t answer = atomic_exchange(&t->probed[who].answer, 0);
 
     if (now_us >= p->probed_at + PAUSE_US) {
         p->probed_at = now_us;

@@ -1,6 +1,6 @@
 /* Which processes of other hosts have ended, and which of those that are silent exist: their kernels say so.
  *
- * A tether is a TCP connection on which nothing is ever said. When a process ends, however it does, its kernel closes
+ * A tether is a TCP connection that is silent once it is tied. When a process ends, however it does, its kernel closes
  * the connection, and the other end is told: FIN. So who holds a tether of a process learns of its end at once, and for
  * certain, as by a pidfd on its own host (watch.h). What does not count as an end: a connection that breaks in any
  * other way (RST, a timeout), and one over which the process has not named itself, since a port of an address may be
@@ -12,6 +12,9 @@
  * A probe is a UDP datagram to the same port number. A thread of the probed process answers it. That
  * thread takes no lock, touches no file and needs no new descriptor, so it answers whatever the other
  * threads are blocked on. A stopped process does not answer.
+ *
+ * Anybody can reach the port, and a peer's address may lead to a stranger. So the token is never
+ * sent: each message has a proof of it (proof.h), and one without gets no reply.
  *
  * IPv4. Not thread-safe. Nothing here waits. */
 #ifndef CAIRN_DETECTOR_TETHER_H
