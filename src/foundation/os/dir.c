@@ -2,6 +2,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/file.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -92,6 +93,27 @@ void cairn_names_free(cairn_names *list)
     }
     free(list->names);
     *list = (cairn_names){0};
+}
+
+bool cairn_dir_is_own(const char *path)
+{
+    struct stat about;
+
+    return lstat(path, &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == geteuid();
+}
+
+int cairn_dir_lock_own(const char *path, int operation)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat locked;
+    struct stat named;
+
+    /* The owner is checked first, since another user's lock may never be released. */
+    if (fd >= 0 && (fstat(fd, &locked) != 0 || locked.st_uid != geteuid() || !cairn_flock(fd, operation) ||
+                    lstat(path, &named) != 0 || named.st_ino != locked.st_ino || named.st_dev != locked.st_dev)) {
+        cairn_close(&fd);
+    }
+    return fd;
 }
 
 /* Returns the errno of the first failure, or 0. `device` is that of the parent; NULL at the top. */

@@ -39,6 +39,12 @@ typedef struct cairn_names {
 cairn_status cairn_dir_list(const char *path, bool (*keep)(const char *name), cairn_names *list, cairn_error *error);
 void cairn_names_free(cairn_names *list);
 
+/* Whether the path is a directory of this user, and no link to one. */
+bool cairn_dir_is_own(const char *path);
+/* Opens such a directory and locks it by flock(2). Returns the descriptor, or -1 if the path is
+ * anything else, the lock is refused, or the directory was removed meanwhile. */
+int cairn_dir_lock_own(const char *path, int operation);
+
 /* Removes a file, or a directory with all in it. Follows no links and enters no other file system.
  * Removes what it can, and reports the first failure. A missing path is no failure. */
 cairn_status cairn_remove_tree(const char *path, cairn_error *error);

@@ -16,7 +16,11 @@ cairn_status cairn_checkpoint_new(cairn_process *p)
     }
     cairn_idle_arena_init(&own->copying.idle);
     own->storage = calloc(1, sizeof *own->storage);
-    return own->storage != NULL ? CAIRN_OK : CAIRN_E_NOMEM;
+    if (own->storage == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    own->storage->local_lock = -1;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_carry_process(cairn_process *p, uint64_t latest)
@@ -175,9 +179,7 @@ void cairn_checkpoint_free(cairn_process *p)
     if (own->files != NULL) {
         own->files->left(p);
     }
-    if (!p->stopped) {
-        cairn_local_sweep(p, UINT64_MAX, 0, 0);
-    }
+    cairn_local_leave(p);
     cairn_part_free(p);
     if (own->captured != NULL) {
         cairn_captured_recorded(p);

@@ -504,6 +504,11 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step);
 uint64_t cairn_levels_forget(cairn_process *p, const cairn_response *response);
 
 /* --- local.c --- */
+/* Claims the run's directory on this host (store/local_root.h). That is repeated before each use,
+ * since the directory may have been removed. Any thread may call it. */
+cairn_status cairn_local_claim(const cairn_process *p, bool creates, cairn_error *error);
+/* At the end. The parts stay only if the run was stopped. */
+void cairn_local_leave(const cairn_process *p);
 /* Remove this process's local parts of snapshots below a number but those of these two (0: none).
  * Where others begin with the next one their folder must stay. */
 void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uint64_t and_but);

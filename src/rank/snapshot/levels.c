@@ -59,6 +59,9 @@ cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
                           cairn_config_name(CONFIG_INTERVAL), cairn_config_name(CONFIG_LOCAL));
     }
     (void)snprintf(own->local, sizeof own->local, "%s", local == NULL || intervals.local < 0.0 ? "" : local);
+    if (own->local[0] != '\0') {
+        (void)cairn_local_claim(p, false, NULL); /* the first use reports a failure */
+    }
     return CAIRN_OK;
 }
 

@@ -16,6 +16,7 @@
 
 typedef struct prune_options {
     uint32_t keep; /* 0: not given */
+    uint32_t job;  /* the same */
     const char *local;
     bool aside, quick, json;
 } prune_options;
@@ -27,8 +28,11 @@ static const cairn_usage_row option_rows[] = {
                "remove the snapshots that are set aside, and no others. The job may be running"),
     USAGE_STRING("local", 'l', prune_options, local, "DIRECTORY", USAGE_DIRECTORY,
                  "clean up a directory of this host, such as /dev/shm, after your jobs that have no process here: "
-                 "remove their local snapshots, and the shared memory of killed Open MPI ranks. An unfinished run "
+                 "remove their local snapshots, and the shared memory of killed ranks. An unfinished run "
                  "then resumes from its newest snapshot in DIR. See slurm/epilog.sh"),
+    USAGE_UNSIGNED("job", 'J', prune_options, job, "ID", 1, UINT32_MAX,
+                   "with --local: only this Slurm job has ended. The local snapshots of other Slurm jobs stay, "
+                   "even if they have no process here at the moment"),
     USAGE_BOOL("quick", 'q', prune_options, quick,
                "check only commit records and checksum headers of the snapshots that are kept"),
     USAGE_BOOL("json", 'j', prune_options, json,
@@ -55,7 +59,7 @@ static const cairn_usage_status statuses[] = {
 const cairn_usage cairn_prune_usage = {
     .name = "prune",
     .summary = "remove old snapshots",
-    .synopsis = "cairn prune [OPTIONS] [DIR]\ncairn prune --local DIRECTORY",
+    .synopsis = "cairn prune [OPTIONS] [DIR]\ncairn prune --local DIRECTORY [--job ID]",
     .about = "Keep the newest usable snapshots of the run in DIR, and remove the older ones. Damaged and uncommitted "
              "snapshots are removed if a newer one is usable; if none is usable, nothing is removed. Local snapshots "
              "on this host are removed if they are older than those in DIR, or if the run has finished. Only files "
@@ -218,11 +222,11 @@ static int prune_aside(const char *dir, bool json)
     return code;
 }
 
-static int prune_host(const char *local, bool json)
+static int prune_host(const char *local, uint32_t job, bool json)
 {
     cairn_local_freed freed = {0, 0};
     cairn_error error;
-    cairn_status status = cairn_prune_host(local, &freed, &error);
+    cairn_status status = cairn_prune_host(local, job, &freed, &error);
 
     if (status != CAIRN_OK) {
         return cairn_cli_fail("prune", &error);
@@ -248,11 +252,14 @@ int cairn_cli_prune(int argc, char **argv)
     if (options.local != NULL && (options.keep > 0 || options.quick)) {
         return cairn_cli_usage_error("prune", "%s is for a DIR, not for --local", options.quick ? "--quick" : "--keep");
     }
+    if (options.job != 0 && options.local == NULL) {
+        return cairn_cli_usage_error("prune", "--job is for --local, not for a DIR");
+    }
     if (argc - optind > (options.local == NULL ? 1 : 0)) {
         return cairn_cli_usage_error("prune", "expected one DIR, or --local DIRECTORY");
     }
     if (options.local != NULL) {
-        return prune_host(options.local, options.json);
+        return prune_host(options.local, options.job, options.json);
     }
     code = cairn_cli_dir_operand("prune", argv[optind], dir);
     if (code >= 0) {

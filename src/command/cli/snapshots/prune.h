@@ -4,8 +4,9 @@
 
 #include "protocols/snapshot/store/store.h"
 
-/* Whatever jobs of this user left in the folder `local` of this host, and no process here has to do
- * with. *freed is added to. */
-cairn_status cairn_prune_host(const char *local, cairn_local_freed *freed, cairn_error *error);
+/* Removes what this user's ended jobs have left in the directory `local`, and adds it to *freed.
+ * Unless `job` is 0, all other Slurm jobs are taken to run. Removes what it can, and reports the
+ * first failure. */
+cairn_status cairn_prune_host(const char *local, uint32_t job, cairn_local_freed *freed, cairn_error *error);
 
 #endif

@@ -1,97 +1,117 @@
 /* cairn prune --local: removes what ended jobs have left in a directory of this host, such as /dev/shm.
  *
- *   cairn-RUN/        local snapshots (snapshot/store/local.c) of runs that were cancelled or moved
+ *   cairn-RUN/        local snapshots (store/local_root.h)
+ *   copy-ID/          those of a copy of a run, one level down
+ *   cairn-mpi-RUN/    the shared memory and sockets of a launch on one host (launcher/scratch.h)
+ *   cairn-window-*    shared memory of libcairnmpi whose ranks were killed while they made it
  *   vader_segment.*   shared memory of killed ranks of Open MPI 4
- *   sm_segment.*      the same of Open MPI 5 */
-#include "command/cli/common.h"
+ *   sm_segment.*      the same of Open MPI 5
+ *
+ * Only this user's entries are removed, and no link is followed. The kernel's locks and leases tell
+ * what is in use, since /proc hides even a user's own processes if they have another group. */
 #include "command/cli/snapshots/prune.h"
 #include "command/supervisor/monitor/processes.h"
-#include "foundation/base/parse.h"
-#include "foundation/os/proc.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "protocols/snapshot/store/local_root.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
+#include <signal.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-#define RUN_DIGITS     16
-#define SETTLE_SECONDS 2 /* between the creation of a segment and its mapping */
+static void count_file(const struct stat *file, cairn_local_freed *freed)
+{
+    freed->files++;
+    freed->bytes += (uint64_t)file->st_blocks * S_BLKSIZE;
+}
+
+static void count_tree(const char *directory, cairn_local_freed *freed)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (lstat(cairn_path_join(path, directory, entry.name), &about) != 0) {
+            continue;
+        }
+        if (S_ISDIR(about.st_mode)) {
+            count_tree(path, freed);
+        } else {
+            count_file(&about, freed);
+        }
+    }
+}
 
 static bool is_segment(const char *name)
 {
-    return cairn_take_text(&name, "vader_segment.") || cairn_take_text(&name, "sm_segment.");
+    return cairn_starts_with(name, "vader_segment.") || cairn_starts_with(name, "sm_segment.") ||
+           cairn_local_name_is(name, "cairn-window-");
 }
 
-static bool is_own(int directory, const char *name, mode_t kind, struct stat *info)
+/* A lease is refused while any process has the file open or mapped. SIGURG is ignored, in case one
+ * opens it at this moment. */
+static void prune_segment(const char *path, cairn_local_freed *freed)
 {
-    return fstatat(directory, name, info, AT_SYMLINK_NOFOLLOW) == 0 && (info->st_mode & S_IFMT) == kind &&
-           info->st_uid == geteuid();
-}
+    struct stat about;
 
-/* Empties the name of each segment that some process has mapped. */
-static void drop_mapped(cairn_names *segments)
-{
-    CAIRN_PROC_EACH(pid) {
-        char *maps = cairn_proc_read(pid, "maps", NULL);
-
-        for (size_t i = 0; maps != NULL && i < segments->count; i++) {
-            const size_t length = strlen(segments->names[i]);
-            const char *at = maps;
-
-            /* A name ends its line, or is followed by " (deleted)". */
-            while (length > 0 && (at = strstr(at, segments->names[i])) != NULL && strchr(" \n", at[length]) == NULL) {
-                at++;
-            }
-            if (at != NULL) {
-                segments->names[i][0] = '\0';
-            }
-        }
-        free(maps);
+    if (lstat(path, &about) != 0 || !S_ISREG(about.st_mode) || about.st_uid != geteuid()) {
+        return;
     }
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && unlink(path) == 0) {
+        count_file(&about, freed);
+    }
+    cairn_close(&fd);
 }
 
-static cairn_status prune_segments(const char *local, int directory, cairn_local_freed *freed, cairn_error *error)
+/* Ranks take no lock if they have an earlier libcairn, nor on the launcher's directory. */
+static cairn_status prune_run(const char *local, const char *path, uint32_t job, cairn_local_freed *freed,
+                              cairn_error *error)
 {
-    const time_t now = time(NULL);
-    cairn_names segments = {0};
-    cairn_status status = cairn_dir_list(local, is_segment, &segments, error);
-    struct stat info;
+    const char *const run = strrchr(path, '-') + 1;
+    int lock = cairn_dir_lock_own(path, LOCK_EX | LOCK_NB);
+    const uint64_t user = lock >= 0 && job != 0 ? cairn_local_root_job(path) : 0;
+    cairn_status status = CAIRN_OK;
 
-    /* Without /proc, a segment in use cannot be told from an abandoned one. */
-    if (segments.count > 0 && cairn_proc_has_mapped(getpid(), "")) {
-        drop_mapped(&segments);
-        for (size_t i = 0; i < segments.count; i++) {
-            if (is_own(directory, segments.names[i], S_IFREG, &info) && now - info.st_ctime >= SETTLE_SECONDS &&
-                unlinkat(directory, segments.names[i], 0) == 0) {
-                freed->files++;
-                freed->bytes += (uint64_t)info.st_size;
-            }
+    if (lock >= 0 && (user == 0 || user == job) && !cairn_processes_exist((cairn_run_key){.id = run})) {
+        if (cairn_local_name_is(cairn_path_base(path), "cairn-")) {
+            status = cairn_store_prune_local(local, run, UINT64_MAX, freed, error);
+        } else {
+            count_tree(path, freed);
+            status = cairn_remove_tree(path, error);
         }
     }
-    cairn_names_free(&segments);
+    cairn_close(&lock);
     return status;
 }
 
-cairn_status cairn_prune_host(const char *local, cairn_local_freed *freed, cairn_error *error)
+cairn_status cairn_prune_host(const char *local, uint32_t job, cairn_local_freed *freed, cairn_error *error)
 {
     cairn_dir dir = cairn_dir_open(local);
-    cairn_status status = dir.error != 0 ? cairn_fail_errno(error, dir.error, local, "open") : CAIRN_OK;
-    struct stat info;
+    cairn_status first = dir.error != 0 ? cairn_fail_errno(error, dir.error, local, "open") : CAIRN_OK;
 
-    while (status == CAIRN_OK && cairn_dir_next(&dir)) {
-        const char *run = dir.name;
+    while (cairn_dir_next(&dir)) {
+        char path[CAIRN_PATH_BYTES];
+        cairn_error *const report = first == CAIRN_OK ? error : NULL;
+        cairn_status status = CAIRN_OK;
 
-        if (cairn_take_text(&run, "cairn-") && strlen(run) == RUN_DIGITS &&
-            strspn(run, "0123456789abcdef") == RUN_DIGITS && is_own(dir.fd, dir.name, S_IFDIR, &info) &&
-            !cairn_processes_exist((cairn_run_key){.id = run})) {
-            status = cairn_store_prune_local(local, run, UINT64_MAX, freed, error);
+        (void)cairn_path_join(path, local, dir.name);
+        if (cairn_local_name_is(dir.name, "cairn-") || cairn_local_name_is(dir.name, "cairn-mpi-")) {
+            status = prune_run(local, path, job, freed, report);
+        } else if (cairn_local_name_is(dir.name, "copy-") && cairn_dir_is_own(path)) {
+            status = cairn_prune_host(path, job, freed, report);
+        } else if (is_segment(dir.name)) {
+            prune_segment(path, freed);
         }
-    }
-    if (status == CAIRN_OK) {
-        status = prune_segments(local, dir.fd, freed, error);
+        first = first == CAIRN_OK ? status : first;
     }
     cairn_dir_close(&dir);
-    return status;
+    return first;
 }

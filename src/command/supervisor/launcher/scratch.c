@@ -5,31 +5,15 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define PREFIX    "cairn-mpi-"
 #define ID_DIGITS 16
 #define ATTEMPTS  10
-
-/* Locks a directory of this user. Returns its descriptor, or -1 if it is in use or gone. */
-static int lock_directory(const char *path, int operation)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    struct stat locked;
-    struct stat named;
-
-    if (fd >= 0 && (!cairn_flock(fd, operation) || fstat(fd, &locked) != 0 || lstat(path, &named) != 0 ||
-                    named.st_ino != locked.st_ino || named.st_dev != locked.st_dev || locked.st_uid != geteuid())) {
-        cairn_close(&fd);
-    }
-    return fd;
-}
 
 static void remove_locked(const char *path, int *lock)
 {
@@ -48,7 +32,7 @@ static void remove_abandoned(const char *base)
         const char *id = entry.name;
 
         if (cairn_take_text(&id, PREFIX) && strlen(id) == ID_DIGITS && strspn(id, "0123456789abcdef") == ID_DIGITS) {
-            int lock = lock_directory(cairn_path_join(path, base, entry.name), LOCK_EX | LOCK_NB);
+            int lock = cairn_dir_lock_own(cairn_path_join(path, base, entry.name), LOCK_EX | LOCK_NB);
 
             remove_locked(path, &lock);
         }
@@ -66,7 +50,7 @@ static void create(cairn_scratch_directory *directory, const char *base, const c
         if (mkdir(directory->path, 0700) != 0) {
             return;
         }
-        directory->lock = lock_directory(directory->path, LOCK_EX);
+        directory->lock = cairn_dir_lock_own(directory->path, LOCK_EX);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/part_file.h"
 #include "protocols/snapshot/store/files.h"
+#include "protocols/snapshot/store/local_root.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -131,11 +132,11 @@ cairn_status cairn_store_list_local(const char *local, const char *run, cairn_de
                                     size_t *count, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    uint64_t *numbers;
-    size_t found;
-    cairn_status status =
-        cairn_rundir_list(cairn_store_local_root(path, local, run), RUNDIR_SNAPSHOT, &numbers, &found, error);
+    uint64_t *numbers = NULL;
+    size_t found = 0;
+    cairn_status status = cairn_local_root_check(cairn_store_local_root(path, local, run), error);
 
+    status = status == CAIRN_OK ? cairn_rundir_list(path, RUNDIR_SNAPSHOT, &numbers, &found, error) : status;
     *count = 0;
     *entries = found == 0 ? NULL : calloc(found, sizeof **entries);
     if (found > 0 && *entries == NULL) {
@@ -204,16 +205,19 @@ cairn_status cairn_store_prune_local(const char *local, const char *run, uint64_
     char path[CAIRN_PATH_BYTES];
     uint64_t *numbers;
     size_t count;
-    cairn_status status =
-        cairn_rundir_list(cairn_store_local_root(root, local, run), RUNDIR_SNAPSHOT, &numbers, &count, error);
+
+    if (!cairn_dir_is_own(cairn_store_local_root(root, local, run))) {
+        return CAIRN_OK;
+    }
+    cairn_status status = cairn_rundir_list(root, RUNDIR_SNAPSHOT, &numbers, &count, error);
 
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
-        if (numbers[i] < below &&
-            !cairn_store_holds_newer(cairn_store_local_snapshot(path, local, run, numbers[i]), NULL)) {
+        if (numbers[i] < below && cairn_dir_is_own(cairn_store_local_snapshot(path, local, run, numbers[i])) &&
+            !cairn_store_holds_newer(path, NULL)) {
             status = remove_parts(path, freed, error);
         }
     }
     free(numbers);
-    (void)rmdir(root);
+    cairn_local_root_remove_if_empty(root);
     return status;
 }

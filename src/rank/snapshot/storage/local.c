@@ -12,7 +12,9 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/local_root.h"
 #include "protocols/snapshot/store/report.h"
 
 #include <inttypes.h>
@@ -21,6 +23,32 @@
 #include <unistd.h>
 
 #define CHECK_BYTES 17 /* with the blank before it */
+
+cairn_status cairn_local_claim(const cairn_process *p, bool creates, cairn_error *error)
+{
+    char root[CAIRN_PATH_BYTES];
+    int lock = -1;
+    const cairn_status status =
+        cairn_local_root_claim(cairn_store_local_root(root, p->checkpoint->local, p->run), creates, &lock, error);
+
+    lock = atomic_exchange(&p->checkpoint->storage->local_lock, lock);
+    cairn_close(&lock);
+    return status;
+}
+
+void cairn_local_leave(const cairn_process *p)
+{
+    char root[CAIRN_PATH_BYTES];
+
+    if (p->checkpoint->local[0] == '\0') {
+        return;
+    }
+    if (!p->stopped) {
+        cairn_local_sweep(p, UINT64_MAX, 0, 0);
+    }
+    cairn_local_root_remove_if_empty(cairn_store_local_root(root, p->checkpoint->local, p->run));
+    cairn_close(&(int){atomic_exchange(&p->checkpoint->storage->local_lock, -1)});
+}
 
 /* The host file with the highest number below `end` that has a part of this rank. */
 static uint32_t find_host_file(const char *snapshot, uint32_t self, uint32_t end)
@@ -57,10 +85,10 @@ void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uin
     char snapshot[CAIRN_PATH_BYTES];
     uint64_t number = 0;
 
-    if (p->checkpoint->local[0] == '\0') {
+    if (!cairn_dir_is_own(cairn_store_local_root(root, p->checkpoint->local, p->run))) {
         return;
     }
-    CAIRN_DIR_EACH(entry, cairn_store_local_root(root, p->checkpoint->local, p->run)) {
+    CAIRN_DIR_EACH(entry, root) {
         if (!cairn_rundir_match(entry.name, RUNDIR_SNAPSHOT, &number) || number >= below || number == but ||
             number == and_but) {
             continue;
@@ -74,7 +102,6 @@ void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uin
         }
         cairn_store_remove_if_unused(snapshot);
     }
-    (void)rmdir(root);
 }
 
 /* ---------------------------------------------------------------- the value in the log */
@@ -174,6 +201,9 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, opened *o)
     if (summary->count != p->count) {
         return cairn_fail(&p->error, CAIRN_E_MISMATCH,
                           "it is node-local, and needs the same %" PRIu32 " ranks that wrote it", summary->count);
+    }
+    if (cairn_local_claim(p, false, &p->error) != CAIRN_OK) {
+        return p->error.status;
     }
     memcpy(summary->run, p->run, sizeof summary->run);
     (void)cairn_storage_directory(p, CAIRN_LEVEL_LOCAL, summary->number, snapshot);

@@ -95,7 +95,8 @@ typedef struct storage {
     cairn_error choice;                        /* its status */
     opened chosen;                             /* its snapshot, until that is loaded; no parts: none */
     stored_layouts layouts;
-    bool is_rolling_back; /* regions.c */
+    bool is_rolling_back;  /* regions.c */
+    atomic_int local_lock; /* local.c; -1: none */
 } storage;
 
 /* --- storage.c --- */

@@ -133,6 +133,9 @@ bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w)
 cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error)
 {
     cairn_end_if_superseded(p);
+    if (w->part.level == CAIRN_LEVEL_LOCAL && cairn_local_claim(p, true, error) != CAIRN_OK) {
+        return error->status;
+    }
     w->contents.messages = w->messages = cairn_cut_messages(w->cut);
     return w->messages != NULL ? CAIRN_OK
                                : cairn_fail(error, CAIRN_E_NOMEM, "%zu messages in flight", w->cut->node_count);
