@@ -1,5 +1,6 @@
 #include "command/supervisor/input_files/named.h"
 
+#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/output/pattern.h"
 #include "foundation/base/array.h"
@@ -198,8 +199,11 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, error);
 
     if (status == CAIRN_OK) { /* the job is about to change those files again */
+        (void)cairn_rundir_child(left, notes.directory, RUNDIR_OUTPUT_NOTES, 0, NULL);
+        const bool had_outputs = unlink(left) == 0;
+
         (void)cairn_rundir_child(left, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
-        status = unlink(left) == 0 ? cairn_sync_directory(notes.directory, error) : status;
+        status = unlink(left) == 0 || had_outputs ? cairn_sync_directory(notes.directory, error) : status;
     }
     if (status == CAIRN_OK && !(options->transparent && run->has_state)) {
         status = cairn_remove_tree(notes.directory, error);
@@ -219,6 +223,7 @@ void cairn_inputs_note_end(const cairn_run *run)
 
     if (options->transparent && options->step == 0 && !run->record->finished) {
         note_left(run);
+        cairn_outputs_note(run);
     }
     if (options->transparent || run->record->finished) {
         return;

@@ -1,5 +1,6 @@
 #include "command/supervisor/input_files/review.h"
 
+#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
@@ -67,8 +68,8 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (options->step > 0) { /* its script has been reviewed */
         return CAIRN_OK;
     }
-    const bool is_known =
-        cairn_inputs_compare(options->dir, find_workdir(options, place), &changes, &cause) == CAIRN_OK;
+    const char *const workdir = find_workdir(options, place);
+    const bool is_known = cairn_inputs_compare(options->dir, workdir, &changes, &cause) == CAIRN_OK;
     bool is_refused = !is_known;
 
     for (size_t i = 0; i < changes.count; i++) {
@@ -85,6 +86,9 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (!is_known && (is_refused || !is_trial)) {
         cairn_console_print(console, is_refused ? CAIRN_ERROR : CAIRN_WARNING,
                             "%s, so it is unknown whether the run's input files have changed", cause.text);
+    }
+    if (!is_trial) {
+        cairn_outputs_review(options->dir, record->run, workdir, console);
     }
     cairn_input_changes_free(&changes);
     return is_refused ? cairn_fail(error, CAIRN_E_STATE,

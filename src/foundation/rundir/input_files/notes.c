@@ -360,7 +360,7 @@ static cairn_status take_line(cairn_input_list *list, char *line, const char *pa
     return CAIRN_OK;
 }
 
-static cairn_status read_file(cairn_input_list *list, const char *path, cairn_error *error)
+cairn_status cairn_input_list_add_file(cairn_input_list *list, const char *path, cairn_error *error)
 {
     cairn_lines lines = {0};
 
@@ -402,7 +402,8 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
 
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
     for (size_t i = 0; i < hosts.count; i++) {
-        const cairn_status read = read_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
+        const cairn_status read =
+            cairn_input_list_add_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
 
         status = read != CAIRN_OK ? read : status;
     }

@@ -91,6 +91,8 @@ typedef struct cairn_input_list {
 /* Reads the notes of all hosts. A run of an earlier release has none. CAIRN_E_CORRUPT and
  * CAIRN_E_VERSION name the file, and the list then has all other notes. Free it in any case. */
 cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error);
+/* Appends the notes of one file, unsorted. */
+cairn_status cairn_input_list_add_file(cairn_input_list *list, const char *path, cairn_error *error);
 void cairn_input_list_free(cairn_input_list *list);
 
 #endif
