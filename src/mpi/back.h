@@ -105,6 +105,10 @@ bool back_is_recorded(void);  /* the setup phase is being recorded for a replay,
 uint64_t back_run_id(void);   /* the same in all launches of a run; 0: there is none */
 /* A directory for temporary files that all ranks can write to, or NULL. */
 const char *back_scratch_directory(void);
+/* A number that changes whenever this rank records a snapshot or is restored from one. */
+uint64_t back_epoch(void);
+/* Whether a rank is known to be on another host now. A restore may have moved it since MPI_Init. */
+bool back_is_elsewhere(uint32_t rank);
 
 /* These two enclose the front's calls of Open MPI that may drive its progress engine. */
 void back_mpi_begin(void);

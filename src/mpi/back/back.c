@@ -21,6 +21,7 @@
 back_state back;
 
 static bool is_finalizing;
+static uint64_t epoch;
 static cairn_sleepers *sleepers; /* with MPI_THREAD_MULTIPLE; else NULL */
 
 void leave_failed_call(cairn_status status, const char *what)
@@ -58,6 +59,7 @@ static void left(void)
 static cairn_status save(void *context, cairn_sink *sink)
 {
     (void)context;
+    epoch++;
     return back.front->save((back_sink *)(void *)sink);
 }
 
@@ -70,6 +72,7 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
 {
     (void)context;
     (void)old_process;
+    epoch++;
     if (old_count != back.process->count) {
         return bytes > BACK_STATE_BYTES_MIN ? CAIRN_E_MISMATCH : back.front->load(NULL, 0);
     }
@@ -185,6 +188,18 @@ uint64_t back_run_id(void)
 const char *back_scratch_directory(void)
 {
     return back.process->dir[0] != '\0' ? back.process->dir : NULL;
+}
+
+uint64_t back_epoch(void)
+{
+    return epoch;
+}
+
+/* A relaunch calls MPI_Init again, and the hosts of spares are not known here. */
+bool back_is_elsewhere(uint32_t rank)
+{
+    (void)rank;
+    return false;
 }
 
 void back_mpi_begin(void)

@@ -1,5 +1,6 @@
 /* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
+#include "transparent/image/agent/agent.h"
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
@@ -79,6 +80,18 @@ uint64_t back_run_id(void)
 const char *back_scratch_directory(void)
 {
     return remote_port.header != NULL && remote_port.header->scratch[0] != '\0' ? remote_port.header->scratch : NULL;
+}
+
+uint64_t back_epoch(void)
+{
+    const uint64_t stamp = remote_port.header != NULL ? atomic_load(&remote_port.header->stamp) : 0;
+
+    return ((uint64_t)cairn_agent_restores() << 40) + stamp;
+}
+
+bool back_is_elsewhere(uint32_t rank)
+{
+    return remote_port.header != NULL && rank != back_rank() && remote_port.addresses[rank].pid == 0;
 }
 
 bool back_serve(void)

@@ -31,6 +31,8 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_COMPARES_ACCUMULATED_TYPES false
 /* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. */
 #define ABI_EMPTY_GRID_IS_ONE_RANK true
+/* A read across the end of a file advances the pointer by what it has asked for. */
+#define ABI_POINTER_PASSES_END false
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

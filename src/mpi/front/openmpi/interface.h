@@ -18,6 +18,7 @@
 #define ABI_ERRORS_FALL_BACK           false
 #define ABI_COMPARES_ACCUMULATED_TYPES true
 #define ABI_EMPTY_GRID_IS_ONE_RANK     false
+#define ABI_POINTER_PASSES_END         true
 
 static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
 {
