@@ -26,6 +26,8 @@ same_results mpiexec undisturbed
 
 program views 3 "$room/two_phase" views
 undisturbed
+expect_count "$err" '^cairn: warning: striped: striping_factor and the other striping hints are ignored' 1
+expect_count "$err" 'striping hints' 1
 
 program files 3 "$room/files" 30
 undisturbed

@@ -27,4 +27,9 @@ survives "${KILLS:-3}"
 program two_phase 3 "$room/plain_two_phase" add 30
 undisturbed
 survives "${KILLS:-1}"
+
+# Snapshots meet ranks that hold locks or wait for them, and that have read gaps but not written them.
+program gaps 3 "$room/plain_two_phase" gaps 30
+undisturbed
+survives "${KILLS:-1}"
 report_kills

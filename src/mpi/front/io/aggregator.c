@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "mpi/front/coll/placement.h"
+#include "mpi/front/io/sieve.h"
 
 #include <stdio.h>
 
@@ -10,7 +11,7 @@
 #define SECTION_MIN   4096
 #define SECTION_MAX   (256 << 20)
 
-/* ---------------------------------------------------------------- opening and closing */
+/* ---------------------------------------------------------------- opening */
 
 static const char *hint(MPI_Info info, const char *key, char value[static 32])
 {
@@ -54,54 +55,26 @@ static void publish_hints(const file *f)
     (void)PMPI_Info_free(&info);
 }
 
-/* The second handle keeps the default view. It is opened now, while the name still means this file. */
 void aggregator_open(file *f, MPI_Info info)
 {
     const placement *p = placement_of(f->all);
     char value[32];
-    int chosen[2] = {number_hint(info, "cb_nodes", p->is_one_host ? 1 : AGGREGATORS, 1, p->hosts),
-                     number_hint(info, "cb_buffer_size", SECTION_BYTES, SECTION_MIN, SECTION_MAX)};
+    int chosen[3] = {number_hint(info, "cb_nodes", p->is_one_host ? 1 : AGGREGATORS, 1, p->hosts),
+                     number_hint(info, "cb_buffer_size", SECTION_BYTES, SECTION_MIN, SECTION_MAX),
+                     strcmp(hint(info, "romio_ds_write", value), "disable") != 0};
 
     if (p->size == 1 || strcmp(hint(info, "collective_buffering", value), "false") == 0) {
         chosen[0] = 0;
     }
-    file_tell(f, chosen, 2, MPI_INT);
+    file_tell(f, chosen, 3, MPI_INT);
     f->aggregators = chosen[0];
     f->section = chosen[1];
+    f->data.may_sieve = f->data.may_sieve && chosen[2] != 0;
     publish_hints(f);
     f->aggregator = -1;
-    f->plain = MPI_FILE_NULL;
     for (int i = 0; i < f->aggregators; i++) {
         f->aggregator = aggregator_rank(f, i) == f->all->rank ? i : f->aggregator;
     }
-    if (f->aggregator >= 0) {
-        const int mode = f->mode & (MPI_MODE_RDONLY | MPI_MODE_WRONLY | MPI_MODE_RDWR);
-
-        back_mpi_begin();
-        if (PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->plain) == MPI_SUCCESS && f->plain != MPI_FILE_NULL) {
-            (void)PMPI_File_set_errhandler(f->plain, MPI_ERRORS_RETURN);
-        } else {
-            f->plain = MPI_FILE_NULL;
-        }
-        back_mpi_end();
-    }
-}
-
-int aggregator_sync(const file *f)
-{
-    return f->plain == MPI_FILE_NULL || (f->mode & MPI_MODE_RDONLY) != 0 ? MPI_SUCCESS : PMPI_File_sync(f->plain);
-}
-
-int aggregator_close(file *f)
-{
-    int code = MPI_SUCCESS;
-
-    if (f->plain != MPI_FILE_NULL) {
-        back_mpi_begin();
-        code = PMPI_File_close(&f->plain);
-        back_mpi_end();
-    }
-    return code;
 }
 
 /* ---------------------------------------------------------------- serving a section */
@@ -126,11 +99,6 @@ static extent extent_of(const bundle *requests)
         end = last_end > end ? last_end : end;
     }
     return (extent){first, end - first};
-}
-
-static bool is_whole(int code, const MPI_Status *status, size_t bytes)
-{
-    return code == MPI_SUCCESS && status_bytes(status) == bytes;
 }
 
 static void set_bits(uint64_t *bits, size_t first, size_t end)
@@ -174,26 +142,26 @@ static void place_blocks(const section_request *r, size_t first, char *image, ui
     }
 }
 
-/* Holes are left out. To read them and write them back would undo what others write there meanwhile. */
-bool aggregator_write(const file *f, MPI_Offset section, const bundle *requests)
+/* If all ranks of the job are in this call, none of them is writing into the gaps. */
+bool aggregator_write(file *f, MPI_Offset section, const bundle *requests)
 {
     const extent used = extent_of(requests);
     char *image = memory_alloc(used.length);
     uint64_t *covered = memory_zeroed((used.length / 64 + 1) * sizeof *covered);
-    bool is_written = true;
+    sieve s = {.file = &f->data, .writes = true, .is_ordered = (uint32_t)f->all->size == back_size() && !threads_many};
 
     for (const parcel *one = NULL; (one = bundle_next(requests, one)) != NULL;) {
         place_blocks(parcel_contents(one), used.first, image, covered);
     }
-    for (size_t at = 0; at < used.length && is_written;) {
+    for (size_t at = 0; at < used.length && !s.has_ended;) {
         const size_t end = find_bit(covered, at, used.length, false);
-        MPI_Status status = {0};
-        const int code = PMPI_File_write_at(f->plain, section + (MPI_Offset)(used.first + at), image + at,
-                                            (int)(end - at), MPI_BYTE, &status);
 
-        is_written = is_whole(code, &status, end - at);
+        (void)sieve_add(&s, section + (MPI_Offset)(used.first + at), (int64_t)(end - at), image + at);
         at = find_bit(covered, end, used.length, true);
     }
+    const bool is_written = sieve_flush(&s);
+
+    sieve_free(&s);
     free(covered);
     free(image);
     return is_written;
@@ -208,14 +176,15 @@ static void pick_blocks(const section_request *r, size_t first, const char *imag
     }
 }
 
-bool aggregator_read(const file *f, MPI_Offset section, const bundle *requests, bundle *replies)
+bool aggregator_read(file *f, MPI_Offset section, const bundle *requests, bundle *replies)
 {
     const extent used = extent_of(requests);
     char *image = memory_alloc(used.length);
-    MPI_Status status = {0};
-    const int code =
-        PMPI_File_read_at(f->plain, section + (MPI_Offset)used.first, image, (int)used.length, MPI_BYTE, &status);
-    const bool is_read = is_whole(code, &status, used.length);
+    int failure = 0;
+
+    descriptor_review(&f->data);
+    const bool is_read = descriptor_move(&f->data, false, image, section + (MPI_Offset)used.first, (int64_t)used.length,
+                                         &failure) == (int64_t)used.length;
 
     for (const parcel *one = NULL; is_read && (one = bundle_next(requests, one)) != NULL;) {
         const section_request *r = parcel_contents(one);

@@ -17,16 +17,13 @@ typedef struct section_request {
     section_run runs[];
 } section_request;
 
-/* Collective, in MPI_File_open: chooses the aggregators, by the hints of rank 0. */
+/* Collective, in MPI_File_open: chooses the aggregators and whether to sieve, by the hints of rank 0. */
 void aggregator_open(file *f, MPI_Info info);
-/* These return an error code of MPI, and call no handler. Other ranks than aggregators do nothing. */
-int aggregator_sync(const file *f);
-int aggregator_close(file *f);
 
 /* The rank of an aggregator. */
 int aggregator_rank(const file *f, int index);
 /* Serve the requests for the section at this offset. false: an error, or the end of the file. */
-bool aggregator_write(const file *f, MPI_Offset section, const bundle *requests);
-bool aggregator_read(const file *f, MPI_Offset section, const bundle *requests, bundle *replies);
+bool aggregator_write(file *f, MPI_Offset section, const bundle *requests);
+bool aggregator_read(file *f, MPI_Offset section, const bundle *requests, bundle *replies);
 
 #endif

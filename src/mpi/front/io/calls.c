@@ -1,51 +1,14 @@
 /* Reading and writing files. Each call is done when it returns, so the nonblocking ones and those in
  * two parts are the same calls. A nonblocking one may not wait for other ranks, and so is never
- * aggregated. */
+ * aggregated, but its pieces are sieved like those of any independent call. */
 #include "mpi/front/io/file.h"
 #include "mpi/front/large.h"
+#include "mpi/front/types.h"
 
 #define CHUNK_ELEMENTS (1 << 30)
 
 /* How a call accesses the file. Without OWN_POINTER or SHARED_POINTER it has an offset. */
 enum { READS = 0, WRITES = 1, OWN_POINTER = 2, SHARED_POINTER = 4, COLLECTIVE = 8 };
-
-static int move_unlocked(const file *f, unsigned how, const file_access *a, MPI_Status *status)
-{
-    if ((how & OWN_POINTER) != 0) {
-        return a->writes ? PMPI_File_write(f->handle, a->buffer, a->count, a->type, status)
-                         : PMPI_File_read(f->handle, a->buffer, a->count, a->type, status);
-    }
-    return a->writes ? PMPI_File_write_at(f->handle, a->at, a->buffer, a->count, a->type, status)
-                     : PMPI_File_read_at(f->handle, a->at, a->buffer, a->count, a->type, status);
-}
-
-static int move_alone(file *f, unsigned how, const file_access *access, MPI_Status *status)
-{
-    if (!f->atomic) {
-        return move_unlocked(f, how, access, status);
-    }
-    if (!file_lock(f)) {
-        return file_error(f, MPI_ERR_IO);
-    }
-    const int code = move_unlocked(f, how, access, status);
-
-    file_unlock(f);
-    return code;
-}
-
-static int move_together(file *f, unsigned how, file_access *access, MPI_Status *status)
-{
-    const bool has_pointer = (how & OWN_POINTER) != 0;
-    MPI_Offset elements;
-
-    if (has_pointer && f->aggregators > 0 && access->count > 0) { /* an empty view has no position */
-        (void)PMPI_File_get_position(f->handle, &access->at);
-    }
-    if (!file_two_phase(f, access, &elements, status)) {
-        return move_alone(f, how, access, status);
-    }
-    return has_pointer && elements > 0 ? PMPI_File_seek(f->handle, access->at + elements, MPI_SEEK_SET) : MPI_SUCCESS;
-}
 
 /* A committed datatype of so many elements, since MPI below the front may have no large counts. */
 static MPI_Datatype type_of_many(MPI_Count count, MPI_Datatype type)
@@ -65,36 +28,99 @@ static MPI_Datatype type_of_many(MPI_Count count, MPI_Datatype type)
     return whole;
 }
 
+static int call_mpi(const file *f, unsigned how, const file_access *a, MPI_Status *status)
+{
+    const int count = a->count < 0 || a->count > INT_MAX ? -1 : (int)a->count;
+
+    if ((how & OWN_POINTER) != 0) {
+        return a->writes ? PMPI_File_write(f->handle, a->buffer, count, a->type, status)
+                         : PMPI_File_read(f->handle, a->buffer, count, a->type, status);
+    }
+    return a->writes ? PMPI_File_write_at(f->handle, a->at, a->buffer, count, a->type, status)
+                     : PMPI_File_read_at(f->handle, a->at, a->buffer, count, a->type, status);
+}
+
+static int leave_to_mpi(const file *f, unsigned how, file_access access, MPI_Status *status)
+{
+    const bool is_large =
+        access.count > INT_MAX && access.count / CHUNK_ELEMENTS <= INT_MAX && !fault_is_bad_type(access.type);
+
+    if (is_large) {
+        access.type = type_of_many(access.count, access.type);
+        access.count = 1;
+    }
+    const int code = call_mpi(f, how, &access, status);
+
+    if (is_large) {
+        (void)PMPI_Type_free(&access.type);
+    }
+    return code;
+}
+
+static int advance_pointer(const file *f, unsigned how, const file_access *access, MPI_Offset elements)
+{
+    return (how & OWN_POINTER) != 0 && elements > 0 ? PMPI_File_seek(f->handle, access->at + elements, MPI_SEEK_SET)
+                                                    : MPI_SUCCESS;
+}
+
+static int move_unlocked(file *f, unsigned how, const file_access *access, MPI_Status *status)
+{
+    const int64_t bytes = file_access_bytes(f, access);
+    int64_t done = 0;
+
+    if (bytes <= 0) {
+        return leave_to_mpi(f, how, *access, status);
+    }
+    const int code = file_move_alone(f, access, bytes, &done);
+    const int advanced = advance_pointer(f, how, access, (ABI_POINTER_PASSES_END ? bytes : done) / f->shape.element);
+
+    if (status != MPI_STATUS_IGNORE && status != NULL) {
+        status_set(status, (size_t)done, false);
+    }
+    return code == MPI_SUCCESS ? advanced : file_error(f, code);
+}
+
+static int move_alone(file *f, unsigned how, const file_access *access, MPI_Status *status)
+{
+    if (!f->atomic) {
+        return move_unlocked(f, how, access, status);
+    }
+    if (!file_lock(f)) {
+        return file_error(f, MPI_ERR_IO);
+    }
+    const int code = move_unlocked(f, how, access, status);
+
+    file_unlock(f);
+    return code;
+}
+
+/* A rank with a wrong count or type still takes part in a collective call. */
 static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type,
                 MPI_Status *status)
 {
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
-    /* A wrong count or type is left to MPI, so that the rank still takes part in a collective
-     * call. */
-    const bool is_large = count > INT_MAX && count / CHUNK_ELEMENTS <= INT_MAX && !fault_is_bad_type(type);
     file_access access = {.writes = (how & WRITES) != 0,
                           .at = at,
                           .buffer = (void *)(uintptr_t)buffer, /* one that is const is only read */
-                          .count = count < 0 || count > INT_MAX ? -1 : (int)count,
+                          .count = count,
                           .type = type};
-    int code = MPI_SUCCESS;
+    MPI_Offset elements;
 
-    if (is_large) {
-        access.count = 1;
-        access.type = type_of_many(count, type);
-    }
     if ((how & SHARED_POINTER) != 0) {
-        code = file_shared_claim(f, (how & COLLECTIVE) != 0, &access);
+        const int code = file_shared_claim(f, (how & COLLECTIVE) != 0, &access);
+
+        if (code != MPI_SUCCESS) {
+            return code;
+        }
+    } else if ((how & OWN_POINTER) != 0 && count > 0 && types_size(f->shape.type) > 0) {
+        (void)PMPI_File_get_position(f->handle, &access.at); /* an empty view has no position */
     }
-    if (code == MPI_SUCCESS) {
-        code = (how & COLLECTIVE) != 0 ? move_together(f, how, &access, status) : move_alone(f, how, &access, status);
+    if ((how & COLLECTIVE) != 0 && file_two_phase(f, &access, &elements, status)) {
+        return advance_pointer(f, how, &access, elements);
     }
-    if (is_large) {
-        (void)PMPI_Type_free(&access.type);
-    }
-    return code;
+    return move_alone(f, how, &access, status);
 }
 
 /* The request is complete. After an error there is none. */

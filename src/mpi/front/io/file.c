@@ -1,6 +1,7 @@
 /* Opening and closing files, and what all processes of one say of it. */
 #include "mpi/front/io/file.h"
 
+#include "foundation/os/host/filesystem.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/io/aggregator.h"
@@ -84,6 +85,7 @@ static int open_own(file *f, int left_out, MPI_Info info)
     const int mode = f->mode & ~(MPI_MODE_DELETE_ON_CLOSE | MPI_MODE_SEQUENTIAL | left_out);
     int code;
 
+    descriptor_refresh_directory(descriptor_path(f->name));
     back_mpi_begin();
     code = PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->handle);
     back_mpi_end();
@@ -119,6 +121,21 @@ static int open_in_turn(file *f, MPI_Info info)
         return file_error(f, failure);
     }
     return code;
+}
+
+/* Either all ranks move their data by the front, or none does: the two ways use NFS differently. */
+static void open_descriptor(file *f)
+{
+    enum { HAS_ALL, HAS_NO_LOCKS, HAS_NO_DESCRIPTOR };
+
+    f->data = descriptor_open(f->name, (f->mode & MPI_MODE_RDONLY) == 0);
+    const int own = f->data.reach == CAIRN_LOCKS_EVERYWHERE ? HAS_ALL : HAS_NO_LOCKS;
+    const int worst = file_agree(f, f->data.fd < 0 ? HAS_NO_DESCRIPTOR : own);
+
+    f->data.may_sieve = worst == HAS_ALL;
+    if (worst == HAS_NO_DESCRIPTOR) {
+        (void)descriptor_close(&f->data);
+    }
 }
 
 static void forget(file *f)
@@ -173,6 +190,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     }
     unique += ((uint64_t)back_rank() << 32) + opened++; /* other groups open files, too */
     file_tell(f, &unique, 1, MPI_UINT64_T);
+    open_descriptor(f);
     aggregator_open(f, info);
     file_shared_begin(f, unique);
     f->next = files;
@@ -202,15 +220,15 @@ int MPI_File_close(MPI_File *handle)
         return fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, __func__);
     }
     f->call = __func__;
-    const int aggregated = aggregator_close(f);
+    const int closed = descriptor_error_class(descriptor_close(&f->data));
 
-    if (aggregated != MPI_SUCCESS) {
-        (void)file_error(f, aggregated);
+    if (closed != MPI_SUCCESS) {
+        (void)file_error(f, closed);
     }
     back_mpi_begin();
     code = PMPI_File_close(&f->handle);
     back_mpi_end();
-    code = code == MPI_SUCCESS ? aggregated : code;
+    code = code == MPI_SUCCESS ? closed : code;
     if (!f->all->is_void) { /* else it was opened in a step that is undone, and nobody waits */
         code = file_agree(f, code);
     }
@@ -245,21 +263,38 @@ int MPI_File_get_amode(MPI_File handle, int *mode)
     return MPI_SUCCESS;
 }
 
+/* MPI decides by the size and the bytes that this host has cached. To preallocate, it may write through
+ * that cache, and those pages must not reach a server after other hosts' later writes. */
+static int resize_alone(file *f, MPI_Offset size, bool preallocates)
+{
+    descriptor_refresh(&f->data);
+    back_mpi_begin();
+    const int code = preallocates ? PMPI_File_preallocate(f->handle, size) : PMPI_File_set_size(f->handle, size);
+
+    back_mpi_end();
+    f->data.is_dirty = f->data.is_dirty || code == MPI_SUCCESS;
+    const int failure = preallocates && f->data.type == CAIRN_FS_NFS ? descriptor_sync(&f->data) : 0;
+
+    return code != MPI_SUCCESS || failure == 0 ? code : file_error(f, descriptor_error_class(failure));
+}
+
 /* One process does it when all have come, so that nobody's earlier call comes after. */
-static int resize(const file *f, MPI_Offset size, int (*call)(MPI_File, MPI_Offset))
+static int resize(file *f, MPI_Offset size, bool preallocates)
 {
     int code = MPI_SUCCESS;
 
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
+    descriptor_review(&f->data);
     (void)file_agree(f, MPI_SUCCESS);
     if (f->all->rank == 0) {
-        back_mpi_begin();
-        code = call(f->handle, size);
-        back_mpi_end();
+        code = resize_alone(f, size, preallocates);
     }
     file_tell(f, &code, 1, MPI_INT);
+    if (code == MPI_SUCCESS && !preallocates && size < f->data.old_end) {
+        f->data.old_end = size; /* rank 0 has been the first to change the rest */
+    }
     return code == MPI_SUCCESS || f->all->rank == 0 ? code : file_error(f, code);
 }
 
@@ -267,27 +302,58 @@ int MPI_File_set_size(MPI_File handle, MPI_Offset size)
 {
     ENTER;
 
-    return resize(file_of(handle, __func__), size, PMPI_File_set_size);
+    return resize(file_of(handle, __func__), size, false);
 }
 
 int MPI_File_preallocate(MPI_File handle, MPI_Offset size)
 {
     ENTER;
 
-    return resize(file_of(handle, __func__), size, PMPI_File_preallocate);
+    return resize(file_of(handle, __func__), size, true);
+}
+
+/* Before MPI looks at the size. It reports a wrong handle itself. */
+static void refresh(MPI_File handle)
+{
+    file *f = file_find(handle);
+
+    if (f != NULL) {
+        descriptor_review(&f->data);
+        descriptor_refresh(&f->data);
+    }
+}
+
+int MPI_File_get_size(MPI_File handle, MPI_Offset *size)
+{
+    ENTER;
+
+    refresh(handle);
+    return PMPI_File_get_size(handle, size);
+}
+
+int MPI_File_seek(MPI_File handle, MPI_Offset offset, int whence)
+{
+    ENTER;
+
+    if (whence == MPI_SEEK_END) {
+        refresh(handle);
+    }
+    return PMPI_File_seek(handle, offset, whence);
 }
 
 int MPI_File_sync(MPI_File handle)
 {
     ENTER;
-    const file *f = file_of(handle, __func__);
+    file *f = file_of(handle, __func__);
 
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
-    const int code = aggregator_sync(f);
+    const int synced = descriptor_error_class(descriptor_sync(&f->data));
+    const int code = share_error(f, synced == MPI_SUCCESS ? PMPI_File_sync(f->handle) : file_error(f, synced));
 
-    return share_error(f, code == MPI_SUCCESS ? PMPI_File_sync(f->handle) : file_error(f, code));
+    refresh(handle);
+    return code;
 }
 
 int MPI_File_set_atomicity(MPI_File handle, int flag)
@@ -340,6 +406,10 @@ int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_
         f->shape = (file_shape){.at = at, .type = types_hold(type), .is_native = strcasecmp(form, "native") == 0};
         (void)PMPI_Type_size_x(element, &f->shape.element);
         types_drop(former);
+        if (!f->shape.is_native && (f->mode & MPI_MODE_RDONLY) == 0 && f->data.type == CAIRN_FS_NFS &&
+            f->all->size > 1) {
+            file_require_locks(f, f->data.reach, "on NFS, a representation other than native"); /* MPI relies on them */
+        }
     }
     code = share_error(f, code);
     f->view++;

@@ -1,10 +1,15 @@
 /* MPI's files. Each process opens the file alone, with MPI's own functions, so that views, datatypes
  * and pointers of its own are MPI's. What all do together is here: opening and closing, sizes, the
- * pointer that they share, and collective reads and writes. */
+ * pointer that they share, and collective reads and writes.
+ *
+ * The front also moves the data itself, so that all MPIs get the same caching and locking. It leaves
+ * to MPI only calls with a wrong argument, other representations than "native", and files for which it
+ * has no descriptor. */
 #ifndef CAIRN_MPI_FILE_H
 #define CAIRN_MPI_FILE_H
 
 #include "mpi/front/comm/communicator.h"
+#include "mpi/front/io/descriptor.h"
 
 /* What MPI_File_set_view has set. */
 typedef struct file_shape {
@@ -24,14 +29,15 @@ typedef struct file {
     bool atomic;
     MPI_Status ahead; /* of a call in two parts, whose first one does it all */
     file_shape shape;
+    descriptor data;
     /* aggregator.c: */
     int aggregators; /* 0: each rank reads and writes alone */
     int aggregator;  /* this rank's index among them, or -1 */
     int section;     /* the bytes of the file that an aggregator serves at a time */
-    MPI_File plain;  /* an aggregator's second handle, or MPI_FILE_NULL */
     /* shared.c: */
     char *pointer_name; /* of a file that has the shared pointer */
     int pointer;        /* its descriptor, or -1 */
+    uint64_t checked;   /* 1 + back_epoch when its locks were found to suffice, or 0 */
     uint64_t view;      /* counts them: each begins with a pointer of its own */
     MPI_Offset first;   /* where the pointer begins */
 } file;
@@ -52,9 +58,15 @@ typedef struct file_access {
     bool writes;
     MPI_Offset at;
     void *buffer;
-    int count;
+    MPI_Count count;
     MPI_Datatype type;
 } file_access;
+
+/* The bytes of an access that the front can make. -1: it is left to MPI. */
+int64_t file_access_bytes(const file *f, const file_access *access);
+/* Makes such an access of at least one byte, and sets the bytes that it has moved. Returns an error
+ * code, and calls no handler. */
+int file_move_alone(file *f, const file_access *access, int64_t bytes, int64_t *done);
 
 /* Collective. true: the access is done, and was of so many `elements` of the view. false, on all ranks:
  * each is to do its own. */
@@ -67,9 +79,11 @@ void file_shared_undone(file *f); /* all go back: it is opened anew when it is u
 /* Moves the pointer past the access, and sets its offset. Collective if `is_ordered`. An error goes
  * to the file's handler. */
 int file_shared_claim(file *f, bool is_ordered, file_access *access);
-/* Nobody else reads or writes the pointer, or the file itself if it is atomic, in between. false:
- * there is no lock. */
+/* Nobody else reads or writes the pointer, or the file itself if it is atomic, in between. It ends
+ * the job if the file system has no locks for that. false: the pointer's file cannot be opened. */
 bool file_lock(file *f);
+/* Ends the job unless all ranks of the file respect locks of this reach, which `purpose` needs. */
+void file_require_locks(const file *f, cairn_lock_reach reach, const char *purpose);
 void file_unlock(file *f);
 
 #endif

@@ -48,20 +48,12 @@ static void combine(const file *f, int64_t *values, int count, MPI_Op op)
 
 /* ---------------------------------------------------------------- deciding */
 
-static bool has_layout(MPI_Datatype type)
-{
-    MPI_Count size = 0;
-
-    return !fault_is_bad_type(type) && PMPI_Type_size_x(type, &size) == MPI_SUCCESS && size <= INT_MAX;
-}
-
 /* A recorded setup phase is left out. Its replay would write the data of other ranks, which may have
  * changed since, and all that is read would go into the record. */
-static bool can_take_part(const file *f, const file_access *a)
+static bool can_take_part(const exchange *x)
 {
-    return !back_is_recorded() && (f->aggregator < 0 || f->plain != MPI_FILE_NULL) &&
-           (f->mode & (a->writes ? MPI_MODE_RDONLY : MPI_MODE_WRONLY)) == 0 && f->shape.is_native && a->at >= 0 &&
-           a->count >= 0 && has_layout(a->type) && has_layout(f->shape.type);
+    return x->bytes >= 0 && !back_is_recorded() && types_size(x->access->type) <= INT_MAX &&
+           types_size(x->file->shape.type) <= INT_MAX;
 }
 
 enum { SURVEY_REFUSES, SURVEY_MINUS_FIRST, SURVEY_END, SURVEY_PIECES, SURVEY_VALUES };
@@ -87,20 +79,15 @@ static bool survey_pieces(cursor c, int64_t *survey)
 static bool survey_access(exchange *x, int64_t *survey)
 {
     const file *f = x->file;
-    int64_t skipped;
 
-    if (!can_take_part(f, x->access)) {
+    x->bytes = file_access_bytes(f, x->access);
+    if (!can_take_part(x)) {
         return false;
     }
-    x->bytes = x->access->count * (int64_t)types_size(x->access->type);
     if (x->bytes == 0) {
         return true;
     }
-    if (f->shape.element <= 0 || x->bytes % f->shape.element != 0 || types_size(f->shape.type) == 0 ||
-        __builtin_mul_overflow(x->access->at, f->shape.element, &skipped) || skipped > INT64_MAX / 4) {
-        return false;
-    }
-    x->in_file = cursor_of(f->shape.type, f->shape.at, skipped, x->bytes);
+    x->in_file = cursor_of(f->shape.type, f->shape.at, x->access->at * f->shape.element, x->bytes);
     return survey_pieces(x->in_file, survey);
 }
 
@@ -214,7 +201,7 @@ static void add_request(const exchange *x, int domain, int64_t round, bundle *re
 /* Collective. false: this rank has failed as an aggregator. */
 static bool move_round(const exchange *x, int64_t round)
 {
-    const file *f = x->file;
+    file *f = x->file;
     bundle requests = {0};
     bundle replies = {0};
     bool is_done = true;

@@ -3,9 +3,11 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -132,6 +134,23 @@ static int open_descriptor(open_file *file, const char *name)
     return S_ISDIR(status.st_mode) ? MPI_ERR_BAD_FILE : MPI_SUCCESS;
 }
 
+/* ROMIO passes these to Lustre when it creates a file. Of a file's ranks only the first may create it. */
+static void report_striping(const open_file *file, const char *name)
+{
+    static const char *const keys[] = {"striping_factor", "striping_unit", "start_iodevice",
+                                       "romio_lustre_start_iodevice"};
+    static atomic_flag has_reported = ATOMIC_FLAG_INIT;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(keys) && (file->mode & MPI_MODE_CREATE) != 0; i++) {
+        if (info_find(&file->object.hints, keys[i]) != NULL && !atomic_flag_test_and_set(&has_reported)) {
+            cairn_notify(CAIRN_WARNING,
+                         "%s: %s and the other striping hints are ignored; on Lustre, a new file is striped as its "
+                         "directory prescribes",
+                         name, keys[i]);
+        }
+    }
+}
+
 static void destroy(open_file *file)
 {
     cairn_close(&file->descriptor);
@@ -159,6 +178,7 @@ static int create(const char *name, int mode, MPI_Info info, MPI_File *out)
         code = open_descriptor(file, name);
     }
     if (code == MPI_SUCCESS) {
+        report_striping(file, name);
         *out = file->handle;
     } else {
         destroy(file);

@@ -1,4 +1,4 @@
-/* Reading and writing through a view.
+/* Reading and writing through a view. The front moves native data of regular files itself.
  *
  * Pieces of a view that lie close together are read by one system call, with their holes. Each
  * piece is written by its own: to write the holes back would undo what others write there
@@ -7,8 +7,10 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #define SLICE_BYTES (64 << 20) /* of a system call: a snapshot cannot stop a thread during one */
@@ -132,14 +134,21 @@ static bool read_piece(void *context, int64_t offset, int64_t length)
 static int64_t move(transfer *job, char *data, int64_t position, int64_t bytes)
 {
     datatype_visitor *visit = job->writes ? write_piece : read_piece;
+    const bool is_direct = cairn_fs_type(job->file->descriptor) == CAIRN_FS_NFS;
     bool is_whole = true;
 
+    if (is_direct) { /* the cache of an NFS client has stale bytes, and writes them back */
+        is_whole = fcntl(job->file->descriptor, F_SETFL, O_DIRECT) == 0 || fail(job, errno);
+    }
     job->data = data;
     job->done = 0;
     while (is_whole && job->done < bytes) {
         const int64_t slice = bytes - job->done < SLICE_BYTES ? bytes - job->done : SLICE_BYTES;
 
         is_whole = datatype_walk(job->file->view.layout, position + job->done, slice, visit, job) && read_waiting(job);
+    }
+    if (is_direct) {
+        (void)fcntl(job->file->descriptor, F_SETFL, 0);
     }
     return job->done;
 }
