@@ -154,6 +154,23 @@ void descriptor_refresh(const descriptor *d)
     }
 }
 
+/* On NFS 3 the C library writes a byte into each block, which would take long without the cache. Those
+ * pages must reach the server before other hosts write again. */
+int descriptor_preallocate(descriptor *d, int64_t size)
+{
+    const bool was_direct = set_direct(d->fd, false);
+    int failure;
+
+    do {
+        failure = posix_fallocate(d->fd, 0, size);
+    } while (failure == EINTR);
+    d->is_dirty = true;
+    const int unsynced = was_direct ? descriptor_sync(d) : 0;
+
+    (void)set_direct(d->fd, d->type == CAIRN_FS_NFS);
+    return failure != 0 ? failure : unsynced;
+}
+
 int64_t descriptor_move(descriptor *d, bool writes, char *data, int64_t offset, int64_t bytes, int *failure)
 {
     int64_t done = 0;

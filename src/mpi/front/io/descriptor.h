@@ -32,6 +32,8 @@ descriptor descriptor_open(const char *name, bool writes);
 /* These two return 0 or a value of errno, and accept a descriptor of -1. */
 int descriptor_close(descriptor *d);
 int descriptor_sync(descriptor *d);
+/* posix_fallocate(3) from the start of the file. */
+int descriptor_preallocate(descriptor *d, int64_t size);
 /* Makes this host forget what it has cached of the file's size and bytes. */
 void descriptor_refresh(const descriptor *d);
 /* Call it before each access: a snapshot may have been taken, or the file may have moved. */

@@ -263,19 +263,21 @@ int MPI_File_get_amode(MPI_File handle, int *mode)
     return MPI_SUCCESS;
 }
 
-/* MPI decides by the size and the bytes that this host has cached. To preallocate, it may write through
- * that cache, and those pages must not reach a server after other hosts' later writes. */
+/* The kernel decides by the size that this host has cached. OMPIO would preallocate by copying old bytes
+ * to the end. */
 static int resize_alone(file *f, MPI_Offset size, bool preallocates)
 {
     descriptor_refresh(&f->data);
+    if (preallocates && size > 0 && f->data.fd >= 0 && (f->mode & MPI_MODE_RDONLY) == 0) {
+        const int failure = descriptor_preallocate(&f->data, size);
+
+        return failure == 0 ? MPI_SUCCESS : file_error(f, descriptor_error_class(failure));
+    }
     back_mpi_begin();
     const int code = preallocates ? PMPI_File_preallocate(f->handle, size) : PMPI_File_set_size(f->handle, size);
 
     back_mpi_end();
-    f->data.is_dirty = f->data.is_dirty || code == MPI_SUCCESS;
-    const int failure = preallocates && f->data.type == CAIRN_FS_NFS ? descriptor_sync(&f->data) : 0;
-
-    return code != MPI_SUCCESS || failure == 0 ? code : file_error(f, descriptor_error_class(failure));
+    return code;
 }
 
 /* One process does it when all have come, so that nobody's earlier call comes after. */
