@@ -1,0 +1,170 @@
+#!/usr/bin/env bash
+# Another job appends to the same files and works in the same directories. A rollback takes nothing
+# of it away, and the job's own lines are there once.
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+
+# `gate NAME` in a job prints the name, and waits for `pass NAME`.
+export gates=$room/gates
+gate() {
+    echo "at $1"
+    until [ -e "$gates/$1" ]; do sleep 0.05; done
+}
+export -f gate
+
+pass() {
+    local name
+    for name; do : >"$gates/$name"; done
+}
+
+begin_case() {
+    what=$1
+    fresh
+    rm -rf "$gates" && mkdir "$gates"
+}
+
+# other FILE LINE: the other job appends it.
+other() {
+    # shellcheck disable=SC2016 # for the inner shell
+    "${as_user[@]}" sh -c 'echo "$1" >>"$0"' "$@"
+}
+
+resume() {
+    run "${as_user[@]}" "$cairn" resume "$dir" "$@"
+}
+
+shares_lines() {
+    begin_case "$1"
+    write_job <<'EOF'
+exec 3>>open.txt
+echo "before the snapshot" >&3
+gate snapshot
+mkdir results || exit 1
+echo own >results/own
+echo first >>summary.txt
+echo same >>summary.txt
+echo "through a descriptor" >&3
+gate middle
+echo second | cat >>summary.txt
+seq 300000 | dd of=large.txt bs=4M iflag=fullblock oflag=append conv=notrunc status=none
+if [ -e "$gates/end" ]; then printf 'half\nwhole\n' | cat; else echo half; fi >>summary.txt
+gate end
+echo same >>summary.txt
+EOF
+    begin_transparent --script --interval off -- "$job"
+    await_text "$out" 'at snapshot' && take_snapshot
+    pass snapshot
+    await_text "$out" 'at middle'
+    other summary.txt same && other open.txt other && other results/other other
+    pass middle
+    await_text "$out" 'at end' && kill_job
+    other summary.txt same && other summary.txt other && other large.txt other
+
+    # This snapshot is taken while the second half of the lines is in the files already.
+    rm "$gates/middle"
+    : >"$out"
+    "${as_user[@]}" "$cairn" resume "$dir" >"$out" 2>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+    await_step 0 2
+    await "the repeated file" test -e "$work/results/own"
+    take_snapshot
+    expect_no_text "$err" warning "$what"
+    kill_job
+    other open.txt later
+    pass middle end
+    resume
+    expect_code 0 "$what"
+    expect_no_text "$err" warning "$what"
+    expect_lines "$work/summary.txt" "$what: summary.txt" first second half whole other same same same same
+    expect_lines "$work/open.txt" "$what: open.txt" "before the snapshot" "through a descriptor" other later
+    cmp <(seq 300000 && echo other) "$work/large.txt" || fail "$what: large.txt"
+    expect_lines <(cat "$work"/results/*) "$what: results" own other
+}
+
+shares_lines "shared files"
+
+begin_case "lines that come out differently"
+write_job <<'EOF'
+for file in own.txt shared.txt; do
+    echo "attempt $(cat "$gates/attempt")" >>$file
+    echo "always the same" >>$file
+done
+[ -d made ] || mkdir made
+gate end
+EOF
+echo 1 >"$gates/attempt"
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at end' && kill_job
+other shared.txt other && other made/other other
+echo 2 >"$gates/attempt"
+pass end
+resume
+expect_code 0 "$what"
+expect_lines "$work/own.txt" "$what: a file of its own" "attempt 2" "always the same"
+expect_lines "$work/shared.txt" "$what: a shared file" "attempt 1" "attempt 2" "always the same" other
+expect_text "$err" 'warning: .*/shared.txt has 10 bytes, the first at offset 0, .* doubled' "$what"
+expect_text "$err" 'warning: .*/made was not rolled back' "$what"
+expect_no_text "$err" own.txt "$what"
+
+begin_case "a job that has written nothing yet"
+write_job <<'EOF'
+mkdir results || exit 1
+exec 3>>all.txt 9>lock
+gate end
+echo own >&3
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at end' && kill_job
+"${as_user[@]}" bash -c 'exec 3>>all.txt 9>lock && cd results && gate other && echo other >&3 && echo other >other' \
+    >"$room/other" &
+neighbour=$!
+started+=("$neighbour")
+until_true "$limit" test -s "$room/other"
+pass end
+resume
+expect_code 0 "$what"
+[ "$(readlink /proc/"$neighbour"/fd/9)" = "$work/lock" ] || fail "$what: the lock file was replaced"
+pass other
+wait "$neighbour" || fail "$what: the other job has failed"
+expect_lines "$work/all.txt" "$what" own other
+expect_lines "$work/results/other" "$what" other
+
+for condition in '[ -e table.txt ]' false; do
+    begin_case "a header after \`$condition ||\`"
+    write_job <<EOF
+$condition || echo header >table.txt
+echo own >>table.txt
+gate end
+EOF
+    begin_transparent --script --interval off -- "$job"
+    await_text "$out" 'at end' && kill_job
+    other table.txt other
+    pass end
+    resume
+    expect_lines "$work/table.txt" "$what" header own other
+    if [ "$condition" = false ]; then
+        expect_code 66 "$what"
+        expect_text "$err" 'table.txt a second time, .* Rename that file, and resume' "$what"
+        mv "$work/table.txt" "$work/old.txt"
+        resume
+        expect_lines "$work/table.txt" "$what: after the advice" header own
+    fi
+    expect_code 0 "$what"
+    expect_no_text "$err" warning "$what"
+done
+
+begin_case "two ranks and a stream of lines"
+# shellcheck disable=SC2016 # for the ranks
+program='exec 3>>all.txt; for i in $(seq 3000); do echo "$rank $i" >&3; done; gate end'
+begin_transparent -n 2 --interval off -- bash -c "rank=\${OMPI_COMM_WORLD_RANK:-\$PMI_RANK}; $program"
+await_text "$out" 'at end' 2 && kill_job
+other all.txt other
+pass end
+resume
+expect_code 0 "$what"
+cmp <(sort "$work/all.txt") <({ seq -f '0 %g' 3000 && seq -f '1 %g' 3000 && echo other; } | sort) || fail "$what"
+
+as_user+=("$(reachable "$tools/plain_no_listener")")
+shares_lines "shared files, with ptrace"
+report
