@@ -127,14 +127,15 @@ static void ids_by_path(void)
     roll_back(UNPACK("journal-by-path"), 1, false, "diff -r wanted mount/out");
 }
 
-/* The job has filled a new directory and begun a series, of which the segment says nothing. Those
- * files stay. */
-static void open_slots(void)
+/* The job has begun a series, whose last files have no record and stay. Its new directory has the
+ * inode of a removed one, so the user has to take the files without a record out of that. */
+static void unsynced_names(void)
 {
     root_flags = 0;
-    roll_back(UNPACK("journal-2"), 0, true,
-              "cd mount/tmp/sample/out; rm cell-40 cell-50 */one; rmdir */deep; test ! -e new || rmdir new; "
-              "diff -r ../../../../wanted .");
+    roll_back(UNPACK("journal-2") "; rm -r mount/tmp/sample/out/new/one mount/tmp/sample/out/new/deep; "
+                                  "sed -i -e /new.one/d -e /new.deep/d inodes",
+              0, true,
+              "rm mount/tmp/sample/out/cell-40 mount/tmp/sample/out/cell-50; diff -r wanted mount/tmp/sample/out");
 }
 
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,
@@ -173,4 +174,4 @@ static void tallies(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"open slots", open_slots})
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})
