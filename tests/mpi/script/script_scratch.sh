@@ -56,6 +56,7 @@ begin_transparent "${command[@]}"
 reach 5 && in_step 2 kill_program 1
 await_step 2 3
 expect_completion
+expect_no_text "$err" warning "$what" # the killed step's files are proven to be its own
 
 afresh "beyond the limit"
 export CAIRN_TEMPORARY_SIZE=1
@@ -70,24 +71,30 @@ begin_transparent "${command[@]}"
 expect_completion
 unset CAIRN_TEMPORARY_SIZE
 
-afresh "a killed step, a file from outside that is not saved, and the site's directory"
+afresh "a killed step, files from outside, and the site's directory"
 write_job <<'EOF'
 gates=$1 scratch=$2
 . "$gates/../pause"
-mkdir "$scratch"
+mkdir "$scratch" "$scratch/of-$SLURM_JOB_ID"
 mpirun -n 1 sh -c 'echo killed >"$0/left"; exec sleep 1000' "$scratch" 2>/dev/null &
 until [ -s "$scratch/left" ]; do sleep 0.05; done
 kill -KILL $! && wait $! 2>/dev/null
+if command -v mpiexec.mpich >/dev/null; then # the supervisor writes these files
+    mpiexec.mpich -n 2 -outfile-pattern "$scratch/out.%r" echo output
+else
+    echo output | tee "$scratch/out.0" >"$scratch/out.1"
+fi
 pause 1
-cat "$scratch"/* >"$TMPDIR/both" && cp "$TMPDIR/both" result
+find "$scratch" -type f | sort | xargs cat >"$TMPDIR/all" && cp "$TMPDIR/all" result
 EOF
 mkdir -p "$room/state/tmp/site" && give "$room/state/tmp"
-TMPDIR=$room/state/tmp/site begin_transparent "${command[@]}"
+SLURM_JOB_ID=4711 TMPDIR=$room/state/tmp/site begin_transparent "${command[@]}"
 reach 1 && await "the end of the step" step_has_ended 1
-echo outside >"$scratch/outside" && give "$scratch/outside"
+echo unproven >"$scratch/outside" && echo "the job's" >"$scratch/of-4711/outside" && give "$scratch"
 stop_job && clean && touch "$gates/1"
+[ "$(stat -c %a "$dir"/transparent/*/journal/scratch)" = 700 ] || fail "$what: others can read the copies"
 run_transparent "${command[@]}"
 expect_code 0 "$what"
-[ "$(xargs <"$work/result")" = killed ] || fail "$what: the result has other lines"
+expect_lines "$work/result" "$what" killed output output "the job's"
 expect_text "$err" "$scratch/outside was written by something other than this run, so it was not saved" "$what"
 report

@@ -1,7 +1,7 @@
 #!/bin/bash
 # A program, a script and a step each share a temporary directory and two logs with other jobs. They
 # are resumed on their host, on one where the others were first, and on the first one again.
-# usage: script_scratch_shared.sh [program | script | step]...
+# usage: script_scratch_shared.sh [program | script | step | together]...
 # shellcheck disable=SC2016 # the commands are for inner shells
 # shellcheck source=tests/mpi/script/scratch.bash
 . "$(dirname "$0")/scratch.bash"
@@ -91,7 +91,7 @@ share() {
     reach 4 && lose_job
     unsaved=()
     [ "$mode" != script ] || unsaved=("/directory .and 1 more. was written by something other than this run")
-    expect_warnings "/log on second has other lines .* 4 lines" "/open on second has other lines" "${unsaved[@]}"
+    expect_warnings "/log on second is used by other jobs .* 4 lines" "/open on second is used by" "${unsaved[@]}"
     expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..4}
     [ "$(stat -c %a "$common")" = 750 ] || fail "$what: the mode of the common directory was reset"
 
@@ -110,8 +110,34 @@ share() {
     [ -e "$common/empty" ] && [ -d "$common/directory" ] || fail "$what: files of another job are gone"
 }
 
-[ $# -gt 0 ] || set -- program script step
+# Each has a copy of the other's lines too.
+move_together() {
+    local host='' task tasks=() top=$dir dir
+    afresh "a program and a script move to another host together"
+    rm -rf "${shm:?}"/*
+    go_to first
+    for task in 1 2; do
+        dir=$top.$task
+        begin_transparent --interval off "$([ $task = 1 ] && echo -n1 || echo --script)" -- bash -c '
+            gates=$1; . "$gates/../pause"; mkdir -p "$2"; echo "$0 before" >>"$2/log"; pause 1; echo "$0 after" >>"$2/log"
+            ' "$task" "$gates" "$common"
+        reach 1 && stop_job
+    done
+    go_to second
+    touch "$gates/1"
+    for task in 1 2; do
+        "${as_user[@]}" "$cairn" resume "$top.$task" >"$room/log.$task" 2>&1 </dev/null &
+        tasks+=($!) started+=($!)
+    done
+    for pid in "${tasks[@]}"; do
+        finish
+        expect_code 0 "$what"
+    done
+    expect_lines "$common/log" "$what" {1,2}' '{before,after}
+}
+
+[ $# -gt 0 ] || set -- program script step together
 for kind; do
-    share "$kind"
+    if [ "$kind" = together ]; then move_together; else share "$kind"; fi
 done
 report

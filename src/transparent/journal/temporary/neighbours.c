@@ -4,15 +4,21 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/time.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/file.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
-#define TEXT_BYTES 1000
+#define TEXT_BYTES   1000
+#define MARK_BYTES   48
+#define TURN_SECONDS 10 /* a program may hold the lock of a directory too */
+#define POLL_SECONDS 0.01
 
 static void warn(const jn_clearing *clearing, const char *path, const char *what)
 {
@@ -192,12 +198,46 @@ bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
            !jn_has_fact(journal, found, JN_FACT_APPENDED);
 }
 
+int jn_take_turn(const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+    const double deadline = cairn_monotonic() + TURN_SECONDS;
+    const int fd = open(cairn_path_parent(parent, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    while (fd >= 0 && !cairn_flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK && cairn_monotonic() < deadline) {
+        cairn_sleep(POLL_SECONDS);
+    }
+    return fd;
+}
+
+static const char *mark_of(char name[static MARK_BYTES], uint64_t key)
+{
+    (void)snprintf(name, MARK_BYTES, "user.cairn.copy-of-%016" PRIx64, key);
+    return name;
+}
+
+void jn_mark_copy(const char *path, uint64_t key)
+{
+    char name[MARK_BYTES];
+
+    (void)lsetxattr(path, mark_of(name, key), "", 0, 0); /* without it lines are doubled, with a warning */
+}
+
+static bool has_mark(const char *path, uint64_t key)
+{
+    char name[MARK_BYTES];
+
+    return lgetxattr(path, mark_of(name, key), NULL, 0) >= 0;
+}
+
 typedef struct pair {
     jn_clearing *clearing;
     const jn_found *found;
     FILE *copy, *present;
     uint64_t common; /* the length of what both begin with */
     bool is_prefix;  /* the present file has no more than that */
+    bool is_known;   /* the run has made it or appended to it */
+    bool is_marked;  /* a job has put a copy of the same file into it */
 } pair;
 
 /* The copy is extracted into a file without a name, since it may not fit into memory. */
@@ -210,9 +250,11 @@ static cairn_status open_pair(pair *p, const jn_wanted *wanted, cairn_error *err
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
-    cairn_close(&fd);
-    cairn_status status = p->clearing->extract(p->clearing->context, wanted->item, path, error);
+    cairn_status status = ftruncate(fd, (off_t)wanted->size) == 0
+                              ? p->clearing->extract(p->clearing->context, wanted->item, path, error)
+                              : cairn_fail_errno(error, errno, path, "write");
 
+    cairn_close(&fd);
     jn_disk_forget(&journal->disk);
     if (status == CAIRN_OK && (p->copy = fopen(path, "re")) == NULL) {
         status = cairn_fail_errno(error, errno, path, "open");
@@ -274,18 +316,26 @@ static int append_lines(const pair *p, jn_table *counts, uint64_t *appended)
     return failure;
 }
 
-/* A file that the run has never written has none of its lines, even if some read the same. */
-static cairn_status merge(const pair *p, bool is_known, cairn_error *error)
+/* The file has more than the copy. That may be what the run wrote after the snapshot, here or on
+ * the host from which another job has brought a later copy. */
+static void warn_unless_undone(const pair *p)
 {
-    cairn_journal *journal = p->clearing->journal;
-    const bool continues = is_known && p->is_prefix;
+    if (p->is_known ? !p->clearing->is_rolled_back : p->is_marked) {
+        warn_of_surplus(p->clearing, p->found->path);
+    }
+}
+
+/* An unrelated file has none of the copy's lines, even if some read the same. */
+static cairn_status merge(const pair *p, cairn_error *error)
+{
+    const bool is_related = p->is_known || p->is_marked;
+    const bool continues = is_related && p->is_prefix;
     char text[TEXT_BYTES];
     jn_table counts = {0};
     uint64_t appended = 0;
-
-    jn_add_fact(journal, p->found, JN_FACT_APPENDED);
-    const bool is_ready = fseeko(p->copy, continues ? (off_t)p->common : 0, SEEK_SET) == 0 &&
-                          (!is_known || continues || (fseeko(p->present, 0, SEEK_SET) == 0 && count_lines(p, &counts)));
+    const bool is_ready =
+        fseeko(p->copy, continues ? (off_t)p->common : 0, SEEK_SET) == 0 &&
+        (!is_related || continues || (fseeko(p->present, 0, SEEK_SET) == 0 && count_lines(p, &counts)));
     const int failure = is_ready ? append_lines(p, &counts, &appended) : EIO;
 
     free(counts.cells);
@@ -293,19 +343,40 @@ static cairn_status merge(const pair *p, bool is_known, cairn_error *error)
         return cairn_fail(error, CAIRN_E_BUSY, "the run's lines cannot be appended to the temporary file %s: %s",
                           p->found->path, strerror(failure));
     }
-    if (journal->temporary.scratch.is_on && (appended > 0 || !is_known)) {
-        jn_add_fact(journal, p->found, JN_FACT_MERGED);
+    if (p->clearing->journal->temporary.scratch.is_on && appended > 0) {
+        jn_add_fact(p->clearing->journal, p->found, JN_FACT_MERGED);
     }
-    if (appended > 0 && !continues) {
+    if (appended > 0 && !(continues && p->is_known)) {
         (void)snprintf(text, sizeof text,
-                       "has other lines than the snapshot's copy, so it is not replaced; %" PRIu64 " lines of the copy "
-                       "are appended to it, and those that other jobs wrote may now be on two hosts",
+                       "is used by other jobs too, so it is not replaced; %" PRIu64 " lines of the snapshot's copy "
+                       "are appended to it, and those that other jobs wrote may be doubled",
                        appended);
         warn(p->clearing, p->found->path, text);
-    } else if (is_known && !continues && !p->clearing->is_rolled_back) {
-        warn_of_surplus(p->clearing, p->found->path);
+    } else if (!continues) {
+        warn_unless_undone(p);
     }
     return CAIRN_OK;
+}
+
+/* The present file stays, and becomes the one to which the run appends. */
+static cairn_status adopt(const pair *p, const jn_wanted *wanted, bool has_all, cairn_error *error)
+{
+    cairn_journal *journal = p->clearing->journal;
+    cairn_status status = CAIRN_OK;
+
+    if (wanted->is_appended) {
+        jn_add_fact(journal, p->found, JN_FACT_APPENDED);
+    }
+    if (journal->temporary.scratch.is_on) {
+        jn_add_fact(journal, p->found, p->is_known ? JN_FACT_LEFT : JN_FACT_MERGED);
+    }
+    if (!has_all) {
+        status = merge(p, error);
+        jn_mark_copy(p->found->path, wanted->key);
+    } else if (!p->is_prefix) {
+        warn_unless_undone(p);
+    }
+    return status;
 }
 
 cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
@@ -319,7 +390,7 @@ cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const 
     const bool may_share = !is_made || !(journal->is_copy || jn_has_fact(journal, found, JN_FACT_REWRITTEN));
     const bool may_merge = may_share && !wanted->is_rewritten && (wanted->is_appended || wanted->size == 0);
     const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;
-    pair p = {.clearing = clearing, .found = found};
+    pair p = {.clearing = clearing, .found = found, .is_known = is_made || has_appended};
 
     *verdict = is_made ? JN_VERDICT_DOUBTFUL : JN_VERDICT_FOREIGN;
     if (!S_ISREG(about->stx_mode) ||
@@ -327,22 +398,13 @@ cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const 
         !(may_merge || may_have_grown || about->stx_size == wanted->size)) {
         return CAIRN_OK;
     }
+    p.is_marked = has_mark(found->path, wanted->key);
     cairn_status status = open_pair(&p, wanted, error);
-    const bool is_known = is_made || has_appended;
-    const bool has_all = p.present != NULL && p.common == wanted->size && (is_known || !wanted->is_appended);
+    const bool has_all = p.common == wanted->size && (p.is_known || p.is_marked || !may_merge || wanted->size == 0);
 
-    if (has_all || (p.present != NULL && may_merge)) {
+    if (p.present != NULL && (has_all || may_merge)) {
         *verdict = JN_VERDICT_STAYS;
-    }
-    if (acts && *verdict == JN_VERDICT_STAYS) {
-        if (!has_all) {
-            status = merge(&p, is_known, error);
-        } else if (has_appended && !p.is_prefix && !clearing->is_rolled_back) {
-            warn_of_surplus(clearing, found->path);
-        }
-        if (journal->temporary.scratch.is_on) {
-            jn_add_fact(journal, found, JN_FACT_LEFT);
-        }
+        status = acts ? adopt(&p, wanted, has_all, error) : status;
     }
     (void)(p.copy != NULL && fclose(p.copy) == 0);
     (void)(p.present != NULL && fclose(p.present) == 0);

@@ -11,7 +11,7 @@ typedef struct jn_clearing {
     cairn_journal *journal;
     bool is_rolled_back; /* the run has not left this host, so its journals undo its own appends */
     bool (*is_wanted)(void *context, const jn_found *found);
-    /* Writes the snapshot's copy of a file into the empty file `to`. */
+    /* Writes the snapshot's copy of a file into `to`, which has its size, and only zeros. */
     cairn_status (*extract)(void *context, const void *item, const char *to, cairn_error *error);
     void *context;
 
@@ -42,6 +42,12 @@ bool jn_is_stranger(cairn_journal *journal, const jn_found *found);
  * stays gets the lines that it lacks. */
 cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
                           jn_verdict *verdict, cairn_error *error);
+/* Jobs that have lost one host may restore their copies of a common file at the same time. This
+ * makes them take turns in its directory. Returns a descriptor to be closed, or -1. */
+int jn_take_turn(const char *path);
+/* The file has got the lines of a copy of the file with this key. An extended attribute tells that
+ * to the other jobs that have a copy of it. */
+void jn_mark_copy(const char *path, uint64_t key);
 /* Moves a node out of the run's directories, into a private one. Returns 0 or an errno. */
 int jn_set_aside(jn_clearing *clearing, const char *path);
 /* Lets the owner use a directory that the run has made. */

@@ -13,9 +13,10 @@
 #include <signal.h>
 #include <unistd.h>
 
-#define FACTS   "made-"
-#define SECOND  UINT64_C(1000000000)
-#define TICK_NS 20000000 /* by which the time of a file may lag behind the clock */
+#define HANDLE_TO_COMPARE 0x200 /* AT_HANDLE_FID of Linux 6.5, which overlays have too */
+#define FACTS             "made-"
+#define SECOND            UINT64_C(1000000000)
+#define TICK_NS           20000000 /* by which the time of a file may lag behind the clock */
 
 /* The kinds of facts that follow those of jn_fact. All these numbers are part of stored digests. */
 enum {
@@ -28,7 +29,7 @@ enum {
 /* ---------------------------------------------------------------- nodes */
 
 /* A handle has the generation of the inode. Returns 0 if the file system gives none. */
-static uint64_t digest_of_handle(const cairn_journal *journal, const char *path)
+static uint64_t digest_of_handle(const cairn_journal *journal, const char *path, int flags)
 {
     union {
         struct file_handle head;
@@ -36,7 +37,7 @@ static uint64_t digest_of_handle(const cairn_journal *journal, const char *path)
     } handle = {.head = {.handle_bytes = MAX_HANDLE_SZ}};
     int mount;
 
-    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, 0) == 0
+    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, flags) == 0
                ? journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes)
                : 0;
 }
@@ -50,7 +51,7 @@ int jn_identify(const cairn_journal *journal, const char *path, struct statx *ab
     const bool has_birth = (about->stx_mask & STATX_BTIME) != 0;
     const uint64_t words[] = {about->stx_ino, has_birth ? (uint64_t)about->stx_btime.tv_sec : cairn_place_host(),
                               has_birth ? about->stx_btime.tv_nsec
-                                        : digest_of_handle(journal, path) ^ about->stx_dev_minor};
+                                        : digest_of_handle(journal, path, 0) ^ about->stx_dev_minor};
 
     *key = journal->disk.files.digest(words, sizeof words);
     return 0;
@@ -61,7 +62,11 @@ int jn_find_node(const cairn_journal *journal, const char *path, jn_found *found
     *found = (jn_found){.path = path};
     const int failure = jn_identify(journal, path, &found->about, &found->key);
 
-    found->node = failure == 0 ? found->key + digest_of_handle(journal, path) : 0;
+    if (failure == 0) {
+        const uint64_t handle = digest_of_handle(journal, path, 0);
+
+        found->node = found->key + (handle != 0 ? handle : digest_of_handle(journal, path, HANDLE_TO_COMPARE));
+    }
     return failure;
 }
 
@@ -336,7 +341,8 @@ static void load_journal(cairn_journal *journal, uint64_t step, const char *dire
         jn_header header;
         int64_t mtime;
 
-        if (jn_is(*name, "segment") && name->attempt >= snapshot && jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
+        if (jn_is(*name, "segment") && name->attempt >= snapshot &&
+            jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
             files->digest(header.host, strlen(header.host)) == files->host) {
             (void)jn_read_tallied(directory, *name, &header, true, add_entry, &s, NULL);
         }

@@ -27,7 +27,7 @@ typedef enum jn_fact {
     JN_FACT_MODE,     /* the run has given the directory its present mode */
     /* These hold for one session of a job script. */
     JN_FACT_LEFT,     /* the rebuild has left the node to the journal of a step */
-    JN_FACT_MERGED,   /* it has appended to the file, which older entries no longer describe */
+    JN_FACT_MERGED,   /* it has adopted the file or appended to it, so older entries do not describe it */
     JN_FACT_REWRITTEN /* a step has done more than append to the file since its snapshot */
 } jn_fact;
 

@@ -2,6 +2,7 @@
  * those that were there all the time, and it can be repeated. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
@@ -79,12 +80,10 @@ static cairn_status extract(void *context, const void *copied, const char *to, c
     const jn_copied *item = copied;
     const cairn_journal_position position = s->journal->temporary.position;
     const jn_name name = {"temporary", position.generation, position.attempt, item->rank};
-    const int failure = s->files->resize(s->files->context, to, item->entry.size);
 
-    if (failure != 0 || item->entry.size == 0) {
-        return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, to, "write");
-    }
-    return jn_temporary_read(s->journal->directory, name, extract_entry, &(extraction){s, item->index, to}, error);
+    return item->entry.size == 0 ? CAIRN_OK
+                                 : jn_temporary_read(s->journal->directory, name, extract_entry,
+                                                     &(extraction){s, item->index, to}, error);
 }
 
 /* For a regular file of the snapshot, and a node without proof. */
@@ -253,18 +252,12 @@ static bool is_same_node(const char *a, const char *b)
     return lstat(a, &first) == 0 && lstat(b, &second) == 0 && first.st_ino == second.st_ino;
 }
 
-/* Another job may make a common directory at the same moment. */
 static int make_node(const supply *s, jn_copied *item)
 {
     const jn_files *files = s->files;
     const uint32_t mode = item->entry.mode;
     int failure = files->make(files->context, item->path, (mode & S_IFMT) | OWNER_ALL, target_of(item));
-    jn_found present;
 
-    if (failure == EEXIST && jn_find_node(s->journal, item->path, &present) == 0 &&
-        jn_is_usable_directory(mode, &present.about)) {
-        return 0;
-    }
     if (failure == 0 && S_ISDIR(mode)) {
         failure = files->set_mode(files->context, item->path, (mode & 07777) | OWNER_ALL);
     }
@@ -329,12 +322,34 @@ static cairn_status restore(supply *s, jn_copied *item)
     if (twin != NULL && is_same_node(twin->path, item->path)) {
         return CAIRN_OK;
     }
-    const cairn_status status = examine(s, item, twin == NULL, &found);
+    const bool may_be_common =
+        twin == NULL && S_ISREG(entry->mode) && (entry->flags & (JN_APPEND | JN_RESIZE)) == JN_APPEND;
+    cairn_status status = CAIRN_OK;
+    int failure = EEXIST;
+    int turn = -1;
 
-    if (status != CAIRN_OK || (found == RIGHT && twin == NULL)) {
-        return status;
+    if (may_be_common) {
+        make_parents(s, item->path);
+        turn = jn_take_turn(item->path);
     }
-    return fail(s, item, create(s, item, twin, found == RIGHT ? DOUBTFUL : found));
+    /* Another job may take the name meanwhile. */
+    for (int round = 0; status == CAIRN_OK && failure == EEXIST && round < 2; round++) {
+        status = examine(s, item, twin == NULL, &found);
+        if (status == CAIRN_OK && found == FOREIGN && !s->force) {
+            status = check(s, item);
+        }
+        failure = status != CAIRN_OK || !item->is_chosen || (found == RIGHT && twin == NULL)
+                      ? 0
+                      : create(s, item, twin, found == RIGHT ? DOUBTFUL : found);
+    }
+    status = status == CAIRN_OK ? fail(s, item, failure) : status;
+    if (status == CAIRN_OK && may_be_common && item->must_fill) { /* while it is this job's turn */
+        status = extract(s, item, item->path, s->error);
+        jn_mark_copy(item->path, entry->digest);
+        (void)jn_table_set(&s->filled, item->rank, item->index, 0);
+    }
+    cairn_close(&turn);
+    return status;
 }
 
 static cairn_status fill(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)

@@ -274,6 +274,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;
     if (status == CAIRN_OK && scratch->part != 0 && journal->options.rank == 0) {
         warn_of_names(journal);
+        jn_scratch_announce_outputs(journal);
     }
     scratch->session = status == CAIRN_OK ? session.id : 0;
     return status;

@@ -333,8 +333,10 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     cairn_status status = cairn_file_read(file, SIZE_MAX, &data, &bytes, error);
 
     for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1) {
-        status = at[0] != '/' || jn_items_put(&paths, &(jn_scratch_item){0}, at, "") ? CAIRN_OK
-                                                                                     : jn_scratch_no_memory(error);
+        status =
+            at[0] != '/' || !jn_is_temporary(log->journal, at) || jn_items_put(&paths, &(jn_scratch_item){0}, at, "")
+                ? CAIRN_OK
+                : jn_scratch_no_memory(error);
     }
     status = status == CAIRN_OK ? record(log, (jn_list_name){0, part, JN_LAST_ATTEMPT}, &paths, false, error) : status;
     jn_items_free(&paths);
@@ -342,14 +344,14 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     return status == CAIRN_OK && unlink(file) != 0 ? cairn_fail_errno(error, errno, file, "remove") : status;
 }
 
-static cairn_status record_killed(jn_scratch_log *log, cairn_error *error)
+static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
     uint64_t part = 0;
 
     CAIRN_DIR_EACH(entry, log->directory) {
-        if (status == CAIRN_OK && jn_is_announcement(entry.name, &part) &&
+        if (status == CAIRN_OK && (jn_is_announcement(entry.name, &part) || jn_is_list_of_outputs(entry.name, &part)) &&
             jn_has_result(&log->journal->temporary.scratch, part)) {
             status = record_announced(log, cairn_path_join(path, log->directory, entry.name), part, error);
         }
@@ -453,7 +455,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
         status = jn_scratch_no_memory(error);
     } else if (paths.count > 0 || (scratch->is_leader && jn_log_exists(scratch, scratch->place))) {
         status = jn_log_open(&log, journal, scratch->place, error);
-        status = status == CAIRN_OK ? record_killed(&log, error) : status;
+        status = status == CAIRN_OK ? record_ended(&log, error) : status;
         status = status == CAIRN_OK && scratch->is_leader ? jn_log_shorten(&log, error) : status;
         if (status == CAIRN_OK) {
             status = record(&log, (jn_list_name){0, scratch->part, attempt}, &paths, is_alone(scratch), error);

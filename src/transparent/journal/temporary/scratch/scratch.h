@@ -17,6 +17,7 @@
  *   PLACE/base           the sum of the oldest lists, once no rollback can lead before them
  *   PLACE/pack-ID        contents, to which lists refer
  *   PLACE/open-PART-R    the paths that rank R of a step has changed since its last list
+ *   PLACE/outputs-PART   the same for the files of `srun --output`, which no journal sees
  *   PLACE/in-use         the lock of the log
  *   PLACE/rebuilt        in which session that was done, and with which lists
  *
@@ -26,10 +27,12 @@
  *   made.c     stores the facts of proof.h
  *   log.c      reads and changes a log
  *   packs.c    writes and reads contents
+ *   outputs.c  the files to which a step's supervisor writes
  *   place.c    which place this host is
  *   record.c   makes a list
  *   lookup.c   answers about a path
- *   rebuild.c  makes a host's disks match a log
+ *   apply.c    makes a host's disks match a set of paths
+ *   rebuild.c  does so with its log, once in a session
  *   move.c     files that follow their ranks
  *
  * undo/scratch.c drives the last two on all ranks, and supplier/ rebuilds a host without any. */
@@ -183,6 +186,12 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error);
 /* Whether this is a file `open-PART-R`, and then its part. */
 bool jn_is_announcement(const char *name, uint64_t *part);
 
+/* outputs.c */
+/* For rank 0 of a step. They are saved by the next list on the script's host after the step's end. */
+void jn_scratch_announce_outputs(const cairn_journal *journal);
+/* Whether this is a file `outputs-PART`, and then its part. */
+bool jn_is_list_of_outputs(const char *name, uint64_t *part);
+
 /* place.c */
 /* Finds out whether the journal is that of a script or a step. */
 void jn_scratch_open(cairn_journal *journal);
@@ -214,17 +223,26 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
 void jn_scratch_forget(jn_scratch *scratch);
 
-/* rebuild.c. CAIRN_E_BUSY: it is not possible on this host. */
+/* apply.c. CAIRN_E_BUSY: it is not possible on this host. */
+/* Makes these paths as `set` has them, with contents from the log. */
+cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
+/* Also takes away the run's nodes in `parents` that the set lacks. `was_here`: the place has had
+ * this host in its last session too. */
+cairn_status jn_scratch_apply(jn_scratch_log *log, jn_scratch_items *set, const jn_scratch_items *parents,
+                              bool was_here, bool force, cairn_error *error);
+/* Those that the run did not create may be missing too, such as the batch system's TMPDIR. Returns
+ * 0 or an errno. */
+int jn_make_parents(char *path);
+/* Refuses, or with `force` warns. */
+cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
+    CAIRN_PRINTF(4, 5);
+
+/* rebuild.c. It fails like apply.c. */
 /* Does nothing if this host has been rebuilt in this session. */
 cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
 /* Corrects the paths for which that has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
-/* Makes these paths as `set` has them, with contents from the log. */
-cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
-/* Refuses, or with `force` warns. */
-cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
-    CAIRN_PRINTF(4, 5);
 
 /* move.c: brings files from a place to this one; and when all have done so, removes them there. */
 cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool force, cairn_error *error);

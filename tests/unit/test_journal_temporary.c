@@ -1,0 +1,154 @@
+/* Temporary files beside those of other jobs. The user's commands stand for these jobs. */
+#include "support/journal_bed.h"
+#include "transparent/journal/state.h"
+
+static void begin(const char *setup)
+{
+    bed_begin(0, setup);
+    bed_close();
+    bed.options.saves_temporary = true;
+    bed.options.temporary_bytes = 1 << 20;
+    bed_open();
+    bed_resume(START);
+}
+
+static const char *absolute(const char *name)
+{
+    static char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(path, NULL, "%s/work/%s", bed.top, name);
+    return path;
+}
+
+static jn_found create(const char *path)
+{
+    jn_found found;
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    MUST(fd >= 0 && jn_find_node(bed.journal, path, &found) == 0);
+    cairn_close(&fd);
+    return found;
+}
+
+/* ext4 gives the next file the same inode, and within one tick of the clock the same time of birth. */
+static void a_reused_inode(void)
+{
+    begin("mkdir tmp");
+    const char *path = absolute("tmp/file");
+
+    for (int round = 0; round < 100; round++) {
+        const jn_found own = create(path);
+
+        jn_add_made(bed.journal, path, false);
+        MUST(unlink(path) == 0);
+        const jn_found other = create(path);
+
+        CU_ASSERT_TRUE(jn_has_fact(bed.journal, &own, JN_FACT_MADE));
+        CU_ASSERT_FALSE(jn_has_fact(bed.journal, &other, JN_FACT_MADE));
+        MUST(unlink(path) == 0);
+    }
+    bed_end();
+}
+
+/* It has stored the key of each node that it made, and nothing else. */
+static void facts_of_an_earlier_release(void)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    begin("mkdir tmp");
+    const jn_found own = create(absolute("tmp/file"));
+    int fd = open(cairn_path_join(path, bed.directory, "made-0"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    MUST(cairn_write_all(fd, &own.key, sizeof own.key));
+    cairn_close(&fd);
+    CU_ASSERT_TRUE(jn_is_proven(bed.journal, &own));
+    bed_end();
+}
+
+static void a_log_that_others_have_made_anew(void)
+{
+    begin("mkdir tmp");
+    SHELL("echo done >>tmp/log; echo mine >>tmp/log");
+    const cairn_journal_position position = bed_snapshot();
+
+    SHELL("echo later >>tmp/log");
+    USER("rm tmp/log; echo done >tmp/log"); /* probably with the same inode */
+    bed_resume(position);
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "2 lines of the snapshot's copy are appended"));
+    SHELL("echo later >>tmp/log");
+    bed_resume(position);
+    USER("printf 'done\\ndone\\nmine\\n' | cmp - tmp/log");
+    bed_end();
+}
+
+static void a_log_that_the_snapshot_lacks(void)
+{
+    begin("mkdir tmp; echo theirs >tmp/log; : >tmp/lock");
+    const cairn_journal_position position = bed_snapshot();
+
+    SHELL("echo mine >>tmp/log; : >tmp/lock");
+    USER("rm tmp/log tmp/lock");
+    CU_ASSERT_EQUAL(bed_undo(position), CAIRN_OK);
+    bed_end();
+}
+
+/* The file comes back from its copy first, so that the next resume would overwrite it. */
+static void a_file_that_others_have_overwritten(void)
+{
+    begin("mkdir tmp");
+    SHELL("mkdir tmp/user; echo mine >tmp/user/state");
+    const cairn_journal_position position = bed_snapshot();
+
+    USER("mv tmp/user tmp/cleaned");
+    bed_resume(position);
+    bed_resume(position);
+    CU_ASSERT_STRING_EQUAL(bed.warning, "");
+    USER("echo theirs >tmp/user/state; : >tmp/user/empty; chmod 710 tmp/user");
+    bed_resume(position);
+    CU_ASSERT_TRUE(bed_contains(bed.warning, absolute("tmp/user.cairn-aside-")));
+    USER("grep -q mine tmp/user/state; grep -q theirs tmp/user.cairn-aside-*/user/state");
+    USER("test -e tmp/user/empty; test $(stat -c %a tmp/user) = 710");
+    bed_end();
+}
+
+static void a_name_that_another_job_has(void)
+{
+    begin("mkdir tmp");
+    SHELL("echo same >tmp/cache; echo mine >tmp/state; echo more >>tmp/state");
+    const cairn_journal_position position = bed_snapshot();
+
+    USER("mv tmp cleaned; mkdir tmp; echo same >tmp/cache; touch -d yesterday tmp/cache; echo theirs >tmp/state");
+    CU_ASSERT_TRUE(bed_refuses(position, CAIRN_E_BUSY, "tmp/state on "));
+    USER("touch $JOURNAL/force");
+    bed_resume(position);
+    CU_ASSERT_TRUE(bed_contains(bed.warning, absolute("tmp/state.cairn-aside-")));
+    USER("grep -q mine tmp/state; grep -q theirs tmp/state.cairn-aside-*/state; test ! -e tmp/cache.cairn-aside-*");
+    bed_end();
+}
+
+/* All its lines are the job's, but the other job is about to write. */
+static void a_log_that_another_job_has_open(void)
+{
+    jn_found found;
+
+    begin("mkdir tmp");
+    SHELL("echo mine >>tmp/log");
+    (void)bed_snapshot();
+    bed_kill();
+    cairn_journal_unwatch(bed.journal);
+    MUST(jn_find_node(bed.journal, absolute("tmp/log"), &found) == 0);
+    CU_ASSERT_TRUE(jn_is_proven(bed.journal, &found));
+    int fd = open("tmp/log", O_WRONLY | O_APPEND | O_CLOEXEC);
+
+    CU_ASSERT_FALSE(jn_is_proven(bed.journal, &found));
+    cairn_close(&fd);
+    bed_end();
+}
+
+UNIT_MAIN("journal_temporary", {"a reused inode", a_reused_inode},
+          {"facts of an earlier release", facts_of_an_earlier_release},
+          {"a log that others have made anew", a_log_that_others_have_made_anew},
+          {"a log that the snapshot lacks", a_log_that_the_snapshot_lacks},
+          {"a file that others have overwritten", a_file_that_others_have_overwritten},
+          {"a name that another job has", a_name_that_another_job_has},
+          {"a log that another job has open", a_log_that_another_job_has_open})
