@@ -1,11 +1,13 @@
 #include "command/supervisor/output.h"
 
+#include "command/supervisor/output/neighbours.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/slot.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -203,7 +205,7 @@ void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt)
 static cairn_status open_named(const char *path, int flags, int *fd, cairn_error *error)
 {
     char parent[CAIRN_PATH_BYTES];
-    const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
+    const cairn_status status = cairn_make_user_directories(cairn_path_parent(parent, path), error);
 
     *fd = status == CAIRN_OK ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | flags, 0666) : -1;
     return status == CAIRN_OK && *fd < 0 ? cairn_fail_errno(error, errno, path, "open") : status;
@@ -365,6 +367,10 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
     *o = (cairn_output){
         .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
 
+    if (cairn_config_is_set(CONFIG_OWN_LOG)) {
+        cairn_neighbours_declare_own_log();
+        cairn_config_set(CONFIG_OWN_LOG, NULL); /* it does not hold for the commands of the script */
+    }
     const cairn_status status = open_streams(o, directory, options, error);
     if (status != CAIRN_OK) {
         cairn_output_close(o);

@@ -136,6 +136,11 @@ static void before_change(void *context, const char *path, bool exists)
     cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
 }
 
+static void before_append(void *context, const char *path)
+{
+    cairn_inputs_note_append(((companion *)context)->inputs, path);
+}
+
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
 static bool is_log(void *context, const char *path)
 {
@@ -197,6 +202,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_open = c->is_script ? before_open : NULL,
         .before_read = before_read,
         .before_change = before_change,
+        .before_append = before_append,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
@@ -271,6 +277,9 @@ static void sync_if_finished(companion *c)
     const bool is_final = !c->is_ending || c->exit_status == 0 || (c->is_step && may_be_own);
     cairn_error error;
 
+    if (is_final) {
+        cairn_journal_warn_of_leftovers(c->journal);
+    }
     if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
         (is_final && c->is_step && cairn_inputs_sync(c->inputs, &error) != CAIRN_OK) ||
         cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {

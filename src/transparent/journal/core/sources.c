@@ -218,7 +218,6 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
-    slot->first_item = slot->first_item != 0 ? slot->first_item : (uint32_t)(item - plan->items);
     slot->last_item = (uint32_t)(item - plan->items);
     slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
     if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
@@ -266,7 +265,8 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     item->node = index;
     item->next = 0;
     item->saved = jn_table_get(saved, index, item->source);
-    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && (entry->flags & JN_REMOVES) == 0 &&
+    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) &&
+                         ((entry->flags & JN_REMOVES) == 0 || entry->replaced.to != 0) &&
                          !plan->sources[item->source].is_undo;
     node->is_born |= (entry->flags & JN_BORN) != 0;
     if (entry->kind == JN_MODE && !node->has_mode) {
@@ -313,6 +313,36 @@ static bool retire(jn_plan *plan, uint32_t at)
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
+/* A node that the job has made and removed gives up its id when that turns up anew, since other
+ * jobs may be using the new node. With several ranks, a late entry may still be about the old one. */
+static bool separate_reuse(jn_plan *plan, uint32_t at)
+{
+    const jn_item *item = &plan->items[at];
+    const jn_entry *entry = &item->entry;
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const jn_item *removal = &plan->items[node->last_item];
+
+    if (node == plan->nodes || node->last_item == 0 || node->is_target || (removal->entry.flags & JN_FREES) == 0 ||
+        plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
+        return true;
+    }
+    const bool is_elsewhere = entry->kind == JN_SEEN && (entry->parent.inode != removal->entry.parent.inode ||
+                                                         strcmp(item->text, removal->text) != 0);
+
+    return !(is_elsewhere || (entry->flags & JN_CREATES) != 0) ||
+           jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, JN_END - at});
+}
+
+static bool has_one_rank(const jn_plan *plan)
+{
+    for (size_t i = 0; i < plan->source_count; i++) {
+        if (plan->sources[i].rank != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool add_root(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
@@ -327,6 +357,7 @@ static bool add_root(jn_plan *plan, uint32_t at)
 
 static bool build(jn_plan *plan)
 {
+    const bool is_ordered = has_one_rank(plan);
     jn_table saved = {0};
     bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
                CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
@@ -341,7 +372,9 @@ static bool build(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved) && retire(plan, at);
+        ok = entry->kind == JN_ALIAS
+                 ? add_alias(plan, entry)
+                 : (!is_ordered || separate_reuse(plan, at)) && add_item(plan, at, &saved) && retire(plan, at);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -391,13 +424,16 @@ void jn_plan_free(jn_plan *plan)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         free(plan->nodes[i].path);
         free(plan->nodes[i].pieces);
+        free(plan->nodes[i].unclaimed.items);
     }
-    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,          plan->by_id.cells,
-                            plan->by_name.cells, plan->by_volume.cells, plan->order,          plan->buffer,
-                            plan->payload,       plan->fault.path,      plan->skipped.path,   plan->assumed.path,
-                            plan->lost.path,     plan->adoptions,       plan->unrecorded.path};
+    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
+                            plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
+                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path,
+                            plan->lost.path,     plan->adoptions,       plan->forced.path};
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }
+    free(plan->doubtful.path);
+    jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

@@ -26,7 +26,7 @@ static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const c
 }
 
 /* The user knows a removed file by its old name, and not by the journal's link. */
-static char *known_path(const jn_plan *plan, uint32_t index)
+char *jn_known_path(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
@@ -37,7 +37,7 @@ static void blame(jn_plan *plan, uint32_t node, const char *why)
 {
     if (!plan->nodes[node].is_foreign) {
         plan->nodes[node].is_foreign = true;
-        report(plan, &plan->fault, node, why, known_path(plan, node));
+        report(plan, &plan->fault, node, why, jn_known_path(plan, node));
     }
 }
 
@@ -66,7 +66,7 @@ static void give_up(jn_plan *plan, uint32_t index, const char *why)
     plan->nodes[index].is_foreign = true;
     plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
     report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
-           known_path(plan, gone != 0 ? gone : index));
+           jn_known_path(plan, gone != 0 ? gone : index));
 }
 
 /* With `force`: takes what has the name of a missing node for that node. A restore from a backup
@@ -332,6 +332,31 @@ static bool find_survivors(jn_plan *plan)
     return ok;
 }
 
+/* The job has used something that another one has put into a new directory. That directory stays,
+ * and what it holds is treated like the contents of an old one. */
+static bool leave_used_directories(jn_plan *plan)
+{
+    bool has_left = false;
+
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        const jn_slot *slot = &plan->slots[at];
+
+        if (slot->is_changed || slot->occupant == 0 || !jn_may_stay(plan, slot->parent)) {
+            continue;
+        }
+        for (uint32_t index = slot->parent; !plan->nodes[index].survives;) {
+            const uint32_t own = plan->nodes[index].slot;
+
+            if (plan->slots[own].is_changed && !jn_leave_directory(plan, index)) {
+                return false;
+            }
+            index = plan->slots[own].parent;
+        }
+        has_left = true;
+    }
+    return !has_left || find_survivors(plan);
+}
+
 /* Whether the snapshot has the node, and the undo has work to do on it. Scratch directories on a
  * host's own disk are often removed when a job ends, and new files in them may go with them. */
 static bool is_needed(const jn_plan *plan, const jn_node *node)
@@ -373,7 +398,7 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !node->survives);
 
-    node->is_replaced = is_gone && has_copy(plan, known_path(plan, index));
+    node->is_replaced = is_gone && has_copy(plan, jn_known_path(plan, index));
     if (node->is_replaced) {
         node->survives = node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
@@ -401,11 +426,15 @@ static bool check_node(jn_plan *plan, uint32_t index)
         return true;
     }
     if (loss == NULL && is_found && is_regular && (node->survives || node->slot != 0) &&
-        !jn_verify(plan, index, &why)) {
+        !(jn_verify(plan, index, &why) && jn_review_appends(plan, index, &why))) {
         return false;
     }
+    plan->slots[node->slot].may_be_shared |= node->is_appended;
+    if (node->stays) {
+        return true;
+    }
     const bool is_unexplained =
-        is_found && !node->survives && node->slot != 0 &&
+        is_found && !node->survives && node->slot != 0 && !node->is_appended &&
         ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)));
 
     const int64_t first_time =
@@ -432,12 +461,8 @@ static bool check_node(jn_plan *plan, uint32_t index)
         give_up(plan, index, loss);
     } else if (why != NULL) {
         blame(plan, index, why);
-    } else if (node->slot != 0 && (is_unexplained || (node->is_assumed && node->is_freed && !node->survives))) {
-        node->is_unclaimed = true;
-        report(plan, &plan->unrecorded, index, "has no record in the journal, whose end may be lost",
-               jn_node_path(plan, index));
-    } else if (node->is_assumed) {
-        report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
+    } else {
+        node->is_unclaimed = is_unexplained;
     }
     return true;
 }
@@ -465,19 +490,47 @@ static bool check_name(void *argument, const char *name)
     return false;
 }
 
-/* A directory that the undo removes must hold only what the undo takes out of it. */
+/* A directory that must give way to something of the snapshot, or that has got the inode of a
+ * removed one and goes to its place, must hold only what the undo takes out of it. */
 static bool check_directory(jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
+    const jn_slot *slot = &plan->slots[node->slot];
+    const bool is_reused =
+        node->is_freed && slot->creation != 0 && plan->items[slot->creation].node == index && slot->target != index;
 
-    if (!S_ISDIR(node->state.mode) || node->survives || node->names == 0) {
+    if (!S_ISDIR(node->state.mode) || (node->survives && !is_reused) || node->names == 0) {
         return true;
     }
     char *path = jn_node_path(plan, index);
+
+    if (path != NULL && jn_may_stay(plan, index)) {
+        const bool is_shared = plan->is_shared != NULL && plan->is_shared(plan->context, path);
+
+        free(path);
+        plan->slots[node->slot].may_be_shared = true;
+        return !is_shared || jn_leave_directory(plan, index);
+    }
     const int failure =
         path == NULL ? ENOMEM : plan->files->list(plan->files->context, path, check_name, &(listing){plan, index});
 
     return jn_end_step(plan, failure, "list", path);
+}
+
+static bool find_unclaimed(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        if (!jn_find_unclaimed(plan, i)) {
+            return false;
+        }
+        if (node->is_unclaimed) {
+            report(plan, node->is_foreign ? &plan->forced : &plan->assumed, i, "is not as the journal last saw it",
+                   jn_known_path(plan, i));
+        }
+    }
+    return true;
 }
 
 bool jn_plan_check(jn_plan *plan)
@@ -494,16 +547,20 @@ bool jn_plan_check(jn_plan *plan)
         }
         plan->any_lost_until = jn_later(plan->any_lost_until, source->is_distant ? jn_deadline(source) : 0);
     }
-    ok = ok && jn_build_from_sources(plan) && locate(plan) && find_survivors(plan);
+    ok = ok && jn_build_from_sources(plan) && jn_collect_ahead(plan) && locate(plan) && find_survivors(plan) &&
+         leave_used_directories(plan);
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
         const jn_reach reach = reach_of(plan, node);
 
-        ok = reach == JN_ELSEWHERE || (check_node(plan, i) && check_directory(plan, i));
+        ok = reach == JN_ELSEWHERE || check_node(plan, i);
         if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_replaced && !node->is_fixed &&
             !node->is_freed && node->hint != 0) {
             report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
     }
-    return ok && (plan->fault.count == 0 || plan->force);
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = reach_of(plan, &plan->nodes[i]) == JN_ELSEWHERE || check_directory(plan, i);
+    }
+    return ok && (plan->fault.count == 0 || plan->force) && find_unclaimed(plan);
 }

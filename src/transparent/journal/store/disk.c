@@ -72,13 +72,13 @@ void jn_revalidate(const char *path)
     cairn_fs_revalidate(at.directory, at.rest);
 }
 
-static cairn_fs_kind kind_of(const char *directory)
+static uint32_t type_of(const char *directory)
 {
     int fd = jn_open(directory, O_PATH);
     const uint32_t type = cairn_fs_type(fd);
 
     cairn_close(&fd);
-    return cairn_fs_kind_of(type);
+    return type;
 }
 
 bool jn_is_session(const char *name, size_t length)
@@ -185,9 +185,10 @@ static int classify(void *context, const char *path, uint32_t *flags)
     const jn_disk *disk = context;
     jn_state state;
     const int failure = look(context, path, false, &state);
+    const uint32_t type = type_of(path);
 
-    if (kind_of(path) == CAIRN_FS_LOCAL) {
-        *flags = state.device != disk->shared_device ? JN_PRIVATE : 0;
+    if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL) {
+        *flags = state.device != disk->shared_device ? JN_PRIVATE | (type == CAIRN_FS_TMPFS ? JN_IN_MEMORY : 0) : 0;
     } else {
         *flags = JN_REMOTE | (cairn_fs_invents_inodes(path) ? JN_BY_PATH : 0);
     }
@@ -424,20 +425,10 @@ static int replace_file(void *context, const char *from, const char *to)
     return across_view(context, replace_once, from, to);
 }
 
-/* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
-static bool is_litter(const cairn_dir *dir)
-{
-    struct stat about;
-
-    return jn_is_session(dir->name, strlen(dir->name)) ||
-           (fstatat(dir->fd, dir->name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(about.st_mode));
-}
-
 /* Calls `each` for what is no litter, or removes the litter if it is NULL. */
 static int list(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument)
 {
     char link[64];
-    char inside[CAIRN_PATH_BYTES];
     int fd = jn_open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW);
 
     (void)context;
@@ -445,13 +436,12 @@ static int list(void *context, const char *path, bool (*each)(void *argument, co
         return errno;
     }
     (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
+    if (each == NULL) {
+        jn_remove_litter(link);
+    }
     cairn_dir dir = cairn_dir_open(link);
-    for (bool more = true; more && cairn_dir_next(&dir);) {
-        if (each != NULL) {
-            more = is_litter(&dir) || each(argument, dir.name);
-        } else if (is_litter(&dir)) {
-            (void)cairn_remove_tree(cairn_path_join(inside, link, dir.name), NULL);
-        }
+    for (bool more = each != NULL; more && cairn_dir_next(&dir);) {
+        more = jn_is_litter(&dir) || each(argument, dir.name);
     }
     cairn_dir_close(&dir);
     cairn_close(&fd);
@@ -497,6 +487,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .is_stale_socket = cairn_link_is_stale_socket,
                              .write = write_file,
                              .resize = resize,
+                             .cut_back = jn_cut_back,
                              .set_mode = set_mode,
                              .set_time = set_time,
                              .make = make,
