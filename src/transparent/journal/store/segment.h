@@ -8,7 +8,7 @@
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
  *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
  *   hosts-G        the digest of each rank's host in that generation
- *   made-R         a key for each temporary node that the rank has ever made
+ *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original
