@@ -8,6 +8,7 @@
 #   seed=N               chooses the workload
 #
 # MODE is named, undo, transparent or store. With "+" after it, the job recovers in place.
+# mpi_io_common.sh has the modes for MPI-IO. The list of faults may be empty.
 #
 #   kill     a rank is killed: the last, and the next time the first
 #   host     the last host loses power, and stays off until the job has recovered
@@ -20,6 +21,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 # shellcheck source=tests/sites/vm/cluster.sh
 . "$(dirname "${BASH_SOURCE[0]}")/vm/cluster.sh"
+# shellcheck source=tests/sites/mpi_io_common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/mpi_io_common.sh"
 
 limit=120
 # With the same addresses in every launch, qemu translates the code of a program only once.
@@ -269,6 +272,7 @@ scenario() {
     local turn=0 victim=$((ranks - 1)) begun=$SECONDS fault faults
     [[ $mode != *+ ]] || mode=${mode%+} in_place=yes
     [ "$mode" != store ] || kind=store
+    [[ $mode != io-* ]] || kind=io
     IFS=, read -ra faults <<<"${case#*:}"
     echo "- $mount, ${#hosts[@]} hosts, $ranks ranks, seed $seed${is_busy:+, busy}: $case"
     power_on "${hosts[@]}"
