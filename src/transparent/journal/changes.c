@@ -391,14 +391,20 @@ void jn_create_place(jn_request *request, const jn_place *place, jn_creation cre
                           .path = jn_copy(place->path),
                           .creation = creation};
     bool is_added = false;
-    const bool is_known = jn_know(&request->journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
+    jn_recorder *recorder = &request->journal->recorder;
+    const bool is_known = jn_know(recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
 
     if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
         may_note(request, place->path)) {
-        announce(request, place->path, false);
-        running.is_temporary =
-            jn_track(request->journal, place->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
-        request->failure = jn_note_create(&request->journal->recorder, SPOT(place), &running.creation);
+        request->failure = jn_note_create(recorder, SPOT(place), &running.creation);
+        if (request->failure == 0) {
+            request->failure = jn_confirm_create(recorder, place->path, &running.creation);
+        }
+        if (request->failure != ESTALE) {
+            announce(request, place->path, false);
+            running.is_temporary = jn_track(request->journal, place->path,
+                                            JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
+        }
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
     free(is_added ? NULL : running.path);

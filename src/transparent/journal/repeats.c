@@ -187,7 +187,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
         return false;
     }
     if (!atomic_load(&journal->is_halted)) {
-        (void)cairn_fail(&journal->halt, CAIRN_E_MISMATCH,
+        (void)cairn_fail(&journal->halt, CAIRN_E_CORRUPT, /* for its exit status */
                          "the job is about to create %.250s a second time, which would erase what other jobs have "
                          "appended since. Rename that file, and resume",
                          place->path);

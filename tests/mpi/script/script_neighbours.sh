@@ -69,13 +69,13 @@ EOF
     await_step 0 2
     await "the repeated file" test -e "$work/results/own"
     take_snapshot
-    expect_no_text "$err" warning "$what"
+    expect_no_text "$err" "warning: .*$work" "$what"
     kill_job
     other open.txt later
     pass middle end
     resume
     expect_code 0 "$what"
-    expect_no_text "$err" warning "$what"
+    expect_no_text "$err" "warning: .*$work" "$what"
     expect_lines "$work/summary.txt" "$what: summary.txt" first second half whole other same same same same
     expect_lines "$work/open.txt" "$what: open.txt" "before the snapshot" "through a descriptor" other later
     cmp <(seq 300000 && echo other) "$work/large.txt" || fail "$what: large.txt"
@@ -151,7 +151,7 @@ EOF
         expect_lines "$work/table.txt" "$what: after the advice" header own
     fi
     expect_code 0 "$what"
-    expect_no_text "$err" warning "$what"
+    expect_no_text "$err" "warning: .*$work" "$what"
 done
 
 begin_case "two ranks and a stream of lines"

@@ -11,6 +11,7 @@
 #include "foundation/base/array.h"
 #include "world.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 #define CALLS      5 /* of each rank */
@@ -41,6 +42,7 @@ static task tasks[2];
 static struct {
     step done[LINES_MAX + 2];
     uint32_t count;
+    bool is_maker;  /* of the directory */
     bool is_inside; /* it works in the directory, and an undo can see that */
     bool has_raced; /* it has acted between a record and its call */
     bool has_twins, is_torn, has_doubt;
@@ -137,7 +139,7 @@ static uint32_t count_in(const step *steps, uint32_t count, const step *line)
 
 static void check_neighbour(void)
 {
-    if (second.is_inside && fs_find("/w/d") == 0) {
+    if ((second.is_inside || second.is_maker) && fs_find("/w/d") == 0) {
         fail("neighbour", "its directory is gone");
     }
     for (const step *done = second.done; done < second.done + second.count; done++) {
@@ -163,8 +165,20 @@ static bool create(task *t, const char *path, uint32_t parent, uint32_t mode, bo
     jn_creation creation = {.truncates = S_ISREG(mode) && !appends, .appends = appends};
     jn_spot spot;
 
-    (void)fs_spot(path, &spot);
-    if (spot.state.mode != 0 || !commit(t, jn_note_create(&t->recorder, &spot, &creation))) {
+    if (fs_spot(path, &spot)->state.mode != 0) {
+        return the.steps_left != 0;
+    }
+    int failure = jn_note_create(&t->recorder, &spot, &creation);
+    const int64_t steps_left = the.steps_left;
+
+    if (S_ISDIR(mode) && failure == 0 && steps_left != 0 && one_in(4)) {
+        tell("the second job is faster");
+        second.is_maker = fs_make(parent, jn_base(path), mode, NULL) == 0;
+        the.steps_left = -1; /* a kill before the withdrawal would leave the name to the first job */
+    }
+    failure = failure != 0 ? failure : jn_confirm_create(&t->recorder, path, &creation);
+    the.steps_left = the.steps_left < 0 ? steps_left : the.steps_left;
+    if (failure == ESTALE || !commit(t, failure)) {
         return the.steps_left != 0;
     }
     (void)fs_make(parent, jn_base(path), mode, NULL);
@@ -235,7 +249,7 @@ static bool make_directory(task *t)
     tally_close(&t->tally, &t->recorder);
     if (left != NULL) {
         left->flags = 0;
-    } else if (fs_find("/w/d") != 0) {
+    } else if (fs_find("/w/d") != 0 && !second.is_maker) {
         fail("mkdir", "the directory exists");
     }
     return second.has_directory = create(t, "/w/d", WORK, S_IFDIR | 0755, false);

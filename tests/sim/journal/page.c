@@ -24,6 +24,7 @@ static const struct form {
     {JN_NAME, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "a creation; RESIZE is `O_TRUNC`"},
     {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},
     {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
+    {JN_RESERVED, RANK, 0, 0, "a NAME is withdrawn, as another job was faster"},
     {JN_KEPT, RANK, 0, 0, "a hard link in the journal keeps a file"},
     {JN_MODE, BOTH, 0, JN_REMOVES, "the mode before `chmod` or a removal"},
     {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST | JN_APPEND, "a file before a rank's first change"},
@@ -50,8 +51,9 @@ static const struct form {
 };
 
 static const char *const kinds[JN_KINDS] = {
-    [JN_ROOT] = "ROOT", [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",     [JN_KEPT] = "KEPT",   [JN_MODE] = "MODE",
-    [JN_FILE] = "FILE", [JN_BYTES] = "BYTES", [JN_CHANGE] = "CHANGE", [JN_ALIAS] = "ALIAS", [JN_AHEAD] = "AHEAD"};
+    [JN_ROOT] = "ROOT",   [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",        [JN_KEPT] = "KEPT",
+    [JN_MODE] = "MODE",   [JN_FILE] = "FILE",   [JN_BYTES] = "BYTES",      [JN_CHANGE] = "CHANGE",
+    [JN_ALIAS] = "ALIAS", [JN_AHEAD] = "AHEAD", [JN_RESERVED] = "RESERVED"};
 
 bool page_allows(const jn_entry *entry, bool is_undo)
 {

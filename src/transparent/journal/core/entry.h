@@ -36,7 +36,7 @@ typedef enum jn_kind {
      * time. JN_PRIVATE: on the host's own disk. JN_WRITE: open or mapped for writing. JN_LINKED: it
      * has several names. JN_MAPPED: no temporary file, but one that is mapped for writing. */
     JN_TEMPORARY,
-    JN_RESERVED, /* no longer written, and ignored: its rank might fill the slot without a sync */
+    JN_RESERVED, /* is ignored: a JN_NAME that was withdrawn, or a reservation of earlier releases */
     JN_AHEAD,    /* the rank `mode` has left this range at the path in the payload (ahead.h) */
     JN_KINDS
 } jn_kind;
@@ -168,7 +168,7 @@ typedef struct jn_files {
 typedef struct jn_log {
     void *context;
     uint64_t (*stamp)(void *context);
-    /* Appends if `place` is 0, and otherwise replaces an entry without payload. Returns its
+    /* Appends if `place` is 0, and otherwise replaces an entry with the same payload. Returns its
      * place. */
     uint64_t (*put)(void *context, const jn_entry *entry, const void *payload, uint64_t place);
     /* Precedes every change of a file. Fails if this writer was fenced. It syncs if it is told to,

@@ -93,7 +93,7 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
         entry.mode = found->state.mode;
         entry.size = found->state.size;
     }
-    jn_put(recorder, entry, name, strlen(name));
+    recorder->name_place = jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
 
@@ -206,6 +206,30 @@ int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *crea
 
     creation->parent = found.parent;
     return failure != 0 ? failure : note_slot(recorder, &found, flags_of(creation), 0);
+}
+
+/* A failure of the log lasts, so the driver's jn_commit meets it again. */
+int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation *creation)
+{
+    const jn_files *files = recorder->files;
+    const jn_log *log = recorder->log;
+    const char *name = jn_base(path);
+    jn_state state;
+
+    if (!recorder->must_sync || jn_commit(recorder) != 0 || files->look(files->context, path, true, &state) != 0 ||
+        state.mode == 0) {
+        return 0;
+    }
+    const jn_entry withdrawn = {.kind = JN_RESERVED,
+                                .stamp = log->stamp(log->context),
+                                .parent = creation->parent,
+                                .payload_bytes = (uint32_t)strlen(name)};
+
+    (void)log->put(log->context, &withdrawn, name, recorder->name_place);
+    (void)log->commit(log->context, true);
+    return jn_table_set(&recorder->slots, jn_slot_key(recorder, creation->parent, name), creation->parent.inode, 0)
+               ? ESTALE
+               : ENOMEM;
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */

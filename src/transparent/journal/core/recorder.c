@@ -8,13 +8,13 @@
 const jn_limits jn_default_limits = {
     .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .synced_appends = 100};
 
-void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
+uint64_t jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {
     const jn_log *log = recorder->log;
 
     entry.stamp = log->stamp(log->context);
     entry.payload_bytes = (uint32_t)bytes;
-    (void)log->put(log->context, &entry, payload, 0);
+    return log->put(log->context, &entry, payload, 0);
 }
 
 int jn_commit(jn_recorder *recorder)

@@ -68,6 +68,7 @@ typedef struct jn_recorder {
     jn_state newborn;
     char *buffer;
     bool must_sync;
+    uint64_t name_place;   /* of the newest JN_NAME */
     uint64_t appends_paid; /* the stamp at which the synced appends have had their periods */
 } jn_recorder;
 
@@ -116,6 +117,9 @@ void jn_settle(jn_recorder *recorder, bool remote);
 
 /* The slot is empty, and the call creates a node in it. Call jn_created afterwards. */
 int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *creation);
+/* Directly after that: syncs, and looks at the slot once more, since another job may have filled it
+ * during the sync. ESTALE: it has, and the entry is withdrawn; the call is to be noted anew. */
+int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation *creation);
 int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation);
 int jn_note_remove(jn_recorder *recorder, const jn_spot *spot);
 int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges);
@@ -137,7 +141,8 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
 /* Between the recorder's files. */
 /* Writes JN_FILE. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
-void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
+/* Returns the entry's place. */
+uint64_t jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
 /* Finds the directory of `path`, and records the slots that lead to it. Sets *flags to
  * those of the volume. */
 int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
