@@ -278,7 +278,7 @@ static void write_and_vanish(void)
 {
     bed_open();
     bed_resume(START);
-    SHELL("echo one >>log; echo two >>log");
+    SHELL("(read -r line <&1; echo one; echo two) 1<>log");
 }
 
 /* The host has written more to the file than to its journal, and a sector of that is zeros. */
