@@ -22,13 +22,14 @@ gates=$1 common=$2
 . "$gates/../pause"
 mkdir -p "$common"
 exec 3>>"$common/open" 4>>"$common/late" 9>"$common/lock"
-for phase in 1 2 3 4 5; do
+for phase in 1 2 3 4 5 6; do
     echo "mine $phase" >>"$common/log" && echo "mine $phase" >&3
     echo "$phase" >"$common/state"
+    [ "$phase" != 2 ] || { mkdir -p "$common/new" && echo "mine 2" >>"$common/new/log" && echo >"$common/new/own"; }
     pause "$phase"
     [ "$(<"$common/state")" = "$phase" ]
 done
-echo "mine 5" >&4
+echo "mine 6" >&4
 EOF
 chmod a+r "$room/shares"
 write_job <<<'mpirun -n 1 bash "$@"'
@@ -74,36 +75,40 @@ share() {
     begin_transparent "${command[@]}"
     reach 1
     neighbour 'echo first 1 | tee -a log open >/dev/null; mkdir gone; echo not-for-DIR >gone/file; echo not-for-DIR >removed'
-    stop_job
+    save
+    reach 2
+    lose_job
     ! grep -rq not-for-DIR "$dir" || fail "$what: DIR has a copy of another job's file"
-    neighbour 'echo first 2 >>log; rm -r gone removed; mkdir directory; : >empty; chmod 700 .'
+    neighbour 'echo first 2 | tee -a log new/log >/dev/null; rm -r gone removed; mkdir directory; : >empty; chmod 700 .'
     begin_transparent "${command[@]}"
-    reach 2 && stop_job
+    reach 3 && stop_job
     expect_warnings
-    [ "$(cd "$common" && stat -c %a . && echo *)" = $'700\ndirectory empty late lock log open state' ] ||
+    expect_lines "$common/log" "$what" 'first '{1,2} 'mine '{1..3}
+    expect_lines "$common/new/log" "$what: a log that is newer than the snapshot" 'first 2' 'mine 2'
+    [ "$(cd "$common" && stat -c %a . && echo *)" = $'700\ndirectory empty late lock log new open state' ] ||
         fail "$what: the common directory has changed: $(ls -al "$common")"
 
     what="a $mode joins the files of another host"
     go_to second
     neighbour 'echo second 1 | tee log open late >/dev/null; : >lock; chmod 750 .'
     begin_transparent "${command[@]}"
-    reach 3 && save
-    reach 4 && lose_job
+    reach 4 && save
+    reach 5 && lose_job
     unsaved=()
     [ "$mode" != script ] || unsaved=("/directory .and 1 more. was written by something other than this run")
-    expect_warnings "/log on second is used by other jobs .* 4 lines" "/open on second is used by" "${unsaved[@]}"
-    expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..4}
+    expect_warnings "/log on second is used by other jobs .* 5 lines" "/open on second is used by" "${unsaved[@]}"
+    expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..5}
     [ "$(stat -c %a "$common")" = 750 ] || fail "$what: the mode of the common directory was reset"
 
     what="a $mode returns to a host where others have written"
     go_to first
     neighbour 'echo first 3 | tee -a log open >/dev/null; echo theirs >state; chmod 600 state'
-    touch "$gates"/{1..5}
+    touch "$gates"/{1..6}
     run_transparent "${command[@]}"
     expect_code 0 "$what"
-    expect_lines "$common/log" "$what: the log" 'first '{1..3} 'second 1' 'mine '{1..5}
-    expect_lines "$common/open" "$what: the open log" 'first '{1,3} 'second 1' 'mine '{1..5}
-    expect_text "$common/late" 'mine 5' "$what"
+    expect_lines "$common/log" "$what: the log" 'first '{1..3} 'second 1' 'mine '{1..6}
+    expect_lines "$common/open" "$what: the open log" 'first '{1,3} 'second 1' 'mine '{1..6}
+    expect_text "$common/late" 'mine 6' "$what"
     aside=$(sed -n 's/.*state on first may have data .* is kept in //p' "$err")
     file=$aside/user/state
     [ "$(stat -c %a "$aside" "$file" | xargs) $(<"$file")" = "700 600 theirs" ] || fail "$what: the file was not kept"
