@@ -61,6 +61,11 @@ void output_fetch(output *o, section *s, bool is_final)
     o->start = 0;
     o->end = o->durable - o->offset < OUTPUT_BYTES ? (size_t)(o->durable - o->offset) : OUTPUT_BYTES;
     (void)cairn_read_at(fd, o->buffer, o->end, o->offset, path, &s->error);
+
+    /* Other jobs may append between two writes, so a full buffer ends with a line. */
+    const char *const newline = o->end == OUTPUT_BYTES ? memrchr(o->buffer, '\n', o->end) : NULL;
+
+    o->end = newline != NULL ? (size_t)(newline + 1 - o->buffer) : o->end;
     o->offset += o->end;
     o->has_more = (uint64_t)size > o->offset;
     cairn_close(&fd);

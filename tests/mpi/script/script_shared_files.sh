@@ -25,6 +25,11 @@ has_copies() {
     has_lines "$work/all.txt" "^$1\$" "$2"
 }
 
+# A kill inside a write would leave a doubt, which unit.output_crash covers.
+has_recorded_more() {
+    ! cmp -s "$dir"/transparent/*/output/shown "$room/shown"
+}
+
 echo "- tasks that print the same lines come through a stop and a kill"
 : >"$work/all.txt" && give "$work"
 write_job <<END
@@ -36,9 +41,10 @@ stop_task
 start_task 2 -n 1 -- "$job" 2
 await "task 2" has_copies 'line 1' 2
 take_snapshot
+cp "$dir"/transparent/*/output/shown "$room/shown"
 touch "$gates/2-1"
 await "task 2" has_copies 'line 2' 1
-await "its record" test -s "$(compgen -G "$dir/transparent/*/output/shown")"
+await "its record" has_recorded_more
 kill_job
 touch "$gates"/{1,2}-{1,2,3}
 start_task 1 -n 1 -- "$job" 1
@@ -77,7 +83,7 @@ expect_text <(cat "$out" "$err") 'read has grown; that does not prevent' "verify
 expect_no_text <(cat "$out" "$err") appended "verify"
 
 exec {lock}<"$work/counter" && flock "$lock"
-start_task 1 --script -- "$job" {lock}<&-
+start_task 1 --script --grace 0.1 -- "$job" {lock}<&- # it is not yet able to take a snapshot
 await "the wait" grep -rqs 'counter is locked by another process' "$dir/log"
 expect_text "$err" 'warning: the input file read has grown' "a job that is no task"
 stop_task
