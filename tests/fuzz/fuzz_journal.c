@@ -6,6 +6,7 @@
 #include "foundation/base/checksum.h"
 #include "transparent/journal/core/plan.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,6 +78,11 @@ static int resize(void *context, const char *path, uint64_t size)
     return (void)size, use(context, path);
 }
 
+static int cut_back(void *context, const char *path, const jn_state *state, uint64_t size)
+{
+    return (void)size, state->size % 2 == 0 ? EAGAIN : use(context, path);
+}
+
 static int set_mode(void *context, const char *path, uint32_t mode)
 {
     return (void)mode, use(context, path);
@@ -96,6 +102,12 @@ static int make(void *context, const char *path, uint32_t mode, const char *targ
 static int move(void *context, const char *from, const char *to)
 {
     return use(context, from) | use(context, to);
+}
+
+static int find_data(void *context, const char *path, uint64_t offset, jn_range *data)
+{
+    *data = (jn_range){offset, jn_max(offset, 32)};
+    return use(context, path);
 }
 
 static int read_payload(void *context, const jn_item *item, void *data)
@@ -160,10 +172,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const jn_files files = {.digest = digest,
                                    .look = look,
                                    .read = read_file,
+                                   .find_data = find_data,
                                    .list = list,
                                    .write = write_file,
                                    .clear = clear,
                                    .resize = resize,
+                                   .cut_back = cut_back,
                                    .set_mode = set_mode,
                                    .set_time = set_time,
                                    .make = make,

@@ -17,9 +17,9 @@ static size_t directory_length(const char *path)
     return jn_max((size_t)(jn_base(path) - path) - 1, 1);
 }
 
-static const jn_known *known_directory(jn_recorder *recorder, const slot *found)
+static jn_known *known_directory(jn_recorder *recorder, const slot *found)
 {
-    const jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
+    jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
     const size_t length = directory_length(found->path);
 
     return known != NULL && strlen(known->path) == length && memcmp(known->path, found->path, length) == 0 ? known
@@ -35,7 +35,8 @@ static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
 
     if (known != NULL) {
         found->parent = known->id;
-        found->flags = (known->is_remote ? JN_REMOTE : 0U) | (known->is_by_path ? JN_BY_PATH : 0U);
+        found->flags = (known->is_remote ? JN_REMOTE : 0U) | (known->is_by_path ? JN_BY_PATH : 0U) |
+                       (known->is_in_memory ? JN_IN_MEMORY : 0U);
     }
     found->node = jn_id_in(recorder->files, found->flags, found->parent, jn_base(spot->path), &found->state);
     /* Another rank has put another directory in its place. */
@@ -63,9 +64,9 @@ static jn_known *know(jn_recorder *recorder, const slot *found)
 }
 
 /* Makes the slot's directory known, so that it is synced. Returns NULL if there is no memory. */
-static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
+static jn_known *know_parent(jn_recorder *recorder, const slot *found)
 {
-    const jn_known *known = known_directory(recorder, found);
+    jn_known *known = known_directory(recorder, found);
     char *path = known == NULL ? jn_copy(found->path) : NULL;
 
     if (path != NULL) {
@@ -77,7 +78,9 @@ static const jn_known *know_parent(jn_recorder *recorder, const slot *found)
 }
 
 /* Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
- * the only proof that a new name is the job's. */
+ * the only proof that a new name is the job's. A file in memory does not outlive the host that
+ * loses its entry. There the first new name in a directory is synced, so that the undo can warn if
+ * only the journal's storage has failed. */
 static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
@@ -92,14 +95,16 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     }
     jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
-    const jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(const jn_known){0};
+    jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
 
     if (parent == NULL) {
         return ENOMEM;
     }
     const bool is_first = jn_table_get(&recorder->slots, key, found->parent.inode) == 0;
+    const bool goes_with_host = parent->is_in_memory && parent->has_new_name && found->state.mode == 0;
 
-    recorder->must_sync |= is_first || (flags & JN_APPEND) != 0;
+    recorder->must_sync |= (is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
+    parent->has_new_name |= found->state.mode == 0;
     return !is_first || jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? 0 : ENOMEM;
 }
 
@@ -189,13 +194,18 @@ static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming
     return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
 }
 
+static uint32_t flags_of(const jn_creation *creation)
+{
+    return JN_CREATES | (creation->truncates ? JN_RESIZE : 0U) | (creation->appends ? JN_APPEND : 0U);
+}
+
 int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *creation)
 {
     slot found;
     const int failure = locate(recorder, spot, &found);
 
     creation->parent = found.parent;
-    return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (creation->truncates ? JN_RESIZE : 0), 0);
+    return failure != 0 ? failure : note_slot(recorder, &found, flags_of(creation), 0);
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */
@@ -208,6 +218,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
         return ENOMEM;
     }
     known->is_born |= is_regular && found->state.size == 0;
+    known->was_made_appending = (flags & JN_APPEND) != 0;
     recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
     if (is_regular && !known->is_touched) {
         flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
@@ -218,7 +229,7 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
 
 int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation)
 {
-    const uint32_t flags = JN_CREATES | (creation->truncates ? JN_RESIZE : 0);
+    const uint32_t flags = flags_of(creation);
     slot found;
     int failure = examine(recorder, path, &found);
 

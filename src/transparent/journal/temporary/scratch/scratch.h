@@ -11,24 +11,28 @@
  * All is in the directory `scratch` of the script's journal:
  *
  *   origin               the script's first working directory and TMPDIR; the site's directories
- *   made-HOST            the nodes that the run has made on a real host, which it may replace
+ *   made-HOST            what the run can prove about the files of a real host (proof.h)
+ *   warnings-PLACE       of cairn-supplier, until a step has shown them
  *   PLACE/list-N-PART-A  the Nth list, of a part's cut for attempt A
  *   PLACE/base           the sum of the oldest lists, once no rollback can lead before them
  *   PLACE/pack-ID        contents, to which lists refer
  *   PLACE/open-PART-R    the paths that rank R of a step has changed since its last list
+ *   PLACE/outputs-PART   the same for the files of `srun --output`, which no journal sees
  *   PLACE/in-use         the lock of the log
  *   PLACE/rebuilt        in which session that was done, and with which lists
  *
  * A file calls only those above it:
  *
  *   items.c    sets of paths
- *   made.c     the nodes that the run has made
+ *   made.c     stores the facts of proof.h
  *   log.c      reads and changes a log
  *   packs.c    writes and reads contents
+ *   outputs.c  the files to which a step's supervisor writes
  *   place.c    which place this host is
  *   record.c   makes a list
  *   lookup.c   answers about a path
- *   rebuild.c  makes a host's disks match a log
+ *   apply.c    makes a host's disks match a set of paths
+ *   rebuild.c  does so with its log, once in a session
  *   move.c     files that follow their ranks
  *
  * undo/scratch.c drives the last two on all ranks, and supplier/ rebuilds a host without any. */
@@ -51,7 +55,13 @@
 enum {
     JN_ITEM_OMITTED = 1, /* its contents were not saved */
     JN_ITEM_LINKED = 2,  /* it has several names, which have the same key */
-    JN_ITEM_SETTLED = 4  /* any change after it was read has given it another `ctime` */
+    JN_ITEM_SETTLED = 4, /* any change after it was read has given it another `ctime` */
+    /* The run has used the path with JN_USAGE_APPENDS, or with JN_USAGE_REWRITES. */
+    JN_ITEM_APPENDED = 8,
+    JN_ITEM_REWRITTEN = 16,
+    /* With JN_ITEM_OMITTED: something else has written it in the run's directory. It is not needed,
+     * and is listed only for a warning if it is lost. */
+    JN_ITEM_FOREIGN = 32
 };
 
 /* A path in a list. The numbers are stored in this order. */
@@ -98,6 +108,7 @@ typedef struct jn_scratch {
     char root[CAIRN_PATH_BYTES];        /* the directory `scratch` */
     char last_parent[CAIRN_PATH_BYTES]; /* see made.c */
     cairn_strings site_directories;     /* that were made for the first job */
+    char job[24];                       /* its id, unless that is a whole array's too; or "" */
     uint64_t first_live;                /* all steps before it have ended */
 
     /* Of the last undo. */
@@ -109,10 +120,9 @@ typedef struct jn_scratch {
     uint64_t *places; /* of each rank, while it lasts */
 
     /* What lookup.c has loaded. */
-    bool has_view, has_paths, has_made;
-    jn_scratch_items view; /* of this place, at the part's snapshot */
-    jn_table paths;        /* of all places */
-    jn_table made;
+    bool has_view, has_paths;
+    jn_scratch_items view;           /* of this place, at the part's snapshot */
+    jn_table paths;                  /* of all places */
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
 } jn_scratch;
 
@@ -128,8 +138,9 @@ bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
 cairn_status jn_scratch_no_memory(cairn_error *error);
 
 /* made.c */
-void jn_scratch_own(cairn_journal *journal, const char *path);
-/* `parents` may be NULL, and otherwise gets the directories in which they were made. */
+/* Appends digests. `made` is the path of the node that the first says was made, or NULL. */
+void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t bytes, const char *made);
+/* Either `keys` gets the digests, or `parents` the directories in which nodes were made. */
 cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, jn_scratch_items *parents,
                                   cairn_error *error);
 
@@ -152,6 +163,8 @@ cairn_status jn_pack_extract(const jn_scratch_log *log, const jn_scratch_item *i
 /* log.c */
 const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
 bool jn_has_result(const jn_scratch *scratch, uint64_t part);
+/* The snapshot from which an unfinished part continues, or 0. */
+uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part);
 /* Whether anything was ever appended. It needs no lock. */
 bool jn_log_exists(const jn_scratch *scratch, uint64_t place);
 /* Waits for the lock. Close the log after a failure too. */
@@ -173,9 +186,19 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error);
 /* Whether this is a file `open-PART-R`, and then its part. */
 bool jn_is_announcement(const char *name, uint64_t *part);
 
+/* outputs.c */
+/* For rank 0 of a step. They are saved by the next list on the script's host after the step's end. */
+void jn_scratch_announce_outputs(const cairn_journal *journal);
+/* Whether this is a file `outputs-PART`, and then its part. */
+bool jn_is_list_of_outputs(const char *name, uint64_t *part);
+
 /* place.c */
 /* Finds out whether the journal is that of a script or a step. */
 void jn_scratch_open(cairn_journal *journal);
+/* Where cairn-supplier leaves its warnings for a place. Returns `path`. */
+const char *jn_scratch_warnings_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch);
+/* Shows and removes those of all places. */
+void jn_scratch_pass_on_warnings(const cairn_journal *journal);
 /* Precedes all other uses of the directory. */
 cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error);
 
@@ -200,17 +223,26 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
 void jn_scratch_forget(jn_scratch *scratch);
 
-/* rebuild.c. CAIRN_E_BUSY: it is not possible on this host. */
+/* apply.c. CAIRN_E_BUSY: it is not possible on this host. */
+/* Makes these paths as `set` has them, with contents from the log. */
+cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
+/* Also takes away the run's nodes in `parents` that the set lacks. `was_here`: the place has had
+ * this host in its last session too. */
+cairn_status jn_scratch_apply(jn_scratch_log *log, jn_scratch_items *set, const jn_scratch_items *parents,
+                              bool was_here, bool force, cairn_error *error);
+/* Those that the run did not create may be missing too, such as the batch system's TMPDIR. Returns
+ * 0 or an errno. */
+int jn_make_parents(char *path);
+/* Refuses, or with `force` warns. */
+cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
+    CAIRN_PRINTF(4, 5);
+
+/* rebuild.c. It fails like apply.c. */
 /* Does nothing if this host has been rebuilt in this session. */
 cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
 /* Corrects the paths for which that has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
-/* Makes these paths as `set` has them, with contents from the log. */
-cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
-/* Refuses, or with `force` warns. */
-cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
-    CAIRN_PRINTF(4, 5);
 
 /* move.c: brings files from a place to this one; and when all have done so, removes them there. */
 cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool force, cairn_error *error);
