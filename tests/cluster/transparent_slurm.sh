@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
 # timeout: 900
 # slurm/transparent.sbatch on a real Slurm: an ordinary user's LAMMPS survives a time limit, a
-# requeue on other nodes and a lost node, and its files are those of an undisturbed run.
+# requeue on other nodes and a lost node, and its files are those of an undisturbed run. So do
+# the tasks of an array that share files (array/).
+#
+#   transparent_slurm.sh                   all of it; SEED=n repeats the faults of the array
+#   transparent_slurm.sh ROUNDS SEED...    only the arrays, one with so many rounds for each seed
 # shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 # shellcheck source=transparent/melt.sh
 . "$(dirname "$0")/transparent/melt.sh"
-run_undisturbed
+[ $# -gt 0 ] || run_undisturbed
 # shellcheck source=hosts.sh
 . "$(dirname "$0")/hosts.sh"
 require_cluster
@@ -15,12 +19,14 @@ clean_up_more() {
 }
 # shellcheck source=slurm/common.sh
 . "$(dirname "$0")/slurm/common.sh" # with an `await` of its own
+# shellcheck source=array/slurm.sh
+. "$(dirname "$0")/array/slurm.sh"
 
 # Notice a lost host sooner than after 20 s.
 export OMPI_MCA_oob_tcp_keepalive_time=3 OMPI_MCA_oob_tcp_keepalive_intvl=1 OMPI_MCA_oob_tcp_keepalive_probes=3
 export CAIRN_HOME=$room/installed PATH=${cairn%/*}:$PATH
 mkdir "$CAIRN_HOME" && cp -r "$top/slurm" "$CAIRN_HOME" && chmod -R a+rX "$CAIRN_HOME"
-cluster "${names[@]}" "${rough[@]}" || report
+cluster "${names[@]}" "${rough[@]}" "${array_nodes[@]}" || report
 
 # submit_melt NAME OPTION...: the job has reached its first gate.
 submit_melt() {
@@ -94,7 +100,14 @@ lose_node() {
 }
 
 # They mostly wait, so all run at once. Only the jobs that are to lose a node use the last one.
-most=8
+most=9
+beside empty_but_shared
+if [ $# -gt 0 ]; then
+    random_arrays "$@"
+    together
+    report
+fi
+beside random_arrays 2 "${SEED:-$RANDOM}"
 beside time_limit
 beside by_srun time_limit
 beside requeue

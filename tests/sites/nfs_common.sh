@@ -3,6 +3,7 @@
 #
 #   vers=3[,OPTION...]   mounts anew with these options; must come first
 #   MODE:FAULT,FAULT...  one run that meets these faults. It must end as an undisturbed run does.
+#   array:ROUNDS         eight tasks share files and meet random faults (array_common.sh)
 #   busy                 from here on, faults strike in mid-step and during a snapshot
 #   hosts=N, ranks=N     2 or 3 hosts (default 2); default 3 ranks, all of which are acceptors
 #   seed=N               chooses the workload
@@ -31,6 +32,9 @@ vm_kernel_options="norandmaps highres=off"
 gates=$shared/gates
 hosts=(a b) # `cairn run` and rank 0 are on the first that is on
 ranks=3 seed=1 is_busy='' runs=0 clients=0 messages=()
+
+# shellcheck source=tests/sites/array_common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/array_common.sh"
 
 # --- hosts ---
 
@@ -295,6 +299,7 @@ scenarios() {
     for case; do
         case $case in
         vers=*) mount_all "$case" ;;
+        array:*) array_scenario ;;
         busy) is_busy=yes ;;
         hosts=*) hosts=("${names[@]:0:${case#*=}}") ;;
         ranks=*) ranks=${case#*=} ;;
