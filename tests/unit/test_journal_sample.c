@@ -127,15 +127,14 @@ static void ids_by_path(void)
     roll_back(UNPACK("journal-by-path"), 1, false, "diff -r wanted mount/out");
 }
 
-/* The job has begun a series, whose last files have no record and stay. Its new directory has the
- * inode of a removed one, so the user has to take the files without a record out of that. */
+/* The job has filled a new directory and begun a series, of which the segment says nothing. Those
+ * files stay. The directory has the inode of a removed one. */
 static void unsynced_names(void)
 {
     root_flags = 0;
-    roll_back(UNPACK("journal-2") "; rm -r mount/tmp/sample/out/new/one mount/tmp/sample/out/new/deep; "
-                                  "sed -i -e /new.one/d -e /new.deep/d inodes",
-              0, true,
-              "rm mount/tmp/sample/out/cell-40 mount/tmp/sample/out/cell-50; diff -r wanted mount/tmp/sample/out");
+    roll_back(UNPACK("journal-2"), 0, true,
+              "cd mount/tmp/sample/out && rm cell-40 cell-50 new/one && rmdir new/deep new && "
+              "diff -r ../../../../wanted .");
 }
 
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,

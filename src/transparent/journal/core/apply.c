@@ -163,6 +163,20 @@ bool jn_plan_adopt(jn_plan *plan, const jn_log *log)
     return commit(plan, true);
 }
 
+/* Older snapshots know the node by the id that it has given up. */
+static void put_separation(const jn_plan *plan, const jn_node *node)
+{
+    const jn_entry alias = {.kind = JN_ALIAS,
+                            .flags = JN_FREES,
+                            .node = {node->id.volume, node->old_inode},
+                            .parent = node->id,
+                            .offset = 1};
+
+    if (node->old_inode != 0 && node->survives) {
+        (void)put(plan, alias, NULL, 0);
+    }
+}
+
 /* Writes the steps that only a durable entry makes recognisable. */
 static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
 {
@@ -170,6 +184,7 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
         jn_node *node = &plan->nodes[i];
 
         spread_foreign(plan, i);
+        put_separation(plan, node);
         vouch_for(plan, i);
         if (missing_permissions(plan, node) != 0 && !node->has_mode) {
             node->has_mode = true;

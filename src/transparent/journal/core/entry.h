@@ -29,7 +29,7 @@ typedef enum jn_kind {
     JN_FILE,     /* `node` has `size`, `mtime`, a sample with `digest`, and `mode` names or 0 */
     JN_BYTES,    /* `node` has the payload at `offset`; a symbolic link has it as its target */
     JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
-    JN_ALIAS,    /* an undo has created `node` anew, with the id `parent` */
+    JN_ALIAS,    /* `node` has the id `parent` now: it was created anew or, if `offset` is 1, set apart */
     JN_PROCESS,  /* the process `offset`, started at `length`, may be changing files */
     /* Not in segments. The payload is a path, a NUL, and the target of a symbolic link. `mode` is 0
      * if nothing is there, `digest` is the key of jn_identify, and `stamp` the host's monotonic

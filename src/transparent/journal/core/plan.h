@@ -77,6 +77,7 @@ typedef enum jn_reach {
 
 typedef struct jn_node {
     jn_id id;
+    uint64_t old_inode; /* if it has given up its id to a new node, and else 0 */
     uint32_t first_item, last_item, first_slot;
     uint32_t root_item; /* of its volume */
     uint32_t hint;      /* a slot that has held it */

@@ -297,6 +297,11 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
 {
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
 
+    /* This plan has seen the removal, and has separated the two nodes itself. */
+    if (entry->offset != 0 && jn_table_get(&plan->by_id, entry->parent.volume, entry->parent.inode) != 0) {
+        return true;
+    }
+    node->old_inode = 0;
     node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
     node->is_adopted |= (entry->flags & (JN_ADOPTED | JN_COPIED)) == JN_ADOPTED;
     node->is_copy |= (entry->flags & JN_COPIED) != 0;
@@ -313,24 +318,28 @@ static bool retire(jn_plan *plan, uint32_t at)
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
-/* A node that the job has made and removed gives up its id when that turns up anew, since other
- * jobs may be using the new node. With several ranks, a late entry may still be about the old one. */
+/* A removed node gives up its id when that turns up anew, since other jobs may be using the new
+ * node. It gets one that is the same in every plan. With several ranks this is not done, as a late
+ * entry may still be about the old node. */
 static bool separate_reuse(jn_plan *plan, uint32_t at)
 {
     const jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
-    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
     const jn_item *removal = &plan->items[node->last_item];
 
-    if (node == plan->nodes || node->last_item == 0 || node->is_target || (removal->entry.flags & JN_FREES) == 0 ||
+    if (node == plan->nodes || node->last_item == 0 || (removal->entry.flags & JN_FREES) == 0 ||
         plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
         return true;
     }
     const bool is_elsewhere = entry->kind == JN_SEEN && (entry->parent.inode != removal->entry.parent.inode ||
                                                          strcmp(item->text, removal->text) != 0);
 
-    return !(is_elsewhere || (entry->flags & JN_CREATES) != 0) ||
-           jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, JN_END - at});
+    if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) {
+        return true;
+    }
+    node->old_inode = entry->node.inode;
+    return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~removal->entry.stamp & JN_END});
 }
 
 static bool has_one_rank(const jn_plan *plan)
