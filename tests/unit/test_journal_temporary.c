@@ -139,9 +139,16 @@ static void a_log_that_another_job_has_open(void)
     MUST(jn_find_node(bed.journal, absolute("tmp/log"), &found) == 0);
     CU_ASSERT_TRUE(jn_is_proven(bed.journal, &found));
     int fd = open("tmp/log", O_WRONLY | O_APPEND | O_CLOEXEC);
+    const pid_t other = cairn_fork(SIGKILL);
 
-    CU_ASSERT_FALSE(jn_is_proven(bed.journal, &found));
+    if (other == 0) {
+        _exit(pause());
+    }
     cairn_close(&fd);
+    jn_neighbours_forget(&bed.journal->neighbours);
+    CU_ASSERT_FALSE(jn_is_proven(bed.journal, &found));
+    MUST(other > 0 && kill(other, SIGKILL) == 0);
+    (void)cairn_child_wait(other);
     bed_end();
 }
 

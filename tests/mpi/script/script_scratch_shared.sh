@@ -98,6 +98,7 @@ share() {
     [ "$mode" != script ] || unsaved=("/directory .and 1 more. was written by something other than this run")
     expect_warnings "/log on second is used by other jobs .* 5 lines" "/open on second is used by" "${unsaved[@]}"
     expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..5}
+    expect_lines "$common/new/log" "$what: a log whose last line was not written again" 'first 2' 'mine 2'
     [ "$(stat -c %a "$common")" = 750 ] || fail "$what: the mode of the common directory was reset"
 
     what="a $mode returns to a host where others have written"

@@ -3,7 +3,6 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
-#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/state.h"
 
@@ -46,7 +45,7 @@ bool jn_is_usable_directory(uint32_t mode, const struct statx *about)
 
 /* ---------------------------------------------------------------- setting aside */
 
-void jn_end_clearing(jn_clearing *clearing)
+static void warn_of_aside(jn_clearing *clearing)
 {
     char others[64] = "";
     char text[TEXT_BYTES];
@@ -61,6 +60,13 @@ void jn_end_clearing(jn_clearing *clearing)
     }
     clearing->count = 0;
     clearing->top[0] = '\0';
+}
+
+void jn_end_clearing(jn_clearing *clearing)
+{
+    warn_of_aside(clearing);
+    jn_neighbours_forget(&clearing->journal->neighbours);
+    jn_forget_facts(&clearing->journal->temporary.facts);
 }
 
 /* The outermost of the run's directories around a path, or the path itself. The program may list
@@ -86,7 +92,7 @@ int jn_set_aside(jn_clearing *clearing, const char *path)
 
     find_top(clearing->journal, path, top);
     if (strcmp(top, clearing->top) != 0) {
-        jn_end_clearing(clearing);
+        warn_of_aside(clearing);
         /* The name must not become too long. */
         (void)cairn_path_format(clearing->aside, NULL, "%s/%.200s.cairn-aside-XXXXXX", cairn_path_parent(parent, top),
                                 cairn_path_base(top));
@@ -109,33 +115,6 @@ int jn_set_aside(jn_clearing *clearing, const char *path)
 
 /* ---------------------------------------------------------------- what the snapshot lacks */
 
-static bool is_working_directory(const jn_found *found)
-{
-    char link[CAIRN_PATH_BYTES];
-    struct stat own;
-    struct stat other;
-
-    if (lstat(found->path, &own) != 0) {
-        return false;
-    }
-    CAIRN_PROC_EACH(pid) {
-        if (stat(cairn_proc_path(link, pid, "cwd"), &other) == 0 && other.st_ino == own.st_ino &&
-            other.st_dev == own.st_dev) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Searching the processes is slow, so that is done only for the outermost of the run's directories. */
-static bool is_used_by_others(cairn_journal *journal, const jn_found *found)
-{
-    char top[CAIRN_PATH_BYTES];
-
-    find_top(journal, found->path, top);
-    return strcmp(top, found->path) == 0 && is_working_directory(found);
-}
-
 void jn_take_away(jn_clearing *clearing, const jn_found *found)
 {
     cairn_journal *journal = clearing->journal;
@@ -143,7 +122,7 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
     bool stays = false;
 
     if (S_ISDIR(found->about.stx_mode)) {
-        stays = is_used_by_others(journal, found) || files->remove(files->context, found->path) != 0;
+        stays = jn_is_used_by_others(journal, found->path) || files->remove(files->context, found->path) != 0;
     } else if (jn_is_proven(journal, found)) {
         (void)files->remove(files->context, found->path);
     } else if (jn_has_fact(journal, found, JN_FACT_APPENDED)) {

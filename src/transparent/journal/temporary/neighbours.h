@@ -56,7 +56,7 @@ void jn_unlock_directory(cairn_journal *journal, const jn_found *found);
 void jn_take_away(jn_clearing *clearing, const jn_found *found);
 /* The same for all such nodes in a directory, and in the run's directories below it. */
 void jn_sweep(jn_clearing *clearing, const char *directory);
-/* Tells the user what was set aside. */
+/* Tells the user what was set aside, and forgets what the pass has loaded. */
 void jn_end_clearing(jn_clearing *clearing);
 
 #endif

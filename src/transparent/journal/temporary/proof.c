@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <unistd.h>
 
 #define HANDLE_TO_COMPARE 0x200 /* AT_HANDLE_FID of Linux 6.5, which overlays have too */
@@ -407,17 +406,6 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
 }
 
-/* The kernel grants no lease on a file that is open for writing. Its signal must be a harmless one. */
-static bool has_writer(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    const bool is_open =
-        fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
-
-    cairn_close(&fd);
-    return is_open;
-}
-
 bool jn_is_proven(cairn_journal *journal, const jn_found *found)
 {
     const struct statx *about = &found->about;
@@ -428,7 +416,7 @@ bool jn_is_proven(cairn_journal *journal, const jn_found *found)
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
         return true;
     }
-    if (jn_has_fact(journal, found, JN_FACT_APPENDED) && has_writer(found->path)) {
+    if (jn_has_fact(journal, found, JN_FACT_APPENDED) && jn_is_used_by_others(journal, found->path)) {
         return false;
     }
     return has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)) ||

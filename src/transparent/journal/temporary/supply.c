@@ -435,7 +435,6 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
     }
     jn_disk_forget(&journal->disk);
     jn_end_clearing(&s.clearing);
-    jn_forget_facts(&journal->temporary.facts);
     free(s.filled.cells);
     free(s.twins.cells);
     return status;

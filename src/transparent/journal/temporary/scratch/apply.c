@@ -356,7 +356,6 @@ static cairn_status apply(rebuilding *r, const jn_scratch_items *parents)
         }
     }
     jn_end_clearing(&r->clearing);
-    jn_forget_facts(&r->journal->temporary.facts);
     jn_disk_forget(&r->journal->disk);
     free(r->twins.cells);
     return status;

@@ -85,9 +85,18 @@ static void add_contents(recording *r, const char *directory, bool only_new)
         const jn_scratch_item *known =
             jn_items_find(&r->known, path, strlen(cairn_path_join(path, directory, entry.name)));
         const jn_place place = {.path = path, .state = {.links = 1}};
+        jn_found found;
 
-        if ((!only_new || known == NULL || known->mode == 0) && jn_rolls_back(r->journal, &place)) {
-            add(r, path, WITH_CONTENTS | (only_new ? IS_UNSEEN : JN_ITEM_REWRITTEN));
+        if ((only_new && known != NULL && known->mode != 0) || !jn_rolls_back(r->journal, &place)) {
+            continue;
+        }
+        if (!only_new) {
+            add(r, path, WITH_CONTENTS | JN_ITEM_REWRITTEN);
+        } else if (jn_find_node(r->journal, path, &found) == 0 && S_ISDIR(found.about.stx_mode) &&
+                   jn_has_fact(r->journal, &found, JN_FACT_MADE)) { /* a rollback has left it to other jobs */
+            add(r, path, 0);
+        } else {
+            add(r, path, WITH_CONTENTS | IS_UNSEEN);
         }
     }
 }
