@@ -137,6 +137,7 @@ bool jn_repeat_append(jn_request *request, const jn_target *target, const char *
     if (journal->is_holding) {
         return request->must_wait = true;
     }
+    (void)jn_track(journal, path, JN_USAGE_CHANGES | JN_USAGE_APPENDS);
     char *all = fetch_all(request, data, length);
     char *buffer = malloc(SEARCH_BYTES);
     const jn_append append = {target->access, target->state.size, all, length, buffer, SEARCH_BYTES};
@@ -166,6 +167,7 @@ bool jn_repeat_mkdir(jn_request *request, const jn_place *place)
     if (journal->is_holding) {
         return request->must_wait = true;
     }
+    (void)jn_track(journal, place->path, JN_USAGE_CHANGES);
     request->is_answered = S_ISDIR(place->state.mode);
     if (!request->is_answered || jn_channel_complete(&journal->channel, request->call, 0)) {
         node->flags = 0;
