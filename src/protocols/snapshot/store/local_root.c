@@ -113,7 +113,7 @@ static cairn_status make_private(const char *path, bool creates, cairn_error *er
     if (is_of_copy(cairn_path_parent(parent, path))) {
         status = make_private(parent, creates, error);
     } else if (creates) {
-        status = cairn_make_directories(parent, error);
+        status = cairn_make_user_directories(parent, error);
     }
     if (status == CAIRN_OK && creates) {
         status = mkdir(path, S_IRWXU) == 0 ? cairn_sync_directory(parent, error)
