@@ -52,6 +52,12 @@ fresh && put notes && ln -s notes "$work/last-number"
 user "$cairn" run --dir . -n 1 -- true
 expect_code 2 "$what"
 
+what="an array's directory"
+fresh && put log/output shared/data
+user env JOB=1 "$cairn" sbatch --array=0-1 --cairn-dir=. --wrap true
+expect_code 1 "$what"
+expect_text "$err" "shared/data is not Cairn's" "$what"
+
 what="plain mpirun"
 fresh && put log/output
 user env CAIRN_DIR=. mpirun -n 1 "$(reachable "$jobs/heat")" --size 8 --steps 1
@@ -69,7 +75,8 @@ expect_mine status/summary
 
 what="a job that writes under Cairn's names"
 echo "- $what"
-fresh && put input.dat jobs/job.sh tasks/list
+fresh && put input.dat jobs/job.sh tasks/list shared/data
+mkdir -p "$work/consensus/group-000001/acceptor-000000" # as a purge leaves it
 mkdir "$work/elsewhere" && ln -s elsewhere "$work/snapshots" && give "$work"
 written=(snapshots/snap_000.hdf5 snapshots/000001/field.h5 consensus/genome.fa transparent/figure.png steps/000001/data)
 cat >"$work/job.sh" <<JOB

@@ -104,6 +104,17 @@ void contents_remove_bulk(const char *dir)
     }
 }
 
+/* What the tasks of an earlier array have shared is Cairn's. */
+static bool has_other_files(const char *dir, bool is_array, cairn_error *which)
+{
+    if (!is_array) {
+        return cairn_rundir_check_unused(dir, which) != CAIRN_OK || cairn_rundir_check_reusable(dir, which) != CAIRN_OK;
+    }
+    return cairn_rundir_check_name(dir, RUNDIR_SBATCH, which) != CAIRN_OK ||
+           (!cairn_rundir_has(dir, RUNDIR_SBATCH_QUEUED) &&
+            cairn_rundir_check_name(dir, RUNDIR_ARRAY_SHARED, which) != CAIRN_OK);
+}
+
 cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *error)
 {
     cairn_error why;
@@ -111,9 +122,7 @@ cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *err
     if (cairn_rundir_check_owner(dir, &why) != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_ACCESS, "%.400s. For a run of your own, give another --cairn-dir", why.text);
     }
-    if (is_array
-            ? cairn_rundir_check_name(dir, RUNDIR_SBATCH, &why) != CAIRN_OK
-            : cairn_rundir_check_unused(dir, &why) != CAIRN_OK || cairn_rundir_check_reusable(dir, &why) != CAIRN_OK) {
+    if (has_other_files(dir, is_array, &why)) {
         return cairn_fail(error, CAIRN_E_STATE, "%.400s: move it away, or give Cairn a --cairn-dir of its own",
                           why.text);
     }

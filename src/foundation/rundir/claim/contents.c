@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -197,6 +198,24 @@ static bool is_of_submission(cairn_rundir_entry parent, const char *path)
            (IS_ONE_OF(entry, RUNDIR_SBATCH_LOG, RUNDIR_SBATCH_SCRIPT) || is_own_file(path, entry));
 }
 
+/* A purge of old files leaves their directories. */
+// NOLINTNEXTLINE(misc-no-recursion): the length of a path limits the depth
+static bool has_files(const char *path)
+{
+    char *below = NULL;
+    struct stat file;
+    bool has = lstat(path, &file) == 0 && (!S_ISDIR(file.st_mode) || access(path, R_OK | X_OK) != 0);
+
+    CAIRN_DIR_EACH(child, path) {
+        if (has || asprintf(&below, "%s/%s", path, child.name) < 0) {
+            return true;
+        }
+        has = has_files(below);
+        free(below);
+    }
+    return has;
+}
+
 /* A directory may be a link to another disk. */
 static cairn_status check_new(const char *path, cairn_rundir_entry entry, cairn_error *error)
 {
@@ -214,7 +233,8 @@ static cairn_status check_new(const char *path, cairn_rundir_entry entry, cairn_
         return !is_early && is_own_file(path, entry) ? CAIRN_OK : refuse(path, error);
     }
     CAIRN_DIR_EACH(child, path) {
-        if (child.name[0] != '.' && !is_of_submission(entry, cairn_path_join(below, path, child.name))) {
+        if (child.name[0] != '.' && !is_of_submission(entry, cairn_path_join(below, path, child.name)) &&
+            has_files(below)) {
             return refuse(below, error);
         }
     }
@@ -229,11 +249,11 @@ cairn_status cairn_rundir_check_name(const char *dir, cairn_rundir_entry entry, 
     return check_new(path, entry, error);
 }
 
-/* A server replaces nothing under its names, and only steps have the last two. */
+/* A server replaces nothing under its names, and the last three are those of steps and arrays. */
 static bool is_used_by_run(cairn_rundir_entry entry)
 {
     return !IS_ONE_OF(entry, RUNDIR_JOBS, RUNDIR_SERVE_SOCKET, RUNDIR_SERVE_TOKENS, RUNDIR_SERVE_RESUME, RUNDIR_TASKS,
-                      RUNDIR_SIGNALS);
+                      RUNDIR_SIGNALS, RUNDIR_ARRAY_SHARED);
 }
 
 cairn_status cairn_rundir_check_unused(const char *dir, cairn_error *error)
