@@ -93,9 +93,8 @@ array_scenario() {
     for task in "${array_tasks[@]}"; do
         expect_task_status "$task" 0
     done
-    expect_undisturbed_array "$room/plain"
+    expect_undisturbed_array "$room/plain" "${messages[@]}"
     diff <(cd "$room/plain" && grep '' ./*.out) <(on_server "grep '' ./*.out") || fail "$what: the logs differ"
-    ! grep -q warning "${messages[@]}" || fail "$what: there are warnings"
     show_messages
     echo "  $((SECONDS - begun)) s; processor time since the boots: $(vm_cost)"
 }

@@ -116,8 +116,19 @@ disturb_array() {
 print_array='find . -name ".cairn" -prune -o ! -name "*.out" -printf "%p %y %m\n" | LC_ALL=C sort
     grep -r "" results *.txt | LC_ALL=C sort'
 
-# expect_undisturbed_array DIRECTORY: that has the files of the undisturbed array.
+# The two warnings that an array may get. A task cannot know whose the other files are in a
+# temporary directory that it has made, nor whether it was ended just before or after an append.
+neighbours_warning='cairn: warning: /tmp/array-.* does no harm if it is another job'
+doubt_warning='cairn: warning: .* cannot tell whether the job has appended them'
+
+# expect_undisturbed_array DIRECTORY LOG...: that has the files of the undisturbed array. No line may
+# be missing. One that all tasks write may be doubled for each doubt in the logs.
 expect_undisturbed_array() {
-    diff <(cd "$1" && eval "$print_array") <(in_array "$print_array") >"$1.diff" ||
-        show=$1.diff fail "$what: the files differ from an undisturbed array's"
+    local doubts show=$1.diff
+    doubts=$(cat "${@:2}" | grep -c "$doubt_warning")
+    diff <(cd "$1" && eval "$print_array") <(in_array "$print_array") | grep '^[<>]' >"$show"
+    [ "$doubts" -eq 0 ] || echo "  $doubts appends were in doubt, and $(wc -l <"$show") lines differ"
+    [ "$(wc -l <"$show")" -le "$doubts" ] && ! grep -qvE '^> [a-z]*.txt:(a task|a step|one more) ' "$show" ||
+        fail "$what: the files differ from an undisturbed array's"
+    ! grep -h warning "${@:2}" | grep -v -e "$neighbours_warning" -e "$doubt_warning" || fail "$what: a warning"
 }

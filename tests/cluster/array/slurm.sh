@@ -47,16 +47,17 @@ has_left_queue() {
     [ -z "$(on head squeue --noheader --jobs="$1")" ]
 }
 
-# expect_task TASK LINE...: it has ended with status 0. Its log has only these lines and Slurm's.
+# expect_task TASK LINE...: it has ended with status 0. Its log has these lines, and no error.
 expect_task() {
     id=${array}_$1 log=$work/$1.out show=$work/$array_runs/$1/log/slurm.log
     expect_end COMPLETED
-    sed -i '/^slurmstepd.* CANCELLED AT .* \*\*\*$/d' "$log"
-    expect_log "${@:2}"
+    grep -v -e '^slurmstepd.* CANCELLED AT ' -e "$neighbours_warning" -e "$doubt_warning" "$log" |
+        cmp -s - <(printf '%s\n' "${@:2}") || show=$log fail "$what: the log of task $1"
 }
 
 # random_array SEED ROUNDS
 random_array() {
+    local began=$SECONDS
     begin_case "an array of $2 rounds with SEED=$1"
     local plain=$work.plain array_gates=$work.gates task lines
     local options=(--array=1-8 --partition=array --cpus-per-task=3)
@@ -70,7 +71,7 @@ random_array() {
         for task in "${array_tasks[@]}"; do
             expect_task "$task" "${lines[@]}"
         done
-        expect_undisturbed_array "$plain"
+        expect_undisturbed_array "$plain" "$work"/*.out
     else
         tail -n 8 "$work"/*.out
         on head scancel "$array"
