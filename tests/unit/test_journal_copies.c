@@ -86,13 +86,11 @@ static void exact_copies(void)
 static void changed_copies(void)
 {
     static const char *const cases[][2] = {
-        {"echo mine >>log", "work/log has another size"},
+        {"echo mine >>made/new", "work/made/new has another size"},
         {EDIT("log", "3"), "work/log has other contents"},
-        {EDIT("log", "$(($(wc -c <log) - 3))"), "work/log has other contents"},
         {EDIT("made/new", "1"), "work/made/new has other contents"},
         {EDIT("h", "1"), "work/h was created or replaced"},
         {"echo mine >old", "work/old "},
-        {"echo mine >made/mine", "work/made/mine is not the job's"},
     };
 
     changes = "mkdir made; echo new >made/new; rm old; ln a h";

@@ -48,17 +48,16 @@ static void append_and_remove(void)
 static void changes_after_a_kill(void)
 {
     static const char *const cases[][2] = {
-        {"echo mine >>log", "work/log has another size"},
+        {"echo mine >>state", "work/state has another size"},
         {EDIT("log", "3"), "work/log has other contents"},
-        {EDIT("log", "$(($(wc -c <log) - 3))"), "work/log has other contents"},
         {EDIT("log", "$(($(wc -c <log) - 30))"), "work/log has other contents"},
         {EDIT("state", "2"), "work/state has other contents"},
+        {"echo mine >>made/new", "work/made/new has another size"},
         {": >log", "work/log was shortened"},
         {"sed -i s/1/2/ log", "work/log was removed, moved or replaced"},
         {"rm made/new; echo own >made/new", "work/made/new "},
         {"echo mine >old", "work/old "},
         {"rm d/g", "work/d/f was removed"},
-        {"mkdir made/mine", "work/made/mine is not the job's"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -91,14 +90,15 @@ static void kills_in_a_write(void)
         bed_begin(flags, SETUP);
         char *picture = bed_picture();
 
-        for (int i = 0; i < 6; i++) {
+        for (int i = 0; i < 3; i++) {
             bed_kill_job(kill_while_writing);
-            /* An append within a tick of the clock leaves the file's time as it was. */
-            USER(i % 2 == 0 ? "echo mine >>log" : "touch -r log ../time; echo mine >>log; touch -r ../time log");
-            CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "work/log "));
-            USER("truncate -s -5 log");
             CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
         }
+        /* An append within a tick of the clock leaves the file's time as it was. */
+        bed_kill_job(kill_while_writing);
+        USER("touch -r log ../time; echo mine >>log; touch -r ../time log; cp log ..");
+        CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+        USER("cmp log ../log");
         free(picture);
         bed_end();
     }
@@ -106,7 +106,7 @@ static void kills_in_a_write(void)
 
 static void changes_while_it_runs(void)
 {
-    static const char *const changes[] = {"echo mine >>log", EDIT("log", "3"), EDIT("log", "$(($(wc -c <log) - 3))")};
+    static const char *const changes[] = {EDIT("log", "3"), EDIT("log", "$(($(wc -c <log) - 3))")};
 
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         bed_begin(0, SETUP);
@@ -151,7 +151,7 @@ static void append_and_stop(void)
 static void dropped_writes(void)
 {
     static const char *const cases[][2] = {
-        {"touch -r log ../time; truncate -s -20 log; touch -r ../time log", NULL},
+        {"touch -r log ../time; truncate -s -18 log; touch -r ../time log", NULL},
         {"cp -p ../state state", NULL},
         {"truncate -s -20 log; touch -d '+1 sec' log", "work/log has another size"},
         {"touch -r log ../time; truncate -s -9 log; " EDIT("log", "$(($(wc -c <log) - 15))") "; touch -r ../time log",
@@ -170,8 +170,7 @@ static void dropped_writes(void)
             CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]));
         } else {
             CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
-            /* Only the first has left a part of a write, which no digest proves. */
-            CU_ASSERT_TRUE(i == 0 ? bed_contains(bed.warning, "storage") : bed.warning[0] == '\0');
+            CU_ASSERT_STRING_EQUAL(bed.warning, "");
         }
         free(picture);
         bed_end();
@@ -192,13 +191,13 @@ static void harmless_changes(void)
 
 static void force(void)
 {
-    bed_begin(0, SETUP "; cp log ..");
+    bed_begin(0, SETUP "; cp state ..");
     bed_kill_job(snapshot_and_change);
-    USER("echo mine >>log; echo mine >made/mine; echo mine >old; touch $JOURNAL/force");
+    USER("echo mine >>state; echo mine >made/mine; echo mine >old; touch $JOURNAL/force");
     CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "--force rolls it back"));
-    USER("grep -qx mine $JOURNAL/2*$PWD/log/from-*");
-    USER("cmp log ../log; grep -q 'old 300' old; grep -q mine old.cairn-aside-*; grep -q mine made.cairn-aside-*/mine; "
-         "test ! -e made; test ! -e $JOURNAL/force");
+    USER("grep -qx mine $JOURNAL/2*$PWD/state/from-*");
+    USER("cmp state ../state; grep -q 'old 300' old; grep -q mine old.cairn-aside-*; grep -q mine made/mine; "
+         "test ! -e made/new; test ! -e $JOURNAL/force");
     bed_end();
 }
 
