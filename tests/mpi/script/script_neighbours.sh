@@ -107,6 +107,20 @@ expect_text "$err" 'warning: .*/shared.txt has 10 bytes, the first at offset 0, 
 expect_text "$err" 'warning: .*/made was not rolled back' "$what"
 expect_no_text "$err" own.txt "$what"
 
+begin_case "a job that never pauses after a line that others write too"
+write_job <<'EOF'
+echo same >>summary.txt
+until [ -e "$gates/end" ]; do : >>busy; done
+EOF
+begin_transparent --script --interval off -- "$job"
+await "the loop" test -e "$work/busy" && kill_job
+other summary.txt same
+pass end
+resume
+expect_code 0 "$what"
+expect_lines "$work/summary.txt" "$what" same same
+expect_no_text "$err" "warning: .*$work" "$what"
+
 begin_case "a job that has written nothing yet"
 write_job <<'EOF'
 mkdir results || exit 1
