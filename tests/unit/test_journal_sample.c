@@ -173,4 +173,44 @@ static void tallies(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})
+static cairn_status add_ahead(void *ahead, const jn_entry *entry, const char *payload, uint64_t place,
+                              cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)place, (void)error;
+    (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, entry->payload_bytes > 0 ? payload : "");
+    MUST(entry->kind != JN_AHEAD || jn_ahead_add(ahead, path, entry->mode, entry->flags, jn_range_of(entry)));
+    return CAIRN_OK;
+}
+
+/* The job has made `results` and appended "own" to a file there, and so has another job. */
+static void what_is_ahead(void)
+{
+    const jn_name segment = {"segment", 1, 0, 0};
+    const jn_name log = {"undo", 2, 0, 0};
+    char top[] = "/tmp/cairn-sample-XXXXXX";
+    jn_ahead ahead = {0};
+    jn_entry last = {0};
+    jn_header header;
+    int64_t mtime;
+
+    MUST(mkdtemp(top) != NULL && chdir(top) == 0);
+    USER(UNPACK("journal-ahead"));
+    MUST(jn_read_header(top, segment, &header, &mtime, NULL) == CAIRN_OK &&
+         jn_read_entries(top, segment, &header, false, keep_last, &last, NULL) == CAIRN_OK);
+    CU_ASSERT_TRUE((header.flags & JN_SYNCS_NAMES) != 0 && (last.flags & JN_PROMISES) != 0);
+    MUST(jn_read_header(top, log, &header, &mtime, NULL) == CAIRN_OK &&
+         jn_read_entries(top, log, &header, false, add_ahead, &ahead, NULL) == CAIRN_OK);
+    const jn_ahead_node *directory = jn_ahead_find(&ahead, "/tmp/sample/results", 0);
+    const jn_ahead_node *file = jn_ahead_find(&ahead, "/tmp/sample/results/summary", 0);
+
+    CU_ASSERT_TRUE(directory != NULL && directory->flags == JN_CREATES);
+    CU_ASSERT_TRUE(file != NULL && file->bytes.count == 1 && file->bytes.items[0].to == 4);
+    jn_ahead_free(&ahead);
+    MUST(chdir("/") == 0);
+    (void)cairn_remove_tree(top, NULL);
+}
+
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"what is ahead", what_is_ahead}, {"ids by path", ids_by_path},
+          {"unsynced names", unsynced_names})
