@@ -30,7 +30,7 @@ static jn_found create(const char *path)
     return found;
 }
 
-/* ext4 gives the next file the same inode, and within one tick of the clock the same time of birth. */
+/* ext4 gives the next file the same inode, and within one tick the same time of birth. */
 static void a_reused_inode(void)
 {
     begin("mkdir tmp");

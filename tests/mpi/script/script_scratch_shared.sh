@@ -61,7 +61,7 @@ save() {
 }
 
 share() {
-    local mode=$1 host='' command=(--interval off) aside file
+    local mode=$1 host='' command=(--interval off) aside file holder
     case $mode in
     program) command+=(-n 1 -- bash) ;;
     script) command+=(--script -- bash) ;;
@@ -80,8 +80,12 @@ share() {
     lose_job
     ! grep -rq not-for-DIR "$dir" || fail "$what: DIR has a copy of another job's file"
     neighbour 'echo first 2 | tee -a log new/log >/dev/null; rm -r gone removed; mkdir directory; : >empty; chmod 700 .'
+    "${here[@]}" sleep 1000 >"$common/lock" &
+    holder=$! && started+=("$holder")
     begin_transparent "${command[@]}"
     reach 3 && stop_job
+    [ "/proc/$holder/fd/1" -ef "$common/lock" ] || fail "$what: a lock file was replaced under its holder"
+    kill "$holder" && wait "$holder"
     expect_warnings
     expect_lines "$common/log" "$what" 'first '{1,2} 'mine '{1..3}
     expect_lines "$common/new/log" "$what: a log that is newer than the snapshot" 'first 2' 'mine 2'

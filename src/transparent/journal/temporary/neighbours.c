@@ -125,9 +125,9 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
         stays = jn_is_used_by_others(journal, found->path) || files->remove(files->context, found->path) != 0;
     } else if (jn_is_proven(journal, found)) {
         (void)files->remove(files->context, found->path);
-    } else if (jn_has_fact(journal, found, JN_FACT_APPENDED)) {
+    } else if (found->about.stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) {
         stays = true;
-        if (!clearing->is_rolled_back) {
+        if (!clearing->is_rolled_back && found->about.stx_size > 0) {
             warn_of_surplus(clearing, found->path);
         }
     } else if (jn_set_aside(clearing, found->path) != 0) {
@@ -345,6 +345,9 @@ static cairn_status adopt(const pair *p, const jn_wanted *wanted, bool has_all, 
 
     if (wanted->is_appended) {
         jn_add_fact(journal, p->found, JN_FACT_APPENDED);
+    }
+    if (p->is_known && !wanted->is_appended && wanted->size > 0) { /* it may be from an earlier visit */
+        (void)journal->disk.files.set_mode(&journal->disk, p->found->path, wanted->mode & 07777);
     }
     if (journal->temporary.scratch.is_on) {
         jn_add_fact(journal, p->found, p->is_known ? JN_FACT_LEFT : JN_FACT_MERGED);

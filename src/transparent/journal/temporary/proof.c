@@ -416,7 +416,9 @@ bool jn_is_proven(cairn_journal *journal, const jn_found *found)
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
         return true;
     }
-    if (jn_has_fact(journal, found, JN_FACT_APPENDED) && jn_is_used_by_others(journal, found->path)) {
+    /* Logs and lock files are those that jobs have open together. */
+    if ((about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) &&
+        jn_is_used_by_others(journal, found->path)) {
         return false;
     }
     return has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)) ||

@@ -1,5 +1,5 @@
-/* Makes a host's disks match a set of paths, as far as other jobs' files allow it (neighbours.h). It can be
- * repeated. */
+/* Makes a host's disks match a set of paths, as far as other jobs' files allow it (neighbours.h).
+ * It can be repeated. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/state.h"

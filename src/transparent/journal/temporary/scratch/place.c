@@ -213,7 +213,7 @@ static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
     return status;
 }
 
-/* The last task of an array has the id of the whole array, by which all tasks may name a directory. */
+/* One task of an array has the id of the whole array, by which all tasks may name a directory. */
 static void find_job(jn_scratch *scratch)
 {
     cairn_strings first = {0};

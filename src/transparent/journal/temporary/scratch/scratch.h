@@ -187,7 +187,7 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error);
 bool jn_is_announcement(const char *name, uint64_t *part);
 
 /* outputs.c */
-/* For rank 0 of a step. They are saved by the next list on the script's host after the step's end. */
+/* For rank 0 of a step. The next list on the script's host after the step's end saves them. */
 void jn_scratch_announce_outputs(const cairn_journal *journal);
 /* Whether this is a file `outputs-PART`, and then its part. */
 bool jn_is_list_of_outputs(const char *name, uint64_t *part);
