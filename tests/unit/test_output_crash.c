@@ -30,6 +30,7 @@ static cairn_pack on_disk[FILES + 1]; /* as at their last sync; no data: the fil
 static bool is_supervisor;            /* its calls are counted */
 static int calls_left = NEVER;
 static bool tears; /* the last write gets half way */
+static bool has_died_in_write;
 static bool is_binary, is_interrupted;
 static bool is_step;    /* its file is never corrected */
 static bool has_warned; /* any supervisor of the case */
@@ -65,6 +66,7 @@ static bool is_dead(void)
 
 static bool is_torn(void)
 {
+    has_died_in_write = has_died_in_write || calls_left == -1;
     return tears && calls_left == -1;
 }
 
@@ -296,6 +298,7 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
 
     begin_case();
     const bool has_lived = supervise(0, calls);
+    const bool may_tear = has_died_in_write;
     cairn_pack read = contents_of(paths[LOG]);
 
     if (lost >= 0) {
@@ -310,6 +313,7 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
         lose_power((unsigned)lost);
     }
     CU_ASSERT(supervise(2, NEVER));
+    has_died_in_write = may_tear;
 
     cairn_pack log = contents_of(paths[LOG]);
     const bool is_alone = memmem(read.data, read.bytes, FOREIGN, strlen(FOREIGN)) == NULL && !has_foreign_end;
@@ -352,6 +356,10 @@ static void at_every_call(const int *losses, size_t count, bool has_foreign_line
     for (; !has_lived; calls++) {
         for (size_t i = 0; i < 2 * (count + 2); i++) {
             tears = i % 2 != 0;
+            if (tears && !has_died_in_write) { /* it would be the last case again */
+                continue;
+            }
+            has_died_in_write = false;
             is_step = i < 2 * count; /* another file is tried with the first and the last loss */
             is_interrupted = has_foreign_lines;
             has_lived = try_case(calls, losses[is_step ? i / 2 : (i / 2 - count) * (count - 1)], has_foreign_lines);

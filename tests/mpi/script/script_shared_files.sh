@@ -96,22 +96,23 @@ expect_code 0 "common files"
 expect_no_text "$err" warning "a task of an array"
 expect_lines "$work/all.txt" "common files" ready locked 'other more' more
 
-echo "- a step that appends is not corrected at the cost of another task's line"
+echo "- rollbacks of a step that appends, and of its script, keep another task's line"
 fresh
-: >"$work/all.txt" && give "$work"
+: >"$work/steps.txt" && give "$work"
 write_job <<END
-mpirun -n 1 sh -c 'ls $gates | grep -c again; until [ -e $gates/go ]; do sleep 0.05; done' >>all.txt
+mpirun -n 1 sh -c 'ls $gates | grep -c again; until [ -e $gates/go ]; do sleep 0.05; done' >>steps.txt
 END
 start_task 1 --script -- "$job"
-await "the step" has_copies 0 1
-echo 0 >>"$work/all.txt"
+await_text "$work/steps.txt" 0
+echo 1 >>"$work/steps.txt"
+kill_script # its stand-in writes the line again
 touch "$gates/again"
 in_step 1 kill_program 0
 await_step 1 2
 touch "$gates/go"
 finish
 expect_code 0 "a step"
-expect_lines "$work/all.txt" "a step" 0 0
+expect_lines "$work/steps.txt" "a step" 0 1
 expect_text "$err" "warning: a step's output .*/exact-stdout$" "a step"
 
 expect_none_left "the end"

@@ -98,7 +98,7 @@ static finding examine(cairn_destination *d)
 
     for (; found.kept > 0; found.kept--) {
         if (!cairn_piece_list_get(&d->pieces, found.kept - 1, &piece) ||
-            (d->text.bytes > 0 && piece.text.offset != CAIRN_PIECE_IN_PIPE && piece.text.offset >= d->log.offset)) {
+            (d->text.bytes > 0 && piece.text.offset != CAIRN_PIECE_IN_PIPE && end_of(&piece) > d->log.offset)) {
             continue;
         }
         if (piece.text.offset < size) {
