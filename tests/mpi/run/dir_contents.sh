@@ -76,7 +76,7 @@ expect_mine status/summary
 what="a job that writes under Cairn's names"
 echo "- $what"
 fresh && put input.dat jobs/job.sh tasks/list shared/data
-mkdir -p "$work/consensus/group-000001/acceptor-000000" # as a purge leaves it
+mkdir -p "$work/transparent/0123456789abcdef/journal" # as a purge leaves it
 mkdir "$work/elsewhere" && ln -s elsewhere "$work/snapshots" && give "$work"
 written=(snapshots/snap_000.hdf5 snapshots/000001/field.h5 consensus/genome.fa transparent/figure.png steps/000001/data)
 cat >"$work/job.sh" <<JOB
