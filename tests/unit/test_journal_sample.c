@@ -128,12 +128,12 @@ static void ids_by_path(void)
 }
 
 /* The job has filled a new directory and begun a series, of which the segment says nothing. Those
- * files stay. */
-static void open_slots(void)
+ * files stay. The directory has the inode of a removed one. */
+static void unsynced_names(void)
 {
     root_flags = 0;
     roll_back(UNPACK("journal-2"), 0, true,
-              "cd mount/tmp/sample/out; rm cell-40 cell-50 */one; rmdir */deep; test ! -e new || rmdir new; "
+              "cd mount/tmp/sample/out && rm cell-40 cell-50 new/one && rmdir new/deep new && "
               "diff -r ../../../../wanted .");
 }
 
@@ -173,4 +173,4 @@ static void tallies(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"open slots", open_slots})
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})

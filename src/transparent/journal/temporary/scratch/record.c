@@ -85,9 +85,18 @@ static void add_contents(recording *r, const char *directory, bool only_new)
         const jn_scratch_item *known =
             jn_items_find(&r->known, path, strlen(cairn_path_join(path, directory, entry.name)));
         const jn_place place = {.path = path, .state = {.links = 1}};
+        jn_found found;
 
-        if ((!only_new || known == NULL || known->mode == 0) && jn_rolls_back(r->journal, &place)) {
-            add(r, path, WITH_CONTENTS | (only_new ? IS_UNSEEN : JN_ITEM_REWRITTEN));
+        if ((only_new && known != NULL && known->mode != 0) || !jn_rolls_back(r->journal, &place)) {
+            continue;
+        }
+        if (!only_new) {
+            add(r, path, WITH_CONTENTS | JN_ITEM_REWRITTEN);
+        } else if (jn_find_node(r->journal, path, &found) == 0 && S_ISDIR(found.about.stx_mode) &&
+                   jn_has_fact(r->journal, &found, JN_FACT_MADE)) { /* a rollback has left it to other jobs */
+            add(r, path, 0);
+        } else {
+            add(r, path, WITH_CONTENTS | IS_UNSEEN);
         }
     }
 }
@@ -333,8 +342,10 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     cairn_status status = cairn_file_read(file, SIZE_MAX, &data, &bytes, error);
 
     for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1) {
-        status = at[0] != '/' || jn_items_put(&paths, &(jn_scratch_item){0}, at, "") ? CAIRN_OK
-                                                                                     : jn_scratch_no_memory(error);
+        status =
+            at[0] != '/' || !jn_is_temporary(log->journal, at) || jn_items_put(&paths, &(jn_scratch_item){0}, at, "")
+                ? CAIRN_OK
+                : jn_scratch_no_memory(error);
     }
     status = status == CAIRN_OK ? record(log, (jn_list_name){0, part, JN_LAST_ATTEMPT}, &paths, false, error) : status;
     jn_items_free(&paths);
@@ -342,14 +353,14 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     return status == CAIRN_OK && unlink(file) != 0 ? cairn_fail_errno(error, errno, file, "remove") : status;
 }
 
-static cairn_status record_killed(jn_scratch_log *log, cairn_error *error)
+static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
     uint64_t part = 0;
 
     CAIRN_DIR_EACH(entry, log->directory) {
-        if (status == CAIRN_OK && jn_is_announcement(entry.name, &part) &&
+        if (status == CAIRN_OK && (jn_is_announcement(entry.name, &part) || jn_is_list_of_outputs(entry.name, &part)) &&
             jn_has_result(&log->journal->temporary.scratch, part)) {
             status = record_announced(log, cairn_path_join(path, log->directory, entry.name), part, error);
         }
@@ -453,7 +464,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
         status = jn_scratch_no_memory(error);
     } else if (paths.count > 0 || (scratch->is_leader && jn_log_exists(scratch, scratch->place))) {
         status = jn_log_open(&log, journal, scratch->place, error);
-        status = status == CAIRN_OK ? record_killed(&log, error) : status;
+        status = status == CAIRN_OK ? record_ended(&log, error) : status;
         status = status == CAIRN_OK && scratch->is_leader ? jn_log_shorten(&log, error) : status;
         if (status == CAIRN_OK) {
             status = record(&log, (jn_list_name){0, scratch->part, attempt}, &paths, is_alone(scratch), error);
