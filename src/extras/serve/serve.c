@@ -103,6 +103,9 @@ static cairn_status check_options(const serve_options *options, cairn_error *err
     if (options->listen != NULL && serve_check_address(options->listen, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
+    if (cairn_rundir_check_reader(options->dir, error) != CAIRN_OK) {
+        return CAIRN_E_ACCESS;
+    }
     if (access(options->dir, R_OK | X_OK) != 0) {
         return cairn_fail(error,
                           errno == ENAMETOOLONG ? CAIRN_E_INVALID

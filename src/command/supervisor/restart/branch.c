@@ -1,6 +1,7 @@
 #include "command/supervisor/restart/branch.h"
 
 #include "command/supervisor/restart/origin.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/aside.h"
 
@@ -43,6 +44,9 @@ static cairn_status fetch(const cairn_run *run, const cairn_source *from, cairn_
 
     if (status == CAIRN_OK) {
         status = cairn_store_fetch(run->options->dir, run->record->run, from->dir, from->snapshot, fetched, &cause);
+    }
+    if (status == CAIRN_E_ACCESS) {
+        (void)cairn_rundir_name_owner(from->dir, &cause);
     }
     return status == CAIRN_OK
                ? CAIRN_OK
