@@ -192,6 +192,24 @@ static bool locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *n
     return good;
 }
 
+void cairn_cli_explain_private(const char *command, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    cairn_error note;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
+        cairn_rundir_of_run(path, dir, record->run, RUNDIR_OUTPUT, NULL) == CAIRN_OK && access(path, F_OK) != 0 &&
+        errno == EACCES) {
+        (void)cairn_fail(&note, CAIRN_E_ACCESS,
+                         "only the run's owner can read all its files, so this may be incomplete");
+        (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
+        (void)cairn_rundir_name_owner(path, &note);
+        (void)cairn_cli_fail(command, &note);
+    }
+    cairn_run_record_free(record);
+}
+
 bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
 {
     char record[CAIRN_PATH_BYTES];
@@ -271,6 +289,7 @@ int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, cli_snapsho
     if (!cairn_cli_locate(usage->name, has_dir ? argv[optind++] : default_dir, which->dir, &which->number)) {
         return CAIRN_EXIT_FAILURE;
     }
+    cairn_cli_explain_private(usage->name, which->dir);
     if (optind < argc && (which->number != 0 || !cairn_cli_number(argv[optind], UINT64_MAX, &which->number))) {
         return cairn_cli_usage_error(usage->name, "%s: not a snapshot number", argv[optind]);
     }

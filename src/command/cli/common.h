@@ -43,6 +43,8 @@ bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_
 /* The same for a DIR alone, which is the default one if `argument` is NULL. Returns -1 to continue,
  * or the exit status. */
 int cairn_cli_dir_operand(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES]);
+/* If the run has files that only its owner can read, and this is another user, says whose it is. */
+void cairn_cli_explain_private(const char *command, const char *dir);
 /* Parses decimal digits as a number from 1 to `max`. */
 bool cairn_cli_number(const char *text, uint64_t max, uint64_t *number);
 

@@ -187,6 +187,7 @@ static int show_all(char *const *dirs, size_t count, const status_settings *sett
     }
     for (size_t i = 0; i < count; i++) {
         runs[i].dir = dirs[i];
+        cairn_cli_explain_private("status", dirs[i]);
     }
     int exit_status = show(runs, count, settings, &is_running);
     while (settings->watch && is_running) {

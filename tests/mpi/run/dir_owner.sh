@@ -104,6 +104,7 @@ refused 73 "${second[@]}" "$cairn" stop cairn-heat
 refused 73 "${second[@]}" "$cairn" status cairn-heat
 refused 1 "${second[@]}" "$cairn" list cairn-heat
 refused 1 "${second[@]}" "$cairn" resume cairn-heat
+refused 73 "${second[@]}" "$cairn" run --dir new --from cairn-heat -n 1 -- "${heat[@]}"
 
 what="the owner resumes, although root has restored the record"
 chown 0 "$dir/run.json"
@@ -129,5 +130,7 @@ for mask in 022 077 002; do
     expect_no_text "$out" "$parent" "$what: the job sees its DIR"
     run "${second[@]}" HOME=/nonexistent "$cairn" status 2
     expect_text "$out" "$parent/2: finished" "$what"
+    run "${second[@]}" "$cairn" run --transparent -n 1 --dir private -- true
+    whose="the user 12345" refused 0 "${first[@]}" "$cairn" status private
 done
 report

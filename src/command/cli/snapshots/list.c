@@ -353,5 +353,8 @@ int cairn_cli_list(int argc, char **argv)
         return list_remote(options.url, options.json);
     }
     code = cairn_cli_dir_operand("list", argv[optind], dir);
+    if (code < 0) {
+        cairn_cli_explain_private("list", dir);
+    }
     return code >= 0 ? code : list(dir, options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json);
 }
