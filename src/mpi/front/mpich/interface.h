@@ -33,6 +33,8 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_EMPTY_GRID_IS_ONE_RANK true
 /* A read across the end of a file advances the pointer by what it has asked for. */
 #define ABI_POINTER_PASSES_END false
+/* It is an error to read or write a part of an etype. */
+#define ABI_MOVES_WHOLE_ETYPES true
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

@@ -19,6 +19,7 @@
 #define ABI_COMPARES_ACCUMULATED_TYPES true
 #define ABI_EMPTY_GRID_IS_ONE_RANK     false
 #define ABI_POINTER_PASSES_END         true
+#define ABI_MOVES_WHOLE_ETYPES         false
 
 static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
 {
