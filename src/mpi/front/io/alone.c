@@ -4,8 +4,7 @@
 #include "mpi/front/io/sieve.h"
 #include "mpi/front/types.h"
 
-#define STAGE_BYTES  (4 << 20)       /* of a buffer that has to be packed */
-#define POSITION_MAX (INT64_MAX / 4) /* so that sums of positions and offsets do not overflow */
+#define STAGE_BYTES (4 << 20) /* of a buffer that has to be packed */
 
 static bool has_address(const file_access *a)
 {
@@ -20,14 +19,14 @@ int64_t file_access_bytes(const file *f, const file_access *a)
     int64_t bytes;
     int64_t skipped;
 
-    if (f->data.fd < 0 || !f->shape.is_native || (f->mode & (a->writes ? MPI_MODE_RDONLY : MPI_MODE_WRONLY)) != 0 ||
-        a->at < 0 || a->count < 0 || fault_is_bad_type(a->type) ||
-        __builtin_mul_overflow(a->count, (int64_t)types_size(a->type), &bytes) || bytes > POSITION_MAX) {
+    if (!file_is_moved_here(f) || (f->mode & (a->writes ? MPI_MODE_RDONLY : MPI_MODE_WRONLY)) != 0 || a->at < 0 ||
+        a->count < 0 || fault_is_bad_type(a->type) ||
+        __builtin_mul_overflow(a->count, (int64_t)types_size(a->type), &bytes) || bytes > FILE_POSITION_MAX) {
         return -1;
     }
     if (bytes > 0 &&
-        (f->shape.element <= 0 || bytes % f->shape.element != 0 || types_size(f->shape.type) == 0 ||
-         __builtin_mul_overflow(a->at, f->shape.element, &skipped) || skipped > POSITION_MAX || !has_address(a))) {
+        ((ABI_MOVES_WHOLE_ETYPES && bytes % f->shape.element != 0) || types_size(f->shape.type) == 0 ||
+         __builtin_mul_overflow(a->at, f->shape.element, &skipped) || skipped > FILE_POSITION_MAX || !has_address(a))) {
         return -1;
     }
     return bytes;
@@ -99,7 +98,7 @@ static char *contiguous_data(const file_access *a, int64_t bytes)
 int file_move_alone(file *f, const file_access *a, int64_t bytes, int64_t *done)
 {
     sieve s = {.file = &f->data, .writes = a->writes};
-    cursor in_file = cursor_of(f->shape.type, f->shape.at, a->at * f->shape.element, bytes);
+    cursor in_file = cursor_of(f->shape.type, f->shape.at, (a->at * f->shape.element) + a->rest, bytes);
 
     if (types_flat(a->type) != 0) {
         move_packed(&s, &in_file, a->buffer, bytes);

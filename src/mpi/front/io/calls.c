@@ -3,7 +3,6 @@
  * aggregated, but its pieces are sieved like those of any independent call. */
 #include "mpi/front/io/file.h"
 #include "mpi/front/large.h"
-#include "mpi/front/types.h"
 
 #define CHUNK_ELEMENTS (1 << 30)
 
@@ -57,10 +56,9 @@ static int leave_to_mpi(const file *f, unsigned how, file_access access, MPI_Sta
     return code;
 }
 
-static int advance_pointer(const file *f, unsigned how, const file_access *access, MPI_Offset elements)
+static void advance_pointer(file *f, unsigned how, int64_t bytes)
 {
-    return (how & OWN_POINTER) != 0 && elements > 0 ? PMPI_File_seek(f->handle, access->at + elements, MPI_SEEK_SET)
-                                                    : MPI_SUCCESS;
+    f->position += (how & OWN_POINTER) != 0 ? bytes : 0;
 }
 
 static int move_unlocked(file *f, unsigned how, const file_access *access, MPI_Status *status)
@@ -72,12 +70,12 @@ static int move_unlocked(file *f, unsigned how, const file_access *access, MPI_S
         return leave_to_mpi(f, how, *access, status);
     }
     const int code = file_move_alone(f, access, bytes, &done);
-    const int advanced = advance_pointer(f, how, access, (ABI_POINTER_PASSES_END ? bytes : done) / f->shape.element);
 
+    advance_pointer(f, how, ABI_POINTER_PASSES_END ? bytes : done);
     if (status != MPI_STATUS_IGNORE && status != NULL) {
         status_set(status, (size_t)done, false);
     }
-    return code == MPI_SUCCESS ? advanced : file_error(f, code);
+    return code == MPI_SUCCESS ? code : file_error(f, code);
 }
 
 static int move_alone(file *f, unsigned how, const file_access *access, MPI_Status *status)
@@ -106,7 +104,7 @@ static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Co
                           .buffer = (void *)(uintptr_t)buffer, /* one that is const is only read */
                           .count = count,
                           .type = type};
-    MPI_Offset elements;
+    int64_t bytes;
 
     if ((how & SHARED_POINTER) != 0) {
         const int code = file_shared_claim(f, (how & COLLECTIVE) != 0, &access);
@@ -114,11 +112,13 @@ static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Co
         if (code != MPI_SUCCESS) {
             return code;
         }
-    } else if ((how & OWN_POINTER) != 0 && count > 0 && types_size(f->shape.type) > 0) {
-        (void)PMPI_File_get_position(f->handle, &access.at); /* an empty view has no position */
+    } else if ((how & OWN_POINTER) != 0 && file_is_moved_here(f)) {
+        access.at = f->position / f->shape.element;
+        access.rest = f->position % f->shape.element;
     }
-    if ((how & COLLECTIVE) != 0 && file_two_phase(f, &access, &elements, status)) {
-        return advance_pointer(f, how, &access, elements);
+    if ((how & COLLECTIVE) != 0 && file_two_phase(f, &access, &bytes, status)) {
+        advance_pointer(f, how, bytes);
+        return MPI_SUCCESS;
     }
     return move_alone(f, how, &access, status);
 }

@@ -90,7 +90,7 @@ static void examine(descriptor *d)
     d->epoch = back_epoch();
     d->old_end = INT64_MAX;
     d->type = cairn_fs_type(d->fd);
-    d->reach = cairn_lock_reach_of(d->fd);
+    d->reach = d->can_write ? cairn_lock_reach_of(d->fd) : CAIRN_LOCKS_UNKNOWN;
     (void)set_direct(d->fd, d->type == CAIRN_FS_NFS);
 }
 
@@ -108,7 +108,7 @@ static int open_path(const char *path, int mode)
 
 descriptor descriptor_open(const char *name, bool writes)
 {
-    descriptor d = {.fd = -1, .name = name};
+    descriptor d = {.fd = -1, .name = name, .can_write = writes};
     const char *path = find_path(name);
     struct stat about;
 
@@ -229,6 +229,7 @@ static lock_result take(const descriptor *d, struct flock range, bool gives_up)
         struct flock holder = range;
 
         if (errno != EAGAIN && errno != EACCES && errno != EINTR) {
+            cairn_notify(CAIRN_WARNING, "rank %u: MPI-IO cannot lock %s: %s", back_rank(), d->name, strerror(errno));
             return LOCK_FAILED;
         }
         if ((gives_up && wait.total > SIEVE_WAIT_SECONDS) ||

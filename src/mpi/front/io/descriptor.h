@@ -19,7 +19,7 @@ typedef struct descriptor {
     const char *name; /* for messages */
     uint32_t type;    /* of the file system */
     cairn_lock_reach reach;
-    bool can_read;
+    bool can_read, can_write;
     bool may_sieve;  /* in writes: all ranks have locks, and no hint forbids it */
     bool is_dirty;   /* changed since the last sync */
     uint64_t epoch;  /* back_epoch when `type`, `reach` and `old_end` were found */

@@ -193,6 +193,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     open_descriptor(f);
     aggregator_open(f, info);
     file_shared_begin(f, unique);
+    f->position = f->first;
     f->next = files;
     files = f;
     *out = f->handle;
@@ -333,14 +334,48 @@ int MPI_File_get_size(MPI_File handle, MPI_Offset *size)
     return PMPI_File_get_size(handle, size);
 }
 
+/* MPI checks the new position, and finds the end of the view. */
 int MPI_File_seek(MPI_File handle, MPI_Offset offset, int whence)
 {
     ENTER;
+    file *f = file_find(handle);
 
     if (whence == MPI_SEEK_END) {
         refresh(handle);
     }
-    return PMPI_File_seek(handle, offset, whence);
+    if (f == NULL || !file_is_moved_here(f)) {
+        return PMPI_File_seek(handle, offset, whence);
+    }
+    f->call = __func__;
+    if (whence == MPI_SEEK_CUR && __builtin_add_overflow(f->position / f->shape.element, offset, &offset)) {
+        return file_error(f, MPI_ERR_ARG);
+    }
+    const int code = PMPI_File_seek(handle, offset, whence == MPI_SEEK_CUR ? MPI_SEEK_SET : whence);
+    int64_t position;
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (whence == MPI_SEEK_END) {
+        (void)PMPI_File_get_position(handle, &offset);
+    }
+    if (__builtin_mul_overflow(offset, f->shape.element, &position) || position > FILE_POSITION_MAX) {
+        return file_error(f, MPI_ERR_ARG);
+    }
+    f->position = position;
+    return MPI_SUCCESS;
+}
+
+int MPI_File_get_position(MPI_File handle, MPI_Offset *offset)
+{
+    ENTER;
+    const file *f = file_find(handle);
+
+    if (f == NULL || offset == NULL || !file_is_moved_here(f)) {
+        return PMPI_File_get_position(handle, offset);
+    }
+    *offset = f->position / f->shape.element;
+    return MPI_SUCCESS;
 }
 
 int MPI_File_sync(MPI_File handle)
@@ -401,10 +436,10 @@ int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_
     back_mpi_begin();
     code = PMPI_File_set_view(f->handle, at, element, type, form, info);
     back_mpi_end();
-    f->shape.is_native = false; /* after an error the view is unknown */
-    if (code == MPI_SUCCESS) {
+    if (code == MPI_SUCCESS) { /* else the former view stays, for the front */
         MPI_Datatype former = f->shape.type;
 
+        f->position = 0;
         f->shape = (file_shape){.at = at, .type = types_hold(type), .is_native = strcasecmp(form, "native") == 0};
         (void)PMPI_Type_size_x(element, &f->shape.element);
         types_drop(former);

@@ -1,6 +1,6 @@
-/* MPI's files. Each process opens the file alone, with MPI's own functions, so that views, datatypes
- * and pointers of its own are MPI's. What all do together is here: opening and closing, sizes, the
- * pointer that they share, and collective reads and writes.
+/* MPI's files. Each process opens the file alone, with MPI's own functions, which check views and
+ * arguments. What all do together is here: opening and closing, sizes, the pointer that they share,
+ * and collective reads and writes.
  *
  * The front also moves the data itself, so that all MPIs get the same caching and locking. It leaves
  * to MPI only calls with a wrong argument, other representations than "native", and files for which it
@@ -10,6 +10,8 @@
 
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/io/descriptor.h"
+
+#define FILE_POSITION_MAX (INT64_MAX / 4) /* so that sums of positions and offsets do not overflow */
 
 /* What MPI_File_set_view has set. */
 typedef struct file_shape {
@@ -30,6 +32,7 @@ typedef struct file {
     MPI_Status ahead; /* of a call in two parts, whose first one does it all */
     file_shape shape;
     descriptor data;
+    int64_t position; /* the individual pointer, in bytes of the view, if file_is_moved_here */
     /* aggregator.c: */
     int aggregators; /* 0: each rank reads and writes alone */
     int aggregator;  /* this rank's index among them, or -1 */
@@ -41,6 +44,12 @@ typedef struct file {
     uint64_t view;      /* counts them: each begins with a pointer of its own */
     MPI_Offset first;   /* where the pointer begins */
 } file;
+
+/* Whether the front moves the data and keeps the individual pointer. */
+static inline bool file_is_moved_here(const file *f)
+{
+    return f->data.fd >= 0 && f->shape.is_native && f->shape.element > 0;
+}
 
 /* NULL: there is no such file. */
 file *file_find(MPI_File handle);
@@ -57,6 +66,7 @@ void file_tell(const file *f, void *data, int count, MPI_Datatype type);
 typedef struct file_access {
     bool writes;
     MPI_Offset at;
+    int64_t rest; /* further bytes, if the individual pointer is within an element */
     void *buffer;
     MPI_Count count;
     MPI_Datatype type;
@@ -68,9 +78,9 @@ int64_t file_access_bytes(const file *f, const file_access *access);
  * code, and calls no handler. */
 int file_move_alone(file *f, const file_access *access, int64_t bytes, int64_t *done);
 
-/* Collective. true: the access is done, and was of so many `elements` of the view. false, on all ranks:
- * each is to do its own. */
-bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MPI_Status *status);
+/* Collective. true: the access is done, and was of so many `bytes`. false, on all ranks: each is to do
+ * its own. */
+bool file_two_phase(file *f, const file_access *access, int64_t *bytes, MPI_Status *status);
 
 /* In MPI_File_open and MPI_File_close. unique: a number that no other opening has. */
 void file_shared_begin(file *f, uint64_t unique);

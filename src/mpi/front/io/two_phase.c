@@ -87,7 +87,7 @@ static bool survey_access(exchange *x, int64_t *survey)
     if (x->bytes == 0) {
         return true;
     }
-    x->in_file = cursor_of(f->shape.type, f->shape.at, x->access->at * f->shape.element, x->bytes);
+    x->in_file = cursor_of(f->shape.type, f->shape.at, (x->access->at * f->shape.element) + x->access->rest, x->bytes);
     return survey_pieces(x->in_file, survey);
 }
 
@@ -247,7 +247,7 @@ static bool move_all(exchange *x)
     return file_agree(x->file, has_failed) == 0;
 }
 
-bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MPI_Status *status)
+bool file_two_phase(file *f, const file_access *access, int64_t *bytes, MPI_Status *status)
 {
     exchange x = {.file = f, .access = access};
 
@@ -261,7 +261,7 @@ bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MP
 
     free(x.totals);
     free(x.shares);
-    *elements = x.bytes == 0 ? 0 : x.bytes / f->shape.element;
+    *bytes = x.bytes;
     if (is_done && status != MPI_STATUS_IGNORE) {
         status_set(status, (size_t)x.bytes, false);
     }
