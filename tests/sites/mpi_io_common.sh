@@ -3,14 +3,14 @@
 # writes on a local disk without Cairn.
 #
 #   io-openmpi   a transparent run of Open MPI's program, with HDF5 and PnetCDF
-#   io-mpich     the same of MPICH's, with HDF5
-#   io-conda     that with PnetCDF too, which Debian has only for Open MPI
+#   io-mpich     the same of MPICH's; its PnetCDF is conda's, since Debian has none
+#   io-short     that without the libraries, which take a guest long to load
 #   io-linked    Open MPI's program over libcairnmpi; it can meet no faults
 #
 # On a mount with nolock the job avoids what needs locks. A second run uses it, and must be refused.
 # shellcheck source=tests/mpi/mpis/common.sh
 . "$top/tests/mpi/mpis/common.sh"
-conda_packages[pnetcdf]='mpich=4.3 libpnetcdf=*=mpi_mpich_*'
+conda_packages[pnetcdf]='libpnetcdf=1.12.3=mpi_mpich_*' # later ones need a newer C++ library than Debian 12's
 
 # Guests cannot see conda's directory. Debian's MPICH has the same interface under other names.
 borrow_pnetcdf() {
@@ -30,17 +30,18 @@ build_io() {
     [ ! -d "$place" ] || return 0
     install -d -m 755 "$place"
     case $1 in
-    io-openmpi) more=(-DPNETCDF "$from/pnetcdf.c" -lpnetcdf) ;;
-    io-linked) more=(-DPNETCDF "$from/pnetcdf.c" -lpnetcdf "-L$build/src" -lcairnmpi "-Wl,-rpath,$build/src") ;;
-    io-mpich) mpi=mpich ;;
-    io-conda)
+    io-openmpi) more=(-lpnetcdf) ;;
+    io-linked) more=(-lpnetcdf "-L$build/src" -lcairnmpi "-Wl,-rpath,$build/src") ;;
+    io-mpich)
         borrow_pnetcdf "$place"
-        mpi=mpich more=(-DPNETCDF "-I$place" "$from/pnetcdf.c" "$place"/libpnetcdf.so.? "-Wl,-rpath,$place")
+        mpi=mpich more=("-I$place" "$place"/libpnetcdf.so.? "-Wl,-rpath,$place")
         ;;
+    io-short) mpi=mpich ;;
     *) give_up "no such mode: $1" ;;
     esac
-    run "mpicc.$mpi" -O1 -I/usr/include/hdf5/serial "$from"/{main,hdf5}.c "${more[@]}" \
-        /usr/lib/*/"libhdf5_$mpi".so.*.* -o "$place/mpi_io"
+    [ "$1" = io-short ] || more=(-DLIBRARIES -I/usr/include/hdf5/serial "$from"/{hdf5,pnetcdf}.c
+        /usr/lib/*/"libhdf5_$mpi".so.*.* "${more[@]}")
+    run "mpicc.$mpi" -O1 "$from/main.c" "${more[@]}" -o "$place/mpi_io"
     [ "$code" -eq 0 ] || give_up "$1: the job cannot be built"
     chmod 755 "$place/mpi_io"
 }

@@ -3,7 +3,7 @@
  *     mpi_io STEPS LOCKS [GATES]
  *
  * With LOCKS 0 it uses nothing that needs file locks. The gates are those of ../churn.c. After the
- * last step it uses HDF5 and, if it is compiled with -DPNETCDF, PnetCDF. */
+ * last step it uses HDF5 and PnetCDF, if it is compiled with -DLIBRARIES. */
 #include "libraries.h"
 
 #include <mpi.h>
@@ -181,7 +181,7 @@ static void reopen(void)
     require(MPI_File_open(MPI_COMM_SELF, name, MPI_MODE_RDONLY, MPI_INFO_NULL, &file) != MPI_SUCCESS,
             "a file is there");
     MPI_Barrier(MPI_COMM_WORLD);
-    if (rank == step % ranks) {
+    if (rank == (step / 4) % ranks) {
         MPI_File_open(MPI_COMM_SELF, name, MPI_MODE_CREATE | MPI_MODE_WRONLY, MPI_INFO_NULL, &file);
         MPI_File_write(file, &step, 1, MPI_INT, MPI_STATUS_IGNORE);
         MPI_File_close(&file);
@@ -277,7 +277,7 @@ int main(int argc, char **argv)
             pass_gate(argv[3]);
         }
         add_up(sums);
-        if (step % 4 > 1) {
+        if (step % 4 != 0) {
             continue; /* emulated hosts are slow */
         }
         write_new_bytes();
@@ -295,8 +295,8 @@ int main(int argc, char **argv)
     }
     MPI_File_close(&sums);
     MPI_File_close(&mailbox);
+#ifdef LIBRARIES
     use_hdf5();
-#ifdef PNETCDF
     use_pnetcdf();
 #endif
     return MPI_Finalize();
