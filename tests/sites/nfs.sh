@@ -20,7 +20,7 @@ case ${1-} in
     # A client caches names that a rollback removes, by default for less time than an emulated
     # relaunch may take. NFS 3 keeps a lost host's locks: here those of DIR and of an acceptor.
     # Between two snapshots, a client's pages of the file that all ranks write become stale.
-    scenarios ranks=2 vers=4.2,actimeo=600 transparent:kill io-mpich: vers=3 undo:none,head
+    scenarios ranks=2 vers=4.2,actimeo=600 transparent:kill io-short: vers=3 undo:none,head
     ;;
 named | undo | transparent | store)
     cases=("$1:kill,swap,server,host,head")
@@ -28,9 +28,9 @@ named | undo | transparent | store)
     scenarios vers=3 "${cases[@]}" vers=4.2 "${cases[@]}"
     ;;
 io)
-    scenarios ranks=2 vers=4.2,actimeo=600 io-conda:kill io-openmpi:swap io-linked: \
-        vers=3,actimeo=600 io-conda:swap io-openmpi:kill io-linked: \
-        vers=3,nolock,actimeo=600 io-conda: io-openmpi:
+    scenarios ranks=2 vers=4.2,actimeo=600 io-mpich:kill io-openmpi:swap io-linked: \
+        vers=3,actimeo=600 io-mpich:swap io-openmpi:kill io-linked: \
+        vers=3,nolock,actimeo=600 io-mpich: io-openmpi:
     ;;
 *) scenarios "$@" ;;
 esac
