@@ -351,6 +351,26 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     return failure;
 }
 
+static void settle(jn_recorder *recorder, jn_known *known)
+{
+    const jn_files *files = recorder->files;
+    jn_state state;
+
+    if (files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
+        state.inode == known->inode && known->last.kind == JN_CHANGE && !known->is_removed) {
+        const uint32_t others = compare(known, &state);
+
+        if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
+            known->last.flags |= JN_PROMISES; /* a stream has ended */
+        }
+        recorder->must_sync |= known->is_shared && known->is_remote;
+        known->last.flags |= others | JN_SETTLED;
+        known->last.size = state.size;
+        known->last.mtime = state.mtime;
+        rewrite_last(recorder, known);
+    }
+}
+
 void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
 {
     jn_known *known = &recorder->known[file];
@@ -362,7 +382,7 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
         known->last.flags |= JN_DONE;
         /* Until the log says so, an append cannot be told from another job's with the same bytes. */
         if ((known->last.flags & JN_PROMISES) != 0) {
-            rewrite_last(recorder, known);
+            settle(recorder, known);
         }
     } else if (outcome == JN_FELL_SHORT) {
         known->last.flags &= ~(uint32_t)JN_DIGEST;
@@ -395,26 +415,6 @@ void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run)
         put_change(recorder, known, jn_run_pending(&known->last, run), true);
     } else {
         jn_finish(recorder, file, JN_UNKNOWN);
-    }
-}
-
-static void settle(jn_recorder *recorder, jn_known *known)
-{
-    const jn_files *files = recorder->files;
-    jn_state state;
-
-    if (files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
-        state.inode == known->inode && known->last.kind == JN_CHANGE && !known->is_removed) {
-        const uint32_t others = compare(known, &state);
-
-        if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
-            known->last.flags |= JN_PROMISES; /* a stream has ended */
-        }
-        recorder->must_sync |= known->is_shared && known->is_remote;
-        known->last.flags |= others | JN_SETTLED;
-        known->last.size = state.size;
-        known->last.mtime = state.mtime;
-        rewrite_last(recorder, known);
     }
 }
 
