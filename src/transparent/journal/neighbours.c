@@ -4,6 +4,7 @@
  * its name and the task's number as its target, and a second task leaves another. */
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
@@ -16,21 +17,38 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define STATE_BYTES_MAX ((size_t)1 << 20)
+
 static const char *dir_of_run(const cairn_journal *journal)
 {
     return journal->sharing != NULL ? journal->sharing->dir : journal->options.run_dir;
 }
 
+/* The environment does not tell: a script's companion has none of Slurm's variables. */
+static bool is_task_of_array(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[64];
+    char *state = NULL;
+    size_t bytes = 0;
+
+    (void)snprintf(line, sizeof line, "\ntask=%.40s\n", cairn_path_base(dir));
+    const bool is_task = cairn_rundir_path(path, dir, RUNDIR_SBATCH_STATE, NULL) == CAIRN_OK &&
+                         cairn_file_read(path, STATE_BYTES_MAX, &state, &bytes, NULL) == CAIRN_OK &&
+                         memmem(state, bytes, line, strlen(line)) != NULL;
+
+    free(state);
+    return is_task;
+}
+
 void jn_neighbours_open(cairn_journal *journal)
 {
     jn_neighbours *neighbours = &journal->neighbours;
-    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
     char parent[CAIRN_PATH_BYTES];
 
     if (dir_of_run(journal) == NULL || realpath(dir_of_run(journal), neighbours->dir) == NULL) {
         neighbours->dir[0] = '\0';
-    } else if (task != NULL && strcmp(task, cairn_path_base(neighbours->dir)) == 0 &&
-               cairn_rundir_has(neighbours->dir, RUNDIR_SBATCH_STATE)) {
+    } else if (is_task_of_array(neighbours->dir)) {
         (void)cairn_rundir_path(neighbours->links, cairn_path_parent(parent, neighbours->dir), RUNDIR_ARRAY_SHARED,
                                 NULL);
     }
