@@ -17,7 +17,7 @@ await_array() {
                 give_up "$what: task $task has ended early, with status $(<"${task_job[task]}.status")"
         done
         [ $SECONDS -lt $deadline ] || give_up "$what: in vain: $*"
-        nap 1 # each look costs the server much time
+        nap 3 # each look costs the server much time
     done
 }
 
@@ -79,7 +79,7 @@ run_plain_array() (
 )
 
 array_scenario() {
-    local rounds=${case#*:} what="an array with seed=$seed" array_runs=.cairn array_gates=$gates array_pace=6
+    local rounds=${case#*:} what="an array with seed=$seed" array_runs=.cairn array_gates=$gates array_pace=30
     local task task_job=() placed=() lost_host='' begun=$SECONDS
     echo "- $mount, ${#hosts[@]} hosts, seed $seed: $case"
     power_on "${hosts[@]}"

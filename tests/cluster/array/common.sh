@@ -14,9 +14,9 @@
 #   lose_host HOST
 #   restart_tasks TASK...        continues those that were requeued or have lost their host
 array_tasks=(1 2 3 4 5 6 7 8)
-array_faults=(kill snapshot,kill requeue snapshot,requeue snapshot none none none)
+array_faults=(kill snapshot+kill requeue snapshot+requeue snapshot none none none)
 array_job=$top/tests/cluster/array/job.sh
-array_pace=1 # up to 6, where a round takes so many times longer
+array_pace=1 # how many times longer a round takes than on this machine
 
 # shuffle WORD...: sets $shuffled.
 shuffle() {
@@ -65,11 +65,11 @@ have_saved() {
 
 # disturb_task TASK FAULTS ROUND
 disturb_task() {
-    local task=$1 delay=$((RANDOM % 200 - 50))
+    local task=$1 delay=$(((RANDOM % 200 - 50) * array_pace))
     [[ $2 != snapshot* ]] || snapshot_task "$task" || fail "$what: task $task takes no snapshot"
     if [ "$delay" -ge 0 ]; then
         ln -s open "$array_gates/$task-$3"
-        [[ $2 != *@(kill|requeue) ]] || nap "0.$(printf %03d $((delay * array_pace)))"
+        [[ $2 != *@(kill|requeue) ]] || nap "$(printf %d.%03d $((delay / 1000)) $((delay % 1000)))"
     fi
     case $2 in
     *kill) kill_task "$task" "${task_host[task]}" "${task_pid[task]}" ;;

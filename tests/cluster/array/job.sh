@@ -6,8 +6,8 @@ gates=$1 rounds=$2 site=$3
 task=$SLURM_ARRAY_TASK_ID scratch=/tmp/array-$SLURM_ARRAY_JOB_ID
 
 # One process waits, since an emulated host takes long to start each `sleep`.
-# shellcheck disable=SC2016 # it is Perl
-wait_for='select(undef, undef, undef, 0.1) until -l $ARGV[0];'
+[ "$site" = nfs ] && pause=1 || pause=0.1
+wait_for="select(undef, undef, undef, $pause) until -l \$ARGV[0];"
 
 # On NFS, appends of several clients overwrite each other unless they hold a lock.
 summarize() {

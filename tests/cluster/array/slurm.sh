@@ -26,10 +26,14 @@ requeue_task() {
     on head scontrol requeue "${array}_$1"
 }
 
+is_down() {
+    on head scontrol show node "$1" | grep -q State=DOWN
+}
+
 lose_host() {
     power_off "$1"
     on "$1" rm -rf "/tmp/array-$array"
-    await_array node_is "$1" 'down*'
+    await_array is_down "$1"
     power_on "$1"
 }
 
