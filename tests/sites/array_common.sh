@@ -21,12 +21,13 @@ await_array() {
     done
 }
 
-# start_task TASK HOST
+# start_task TASK HOST: emulated hosts take minutes if all tasks write a snapshot at once.
 start_task() {
     local vm_job
     vm_submit "$2" "$vm_user" "cd /nfs/$runs && echo \$\$ >/tmp/task-$1 &&
         SLURM_ARRAY_JOB_ID=$runs SLURM_ARRAY_TASK_ID=$1 exec cairn run --transparent --script \
-        --dir $array_runs/$1 -- $shared/job.sh $array_gates $rounds nfs >>$1.out"
+        --interval off --grace $((limit * slowness * 5)) --dir $array_runs/$1 -- \
+        $shared/job.sh $array_gates $rounds nfs >>$1.out"
     task_job[$1]=$vm_job placed[$1]=$2
     messages+=("$vm_job.err")
 }
@@ -39,7 +40,8 @@ expect_task_status() {
 }
 
 snapshot_task() {
-    vm_on "${placed[$1]}" "cairn snapshot /nfs/$runs/$array_runs/$1" >/dev/null
+    vm_on "${placed[$1]}" "cairn snapshot /nfs/$runs/$array_runs/$1" >"$room/snapshot" 2>&1 ||
+        { cat "$room/snapshot" && false; }
 }
 
 kill_task() {
