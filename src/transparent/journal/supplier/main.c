@@ -80,6 +80,7 @@ int main(int argc, char **argv)
     cairn_status status = cairn_journal_open(&journal, &options, &error);
 
     if (status == CAIRN_OK) { /* as no part, for which all committed lists count */
+        journal->temporary.scratch.is_on = true;
         journal->temporary.scratch.part = UINT64_MAX;
         memcpy(journal->temporary.scratch.dir, dir, sizeof dir);
         status = jn_scratch_locate(journal, &error);
