@@ -22,8 +22,7 @@
 #define PAUSE_FACTOR      2
 #define PAUSE_SECONDS_MIN 0.04
 #define PAUSE_SECONDS_MAX 0.5
-#define MOVED_BYTES_MAX   ((size_t)1 << 20) /* that another writer may put before a batch */
-#define AT_ONCE           1e-9              /* 0 would disarm a timer */
+#define AT_ONCE           1e-9 /* 0 would disarm a timer */
 
 /* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
 cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error)
@@ -164,32 +163,6 @@ static void place_pieces(cairn_destination *d, uint64_t index, uint64_t offset)
     cairn_piece_list_put(&d->pieces, index, d->added, d->added_count);
 }
 
-/* Standard error, or another process, may have got in before the batch. `before` is where the file
- * ended just before the write. The position tells where the batch has gone, unless another process
- * shares that too. *file is set if the file had to be opened for reading. */
-static uint64_t find_batch(const cairn_destination *d, uint64_t before, int *file)
-{
-    const uint64_t offset = (uint64_t)lseek(d->fd, 0, SEEK_CUR) - d->text.bytes;
-
-    if (offset == before) {
-        return before;
-    }
-    const cairn_output_extent extent = cairn_output_extent_of(offset, d->text.data, d->text.bytes);
-
-    *file = cairn_output_fd_reopen(d->fd);
-    if (cairn_output_extent_is_in(&extent, *file)) {
-        return offset;
-    }
-    const size_t capacity = MOVED_BYTES_MAX + d->text.bytes;
-    char *const data = malloc(capacity);
-    const ssize_t got = data != NULL ? cairn_pread_all(*file, data, capacity, before) : 0;
-    const char *const found = got > 0 ? memmem(data, (size_t)got, d->text.data, d->text.bytes) : NULL;
-    const uint64_t distance = found != NULL ? (uint64_t)(found - data) : 0;
-
-    free(data);
-    return before + distance;
-}
-
 /* ---------------------------------------------------------------- writing */
 
 static void tell_console(const cairn_destination *d)
@@ -224,7 +197,7 @@ static bool sync_text(cairn_destination *d)
     return d->failure.status == CAIRN_OK;
 }
 
-/* Writes the text under the file's lock, and sets its place. *file is as for find_batch. */
+/* Writes the text under the file's lock, and sets its place. *file is as for cairn_output_fd_find. */
 static bool append_text(cairn_destination *d, bool is_recorded, int *file)
 {
     if (!d->only_grows) {
@@ -238,7 +211,7 @@ static bool append_text(cairn_destination *d, bool is_recorded, int *file)
     if (!write_text(d)) {
         return false;
     }
-    d->log.place = find_batch(d, before, file);
+    d->log.place = cairn_output_fd_find(d->fd, d->text.data, d->text.bytes, before, file);
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN, false);
     }

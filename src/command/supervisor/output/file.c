@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define EXTENT_BYTES_MAX ((uint64_t)1 << 30) /* a longer one is damaged */
+#define MOVED_BYTES_MAX  ((size_t)1 << 20)   /* that another writer may put before a text */
 
 bool cairn_output_fd_is_file(int fd)
 {
@@ -75,6 +76,30 @@ bool cairn_output_extent_is_in(const cairn_output_extent *extent, int fd)
 
     free(text);
     return is_in;
+}
+
+/* The position tells that, unless another process shares it too. */
+uint64_t cairn_output_fd_find(int fd, const void *text, size_t bytes, uint64_t before, int *file)
+{
+    const uint64_t offset = (uint64_t)lseek(fd, 0, SEEK_CUR) - bytes;
+
+    if (offset == before) {
+        return before;
+    }
+    const cairn_output_extent extent = cairn_output_extent_of(offset, text, bytes);
+
+    *file = cairn_output_fd_reopen(fd);
+    if (cairn_output_extent_is_in(&extent, *file)) {
+        return offset;
+    }
+    const size_t capacity = MOVED_BYTES_MAX + bytes;
+    char *const data = malloc(capacity);
+    const ssize_t got = data != NULL ? cairn_pread_all(*file, data, capacity, before) : 0;
+    const char *const found = got > 0 ? memmem(data, (size_t)got, text, bytes) : NULL;
+    const uint64_t distance = found != NULL ? (uint64_t)(found - data) : 0;
+
+    free(data);
+    return before + distance;
 }
 
 /* ---------------------------------------------------------------- the record */

@@ -25,6 +25,10 @@ cairn_output_extent cairn_output_extent_of(uint64_t offset, const void *text, si
 /* Whether the file, which is open for reading, has that text there. */
 bool cairn_output_extent_is_in(const cairn_output_extent *extent, int fd);
 
+/* Where a text has gone that was just written to `fd`, since another writer may have got in first.
+ * `before` is where it was to go. *file is set if the file had to be opened for reading. */
+uint64_t cairn_output_fd_find(int fd, const void *text, size_t bytes, uint64_t before, int *file);
+
 typedef struct cairn_output_file_record {
     /* Relative if the file lies below the working directory, so that it moves with the run. "": no
      * file is recorded. */

@@ -29,13 +29,12 @@ void cairn_neighbours_declare_own_log(void)
     has_own_log = true;
 }
 
-/* Counts the numbers in a path that equal the value of a variable. */
-static unsigned count_number(const char *path, const char *variable)
+/* Counts the numbers in a name that equal `value`, which may be NULL. */
+static unsigned count_number(const char *name, const char *value)
 {
-    const char *const value = getenv(variable);
     unsigned count = 0;
 
-    for (const char *at = path; value != NULL && (at = strpbrk(at, DIGITS)) != NULL; at += strspn(at, DIGITS)) {
+    for (const char *at = name; value != NULL && (at = strpbrk(at, DIGITS)) != NULL; at += strspn(at, DIGITS)) {
         count += cairn_leading_u64(at, 0) == cairn_leading_u64(value, UINT64_MAX);
     }
     return count;
@@ -46,6 +45,7 @@ static bool is_named_after_job(int fd)
 {
     const char *const job = getenv("SLURM_JOB_ID");
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");
+    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
     char path[CAIRN_PATH_BYTES];
 
     if (job == NULL || !cairn_proc_fd_path(fd, path)) {
@@ -53,12 +53,12 @@ static bool is_named_after_job(int fd)
     }
     const char *const name = cairn_path_base(path);
 
-    if (array == NULL || count_number(name, "SLURM_ARRAY_JOB_ID") == 0) {
-        return count_number(name, "SLURM_JOB_ID") > 0;
+    if (array == NULL || count_number(name, array) == 0) {
+        return count_number(name, job) > 0;
     }
-    const bool is_twice = getenv("SLURM_ARRAY_TASK_ID") != NULL && strcmp(array, getenv("SLURM_ARRAY_TASK_ID")) == 0;
+    const bool is_twice = task != NULL && strcmp(array, task) == 0;
 
-    return count_number(name, "SLURM_ARRAY_TASK_ID") > (is_twice ? 1U : 0U);
+    return count_number(name, task) > (is_twice ? 1U : 0U);
 }
 
 bool cairn_neighbours_may_append(int fd)
