@@ -139,13 +139,13 @@ churn_works() {
 }
 
 advance_churn() {
-    local command="cairn snapshot /nfs/$runs/D"
-    vm_on "${used[0]}" "$command" >"$room/snapshot" 2>&1 || give_up "$case: $(<"$room/snapshot")"
+    local request="cairn snapshot /nfs/$runs/D"
+    vm_on "${used[0]}" "$request" >"$room/snapshot" 2>&1 || give_up "$case: $(<"$room/snapshot")"
     find_rank "$victim"
     rm "$gates/$((8 * turn + 3))"
     if [ -n "$is_busy" ]; then
         await has_said "^step $((8 * turn + 3 + RANDOM % 2))\$"
-        vm_on "${used[0]}" "$command --timeout 0" >/dev/null
+        vm_on "${used[0]}" "$request --timeout 0" >/dev/null
         nap "0.$((RANDOM % 10))"
     else
         await has_said "^gate $((8 * turn + 8))\$"
