@@ -45,6 +45,10 @@ endforeach()
 
 cairn_site_program(vm_switch vm/switch.c)
 
+# mpi_io_common.sh builds these for each MPI. The target only gives the linter their commands.
+add_library(mpi_io_sources OBJECT EXCLUDE_FROM_ALL mpi_io/main.c mpi_io/hdf5.c mpi_io/pnetcdf.c)
+target_link_libraries(mpi_io_sources PRIVATE cairn_flags cairn_hdf5_headers MPI::MPI_C)
+
 file(GLOB preloads CONFIGURE_DEPENDS preload/*.c)
 foreach(file ${preloads})
   get_filename_component(name ${file} NAME_WE)
