@@ -10,7 +10,8 @@
 # On a mount with nolock the job avoids what needs locks. A second run uses it, and must be refused.
 # shellcheck source=tests/mpi/mpis/common.sh
 . "$top/tests/mpi/mpis/common.sh"
-conda_packages[pnetcdf]='libpnetcdf=1.12.3=mpi_mpich_*' # later ones need a newer C++ library than Debian 12's
+# Later releases need a newer C++ library than Debian 12 has.
+conda_packages[pnetcdf]='libpnetcdf=1.12.3=mpi_mpich_*'
 
 # Guests cannot see conda's directory. Debian's MPICH has the same interface under other names.
 borrow_pnetcdf() {

@@ -289,8 +289,8 @@ static void add_up(int rounds)
     MPI_File_close(&file);
 }
 
-/* Each rank opens the file for itself, and has one column of it. The last rank writes single numbers,
- * and the others whole columns, whose gaps have the numbers of all others. */
+/* Each rank opens the file for itself, and has one column of it. The last rank writes single
+ * numbers, and the others whole columns, whose gaps have the numbers of all others. */
 static void add_in_gaps(int rounds)
 {
     const int count = rank == size - 1 ? 1 : COUNT;

@@ -28,7 +28,7 @@ program two_phase 3 "$room/plain_two_phase" add 30
 undisturbed
 survives "${KILLS:-1}"
 
-# Snapshots meet ranks that hold locks or wait for them, and that have read gaps but not written them.
+# Snapshots meet ranks that wait for locks, or that have read gaps and not yet written them back.
 program gaps 3 "$room/plain_two_phase" gaps 30
 undisturbed
 survives "${KILLS:-1}"

@@ -1,5 +1,6 @@
-/* Debian's headers of the serial and the parallel HDF5 differ only in their configuration. The packages
- * with the latter would change which HDF5 pkg-config finds for all other programs of the machine. */
+/* Debian's headers of the serial and the parallel HDF5 differ only in their configuration. The
+ * packages with the latter would change which HDF5 pkg-config finds for all other programs of the
+ * machine. */
 #define H5_HAVE_PARALLEL 1
 
 #include "libraries.h"

@@ -108,8 +108,8 @@ static void write_new_bytes(void)
     MPI_File_close(&file);
 }
 
-/* A rollback that restores a wrong byte shows here. The collective writes of one half of the columns
- * have the other half in their gaps. */
+/* A rollback that restores a wrong byte shows here. The collective writes of one half of the
+ * columns have the other half in their gaps. */
 static void add_up(MPI_File file)
 {
     for (int half = 0; half < 2; half++) {

@@ -1,4 +1,5 @@
-/* The ranks that read and write a file for all others in a collective call, one section at a time. */
+/* The ranks that read and write a file for all others in a collective call, one section at a
+ * time. */
 #ifndef CAIRN_MPI_AGGREGATOR_H
 #define CAIRN_MPI_AGGREGATOR_H
 
@@ -10,14 +11,16 @@ typedef struct section_run {
     uint32_t at, length, count, stride;
 } section_run;
 
-/* What a parcel for an aggregator holds; its label is the sender's rank. The bytes to be written follow
- * the runs. The parcel that answers a read has the bytes alone, and the aggregator's index as its label. */
+/* What a parcel for an aggregator holds; its label is the sender's rank. The bytes to be written
+ * follow the runs. The parcel that answers a read has the bytes alone, and the aggregator's index
+ * as its label. */
 typedef struct section_request {
     uint32_t count, bytes;
     section_run runs[];
 } section_request;
 
-/* Collective, in MPI_File_open: chooses the aggregators and whether to sieve, by the hints of rank 0. */
+/* Collective, in MPI_File_open: chooses the aggregators and whether to sieve, by the hints of rank
+ * 0. */
 void aggregator_open(file *f, MPI_Info info);
 
 /* The rank of an aggregator. */

@@ -1,5 +1,5 @@
-/* Reading and writing files. Each call is done when it returns, so the nonblocking ones and those in
- * two parts are the same calls. A nonblocking one may not wait for other ranks, and so is never
+/* Reading and writing files. Each call is done when it returns, so the nonblocking ones and those
+ * in two parts are the same calls. A nonblocking one may not wait for other ranks, and so is never
  * aggregated, but its pieces are sieved like those of any independent call. */
 #include "mpi/front/io/file.h"
 #include "mpi/front/large.h"

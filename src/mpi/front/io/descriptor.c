@@ -154,8 +154,8 @@ void descriptor_refresh(const descriptor *d)
     }
 }
 
-/* On NFS 3 the C library writes a byte into each block, which would take long without the cache. Those
- * pages must reach the server before other hosts write again. */
+/* On NFS 3 the C library writes a byte into each block, which would take long without the cache.
+ * Those pages must reach the server before other hosts write again. */
 int descriptor_preallocate(descriptor *d, int64_t size)
 {
     const bool was_direct = set_direct(d->fd, false);

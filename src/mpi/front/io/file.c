@@ -264,8 +264,8 @@ int MPI_File_get_amode(MPI_File handle, int *mode)
     return MPI_SUCCESS;
 }
 
-/* The kernel decides by the size that this host has cached. OMPIO would preallocate by copying old bytes
- * to the end. */
+/* The kernel decides by the size that this host has cached. OMPIO would preallocate by copying old
+ * bytes to the end. */
 static int resize_alone(file *f, MPI_Offset size, bool preallocates)
 {
     descriptor_refresh(&f->data);

@@ -2,16 +2,16 @@
  * arguments. What all do together is here: opening and closing, sizes, the pointer that they share,
  * and collective reads and writes.
  *
- * The front also moves the data itself, so that all MPIs get the same caching and locking. It leaves
- * to MPI only calls with a wrong argument, other representations than "native", and files for which it
- * has no descriptor. */
+ * The front also moves the data itself, so that all MPIs get the same caching and locking. It
+ * leaves to MPI only calls with a wrong argument, other representations than "native", and files
+ * for which it has no descriptor. */
 #ifndef CAIRN_MPI_FILE_H
 #define CAIRN_MPI_FILE_H
 
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/io/descriptor.h"
 
-#define FILE_POSITION_MAX (INT64_MAX / 4) /* so that sums of positions and offsets do not overflow */
+#define FILE_POSITION_MAX (INT64_MAX / 4) /* so that sums of offsets do not overflow */
 
 /* What MPI_File_set_view has set. */
 typedef struct file_shape {
@@ -78,8 +78,8 @@ int64_t file_access_bytes(const file *f, const file_access *access);
  * code, and calls no handler. */
 int file_move_alone(file *f, const file_access *access, int64_t bytes, int64_t *done);
 
-/* Collective. true: the access is done, and was of so many `bytes`. false, on all ranks: each is to do
- * its own. */
+/* Collective. true: the access is done, and was of so many `bytes`. false, on all ranks: each is to
+ * do its own. */
 bool file_two_phase(file *f, const file_access *access, int64_t *bytes, MPI_Status *status);
 
 /* In MPI_File_open and MPI_File_close. unique: a number that no other opening has. */

@@ -2,8 +2,8 @@
  * the kernel's, since nobody waits then for a process that computes. That file is removed when the
  * data file is closed.
  *
- * It is made beside the data when it is first used. If the data is only read, or its directory cannot
- * be written, it is made in DIR at once; without DIR, in the working directory. */
+ * It is made beside the data when it is first used. If the data is only read, or its directory
+ * cannot be written, it is made in DIR at once; without DIR, in the working directory. */
 #include "mpi/front/io/file.h"
 
 #include "foundation/os/host/filesystem.h"

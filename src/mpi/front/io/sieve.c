@@ -58,8 +58,8 @@ static void read_together(sieve *s)
 /* Whether the gaps from this offset on may be written back.
  *
  * A rollback takes each byte from the rank that was the first to change it. If only a lock has
- * ordered a sieve after another host's write, the journal would have to trust their clocks for that.
- * It never restores bytes that are newer than the snapshot, so those are always safe. */
+ * ordered a sieve after another host's write, the journal would have to trust their clocks for
+ * that. It never restores bytes that are newer than the snapshot, so those are always safe. */
 static bool may_fill(const sieve *s, int64_t gap)
 {
     descriptor *d = s->file;
@@ -91,8 +91,8 @@ static bool write_together(sieve *s, const sieve_piece *from)
     if (descriptor_lock_exclusive(s->file, from->offset, s->end - from->offset) != LOCK_TAKEN) {
         return false;
     }
-    /* A snapshot may have been taken during the wait. A later one does no harm, since nobody else can
-     * change the gaps between its cut and this write. */
+    /* A snapshot may have been taken during the wait. A later one does no harm, since nobody else
+     * can change the gaps between its cut and this write. */
     const bool is_allowed = may_fill(s, end_of(from));
 
     if (is_allowed) {
@@ -162,15 +162,18 @@ static bool joins(const sieve *s, const sieve_piece *piece)
            s->pieces[s->count - 1].length <= small && end_of(piece) <= first + RANGE_BYTES && s->count < PIECES_MAX;
 }
 
+static bool continues(const sieve_piece *last, const sieve_piece *piece)
+{
+    return end_of(last) == piece->offset && last->data + last->length == piece->data;
+}
+
 bool sieve_add(sieve *s, int64_t offset, int64_t length, char *data)
 {
     const sieve_piece piece = {.offset = offset, .length = length, .data = data};
-    sieve_piece *last = s->count > 0 ? &s->pieces[s->count - 1] : NULL;
 
-    if (last != NULL && end_of(last) == offset && last->data + last->length == data &&
-        (s->count == 1 || joins(s, &piece))) {
-        last->length += length;
-    } else if (last == NULL || joins(s, &piece) || sieve_flush(s)) {
+    if (s->count > 0 && continues(&s->pieces[s->count - 1], &piece) && (s->count == 1 || joins(s, &piece))) {
+        s->pieces[s->count - 1].length += length;
+    } else if (s->count == 0 || joins(s, &piece) || sieve_flush(s)) {
         memory_require(CAIRN_RESERVE(s->pieces, s->capacity, s->count + 1));
         s->end = s->count == 0 ? offset : s->end;
         s->pieces[s->count++] = piece;

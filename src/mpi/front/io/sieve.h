@@ -31,8 +31,8 @@ typedef struct sieve {
     size_t image_capacity;
 } sieve;
 
-/* `data` is kept until sieve_flush. Pieces that are written must not overlap. These two return false
- * once the sieve has ended. */
+/* `data` is kept until sieve_flush. Pieces that are written must not overlap. These two return
+ * false once the sieve has ended. */
 bool sieve_add(sieve *s, int64_t offset, int64_t length, char *data);
 bool sieve_flush(sieve *s);
 void sieve_free(sieve *s);

@@ -134,7 +134,8 @@ static int open_descriptor(open_file *file, const char *name)
     return S_ISDIR(status.st_mode) ? MPI_ERR_BAD_FILE : MPI_SUCCESS;
 }
 
-/* ROMIO passes these to Lustre when it creates a file. Of a file's ranks only the first may create it. */
+/* ROMIO passes these to Lustre when it creates a file. Of a file's ranks only the first may create
+ * it. */
 static void report_striping(const open_file *file, const char *name)
 {
     static const char *const keys[] = {"striping_factor", "striping_unit", "start_iodevice",
