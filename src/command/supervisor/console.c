@@ -1,6 +1,7 @@
 #include "command/supervisor/console.h"
 
 #include "command/supervisor/output/file.h"
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -9,6 +10,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -28,7 +30,12 @@ cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cai
         return status;
     }
     console->copy.dir = dir;
-    console->log = fopen(path, "ae");
+    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE);
+
+    console->log = fd >= 0 ? fdopen(fd, "a") : NULL;
+    if (console->log == NULL) {
+        cairn_close(&fd);
+    }
     return console->log != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_ACCESS, "%s: %s", path, strerror(errno));
 }
 
@@ -113,15 +120,25 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
         return;
     }
     cairn_console_erase_bar(console);
+
+    const bool is_message =
+        bytes > strlen(CAIRN_NOTIFY_PREFIX) && memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0;
+    /* On NFS a message would overwrite the lines of other jobs. Unlocking stores it. */
+    const bool is_locked = is_message && cairn_neighbours_may_append(console->err) &&
+                           cairn_neighbours_may_collide(console->err) &&
+                           cairn_neighbours_lock(console->err, CAIRN_NEIGHBOURS_LOCK_SECONDS);
+
     /* The program's own lines stay as they are. */
-    if (console->timestamps && !console->err_mid_line && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
-        memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
+    if (console->timestamps && !console->err_mid_line && is_message) {
         (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
         console->err_bytes += strlen(stamp) + 1;
     }
     console->err_bytes += bytes;
     cairn_output_copy_add(&console->copy, data, bytes);
     (void)write_to(console, console->err, data, bytes);
+    if (is_locked) {
+        cairn_neighbours_unlock(console->err);
+    }
     console->err_mid_line = data[bytes - 1] != '\n';
 }
 

@@ -52,6 +52,8 @@ typedef struct cairn_journal_options {
     /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, bool exists);
+    /* Follows that if the call is a write with O_APPEND. */
+    void (*before_append)(void *context, const char *path);
     /* Whether the owner notices foreign changes of this file, which is open for writing but has only
      * been read, so that it needs no guard. It may be NULL, and must not call the journal. */
     bool (*is_input)(void *context, const char *path);
@@ -119,6 +121,10 @@ int cairn_journal_attach(void *journal);
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
+
+/* The program has ended for good: warns of each file or directory that a rollback has left in place
+ * for other jobs, and that the program has not written or made again. Thread-safe. */
+void cairn_journal_warn_of_leftovers(cairn_journal *journal);
 
 /* Whether a call has been recorded since the last cut or undo. */
 bool cairn_journal_has_changes(cairn_journal *journal);

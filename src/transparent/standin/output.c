@@ -61,6 +61,11 @@ void output_fetch(output *o, section *s, bool is_final)
     o->start = 0;
     o->end = o->durable - o->offset < OUTPUT_BYTES ? (size_t)(o->durable - o->offset) : OUTPUT_BYTES;
     (void)cairn_read_at(fd, o->buffer, o->end, o->offset, path, &s->error);
+
+    /* Other jobs may append between two writes, so a full buffer ends with a line. */
+    const char *const newline = o->end == OUTPUT_BYTES ? memrchr(o->buffer, '\n', o->end) : NULL;
+
+    o->end = newline != NULL ? (size_t)(newline + 1 - o->buffer) : o->end;
     o->offset += o->end;
     o->has_more = (uint64_t)size > o->offset;
     cairn_close(&fd);
@@ -96,17 +101,22 @@ static void discard(output *o, uint64_t number, int cause)
     o->start = o->end;
 }
 
-bool output_is_file(int fd)
+static bool is_regular(int fd)
 {
     struct stat file;
 
     return fstat(fd, &file) == 0 && S_ISREG(file.st_mode);
 }
 
+bool output_may_be_corrected(int fd)
+{
+    return is_regular(fd) && (fcntl(fd, F_GETFL) & O_APPEND) == 0;
+}
+
 bool output_write(output *o, uint64_t number)
 {
     const size_t before = o->start;
-    const bool is_file = o->start < o->end && output_is_file(o->fd);
+    const bool is_file = o->start < o->end && is_regular(o->fd);
 
     while (o->start < o->end && poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, 0) > 0) {
         const ssize_t written = write(o->fd, o->buffer + o->start, next_piece(o, is_file));

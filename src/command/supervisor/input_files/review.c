@@ -1,8 +1,11 @@
 #include "command/supervisor/input_files/review.h"
 
+#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
+
+#include <stdlib.h>
 
 #define NAMED_MAX 10
 
@@ -11,6 +14,9 @@
 static bool matters(const cairn_input_change *change, const cairn_identity *identity, const cairn_run_record *record,
                     const cairn_run_options *options)
 {
+    if (change->has_grown) { /* the tasks of an array are expected to append to common files */
+        return getenv("SLURM_ARRAY_TASK_ID") == NULL;
+    }
     if (!change->is_standard_input || (options->is_resume && record->transparent > 0)) {
         return true;
     }
@@ -67,13 +73,13 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (options->step > 0) { /* its script has been reviewed */
         return CAIRN_OK;
     }
-    const bool is_known =
-        cairn_inputs_compare(options->dir, find_workdir(options, place), &changes, &cause) == CAIRN_OK;
+    const char *const workdir = find_workdir(options, place);
+    const bool is_known = cairn_inputs_compare(options->dir, workdir, &changes, &cause) == CAIRN_OK;
     bool is_refused = !is_known;
 
     for (size_t i = 0; i < changes.count; i++) {
         if (matters(&changes.items[i], identity, record, options)) {
-            is_refused = is_refused || !changes.items[i].may_be_own;
+            is_refused = is_refused || !(changes.items[i].may_be_own || changes.items[i].has_grown);
             changes.items[kept++] = changes.items[i];
         }
     }
@@ -85,6 +91,9 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (!is_known && (is_refused || !is_trial)) {
         cairn_console_print(console, is_refused ? CAIRN_ERROR : CAIRN_WARNING,
                             "%s, so it is unknown whether the run's input files have changed", cause.text);
+    }
+    if (!is_trial) {
+        cairn_outputs_review(options->dir, record->run, workdir, console);
     }
     cairn_input_changes_free(&changes);
     return is_refused ? cairn_fail(error, CAIRN_E_STATE,

@@ -8,7 +8,7 @@
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
  *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
  *   hosts-G        the digest of each rank's host in that generation
- *   made-R         a key for each temporary node that the rank has ever made
+ *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original
@@ -92,6 +92,8 @@ typedef struct jn_writer {
     int failure;                  /* the errno of a failed write */
     bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
     bool is_dirty;                /* something was written since the last sync */
+    bool ends_in_new_name;        /* the last record is the JN_NAME of an empty slot */
+    uint64_t announced;           /* `durable`, as the header in the file has it */
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];
