@@ -1,3 +1,4 @@
+#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/file_state.h"
 #include "released/file_state.h"
@@ -46,7 +47,11 @@ static void refuses_damage_and_newer_versions(void)
 
 static void tells_the_files_of_cairn_from_the_programs(void)
 {
-    CU_ASSERT_TRUE(cairn_rundir_owns("/d", "/d/snapshots/000001/x"));
+    CU_ASSERT_TRUE(cairn_rundir_owns("/d", "/d/snapshots/000001/process-000002.h5.tmp"));
+    CU_ASSERT_TRUE(cairn_rundir_owns("/d", "/d/transparent/0123456789abcdef/journal/x"));
+    CU_ASSERT_FALSE(cairn_rundir_owns("/d", "/d/snapshots/000001/x"));
+    CU_ASSERT_FALSE(cairn_rundir_owns("/d", "/d/snapshots/snap_000.hdf5"));
+    CU_ASSERT_FALSE(cairn_rundir_owns("/d", "/d/shared"));
     CU_ASSERT_TRUE(cairn_rundir_owns("/d", "/d/run.json.tmp"));
     CU_ASSERT_TRUE(cairn_rundir_owns("/d", "/d/coord-000001.sock"));
     CU_ASSERT_FALSE(cairn_rundir_owns("/d", "/d/log.txt"));

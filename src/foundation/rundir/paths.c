@@ -147,29 +147,6 @@ cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uin
     return CAIRN_OK;
 }
 
-bool cairn_rundir_owns(const char *dir, const char *path)
-{
-    const char *name = path;
-
-    if (!cairn_take_text(&name, dir) || !cairn_take_text(&name, "/")) {
-        return false;
-    }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
-        const char *const pattern = entries[i].pattern;
-        const size_t length = strcspn(pattern, "/#*");
-
-        if (length > 0 && strncmp(name, pattern, length) == 0) {
-            const char *const rest = name + length;
-
-            if (pattern[length] == '#' ? *rest >= '0' && *rest <= '9'
-                                       : *rest == '\0' || *rest == '/' || strcmp(rest, ".tmp") == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 bool cairn_rundir_has(const char *dir, cairn_rundir_entry entry)
 {
     char path[CAIRN_PATH_BYTES];

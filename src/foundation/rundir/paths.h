@@ -46,9 +46,6 @@ bool cairn_rundir_identify(const char *name, const cairn_rundir_entry *parent, c
  * A missing directory has none. */
 cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uint64_t **numbers, size_t *count,
                                cairn_error *error);
-/* Whether a path is that of an entry, of its temporary file, or of something below it. DIR may hold
- * other files too. */
-bool cairn_rundir_owns(const char *dir, const char *path);
 /* Whether an entry without a number exists. */
 bool cairn_rundir_has(const char *dir, cairn_rundir_entry entry);
 /* Removes the transient files of DIR/status. */

@@ -14,6 +14,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/thread.h"
+#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/apart.h"

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,6 +143,34 @@ static bool identify(cairn_rundir_entry parent, const char *name, cairn_rundir_e
            (parent == RUNDIR_STEP && cairn_rundir_identify(name, NULL, entry));
 }
 
+/* A server replaces nothing under its names, and the last three are those of steps and arrays. */
+static bool is_used_by_run(cairn_rundir_entry entry)
+{
+    return !IS_ONE_OF(entry, RUNDIR_JOBS, RUNDIR_SERVE_SOCKET, RUNDIR_SERVE_TOKENS, RUNDIR_SERVE_RESUME, RUNDIR_TASKS,
+                      RUNDIR_SIGNALS, RUNDIR_ARRAY_SHARED);
+}
+
+bool cairn_rundir_owns(const char *dir, const char *path)
+{
+    char name[NAME_MAX + 1];
+    cairn_rundir_entry entry = RUNDIR_RECORD;
+
+    if (!cairn_take_text(&path, dir) || *path != '/') {
+        return false;
+    }
+    for (bool is_top = true; *path == '/' && (is_top || is_listed(entry)); is_top = false) {
+        const size_t length = strcspn(++path, "/");
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)length, path);
+        path += length;
+        if (is_top ? !cairn_rundir_identify(name, NULL, &entry) || !is_used_by_run(entry)
+                   : !identify(entry, name, &entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static cairn_status refuse(const char *path, cairn_error *error)
 {
     return cairn_fail(error, CAIRN_E_STATE, "%.300s is not Cairn's, but lies under a name that Cairn uses in DIR",
@@ -247,13 +276,6 @@ cairn_status cairn_rundir_check_name(const char *dir, cairn_rundir_entry entry, 
 
     (void)cairn_rundir_path(path, dir, entry, NULL);
     return check_new(path, entry, error);
-}
-
-/* A server replaces nothing under its names, and the last three are those of steps and arrays. */
-static bool is_used_by_run(cairn_rundir_entry entry)
-{
-    return !IS_ONE_OF(entry, RUNDIR_JOBS, RUNDIR_SERVE_SOCKET, RUNDIR_SERVE_TOKENS, RUNDIR_SERVE_RESUME, RUNDIR_TASKS,
-                      RUNDIR_SIGNALS, RUNDIR_ARRAY_SHARED);
 }
 
 cairn_status cairn_rundir_check_unused(const char *dir, cairn_error *error)

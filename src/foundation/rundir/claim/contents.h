@@ -16,6 +16,9 @@ cairn_status cairn_rundir_check_name(const char *dir, cairn_rundir_entry entry, 
  * names in them. A resume is never refused for this. */
 cairn_status cairn_rundir_check_reusable(const char *dir, cairn_error *error);
 
+/* Whether a path, by its text, is one that a run uses in DIR. */
+bool cairn_rundir_owns(const char *dir, const char *path);
+
 /* Removes what Cairn has written at `path`, which is an `entry`, and each directory that becomes
  * empty. Symbolic links stay. Removes what it can, and reports the first failure. */
 cairn_status cairn_rundir_remove(const char *path, cairn_rundir_entry entry, cairn_error *error);

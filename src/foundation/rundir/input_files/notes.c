@@ -10,6 +10,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/lines/line_log.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
