@@ -474,6 +474,7 @@ static void drop_writes(void)
             tell("the storage drops the writes to %u", inode);
             file->now = file->durable;
             the.totals->dropped++;
+            has_lost_bytes = true;
         }
     }
 }

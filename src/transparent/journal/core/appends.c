@@ -204,7 +204,7 @@ static bool find_bounds(tail *t)
         const jn_entry *entry = &a->item->entry;
         const uint32_t index = jn_table_get(&later, a->item->source, 0);
         const append *next = index != 0 ? &t->appends[index - 1] : NULL;
-        const bool is_followed = next != NULL && !has(&next->item->entry, JN_OVERLAPPED);
+        const bool is_followed = next != NULL && next->has_digest && !has(&next->item->entry, JN_OVERLAPPED);
 
         a->is_last = next == NULL;
         a->bound = is_settled(entry) ? entry->size : is_followed ? next->item->entry.offset : t->range.to;
@@ -353,17 +353,18 @@ static uint64_t count_unproved(tail *t)
 static jn_range stream_after(const tail *t, const append *a)
 {
     const jn_entry *entry = &a->item->entry;
-    const bool is_cut_off = a->is_last && a->source->is_distant && !a->source->is_ended;
+    const bool may_be_outdated = a->source->is_distant && !a->source->is_ended;
     const bool has_unproved_past = entry->replaced.to != 0 && replaced_by(t, a).to == 0;
     const uint64_t from = has_unproved_past ? entry->replaced.from : entry->offset;
     const uint64_t end = entry->offset + a->length;
     const bool is_whole = a->found.to - a->found.from == a->length;
+    const bool is_run = entry->mode != 0 && !has(entry, JN_OVERLAPPED);
     /* It was never made, or was lost as a whole. */
-    const bool is_absent = a->has_digest && a->length <= t->plan->sample && end <= t->range.to &&
+    const bool is_absent = a->has_digest && !is_run && a->length <= t->plan->sample && end <= t->range.to &&
                            !(a->was_made && a->bound > end) && (has(entry, JN_PROMISES) || !a->source->is_distant);
 
-    if (is_cut_off && !has(entry, JN_PROMISES)) {
-        return (jn_range){from, t->range.to};
+    if (may_be_outdated && !has(entry, JN_PROMISES)) {
+        return (jn_range){from, a->is_last ? t->range.to : jn_min(a->bound, t->range.to)};
     }
     return (is_whole || is_absent) && !has_unproved_past ? (jn_range){0}
                                                          : (jn_range){from, jn_min(a->bound, t->range.to)};

@@ -43,6 +43,7 @@ jn_entry jn_run_counted(const jn_entry *first, const jn_run *run)
     counted.length = run->length;
     counted.digest = run->digest;
     counted.mtime = run->time;
+    counted.mode = 1;
     return counted;
 }
 

@@ -101,7 +101,8 @@ typedef struct jn_entry {
     uint64_t size;
     int64_t mtime; /* nanoseconds */
     uint64_t digest;
-    uint32_t mode; /* an append with JN_OVERLAPPED: 0, or its own length, which `digest` covers */
+    /* Of a run it is 1. Of an append with JN_OVERLAPPED: 0, or its own length, which `digest` covers. */
+    uint32_t mode;
     uint32_t payload_bytes;
 } jn_entry;
 

@@ -24,12 +24,58 @@ static int read_payload(void *context, const jn_item *item, void *data)
                            data);
 }
 
+/* Whether the undo would only take the job's own bytes out of the file. */
+static bool has_only_grown(const jn_plan *plan, const jn_node *node)
+{
+    bool is_changed = false;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        if (entry->kind == JN_BYTES || entry->kind == JN_KEPT || entry->kind == JN_NAME ||
+            (entry->kind == JN_CHANGE && entry->size > 0 && (entry->flags & (JN_APPEND | JN_UNTIMED)) == 0)) {
+            return false;
+        }
+        is_changed |= entry->kind == JN_CHANGE;
+    }
+    return is_changed;
+}
+
+/* In any run: whether this is a temporary file that the job has first written after the snapshot,
+ * and only by appending. It is other jobs', and the resume does not need it. */
+static bool is_dispensable(jn_undo *u, const char *path)
+{
+    cairn_journal *journal = u->journal;
+
+    if (!(journal->options.saves_temporary || u->is_dry) || !jn_is_temporary(journal, path) ||
+        (jn_catalog_find(journal, path) & JN_LISTED) != 0) {
+        return false;
+    }
+    const jn_scratch_item *item = journal->temporary.scratch.is_on ? jn_scratch_find(journal, path) : NULL;
+
+    if (item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0) {
+        return false;
+    }
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        const bool has_name = node->hint != 0 && strcmp(u->plan.slots[node->hint].name, jn_base(path)) == 0;
+        char *own = has_name && has_only_grown(&u->plan, node) ? jn_node_path(&u->plan, i) : NULL;
+        const bool is_it = own != NULL && strcmp(own, path) == 0;
+
+        free(own);
+        if (is_it) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
-           jn_is_dispensable(context, path);
+           is_dispensable(context, path);
 }
 
 static bool is_superseded(void *context, const char *path)

@@ -77,8 +77,5 @@ cairn_status jn_save_unclaimed(jn_undo *u);
 /* scratch.c: these are collective, and come before and after all else. */
 cairn_status jn_scratch_before(jn_undo *u);
 cairn_status jn_scratch_after(jn_undo *u);
-/* In any run: whether this is a temporary file that the job has first written after the snapshot,
- * and only by appending. It is other jobs', and the resume does not need it. */
-bool jn_is_dispensable(jn_undo *u, const char *path);
 
 #endif
