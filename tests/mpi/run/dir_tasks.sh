@@ -42,6 +42,13 @@ expect_text "$err" 'this task of the array uses cairn-sh-task-0' "$what"
 expect_task 7 7/earlier
 expect_task 2 2/now
 
+what="one task at a time"
+echo "- $what"
+fresh && task 1 && begin_and_stop "${in_task[@]}"
+SLURM_ARRAY_JOB_ID=5 expect_task 2 2/now
+SLURM_ARRAY_JOB_ID=5 THROTTLE=1 expect_task 3 1/earlier
+expect_text "$err" 'warning: the array runs one task at a time' "$what"
+
 what="a run from outside the array"
 echo "- $what"
 fresh && begin_and_stop "${as_user[@]}" "$cairn"

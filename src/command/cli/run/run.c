@@ -75,7 +75,8 @@ static int resolve_dir(command_line *line)
 
     (void)cairn_path_format(named_after_job, NULL, "cairn-%s",
                             options->transparent ? run_name_of(options->job) : cairn_path_base(options->job[0]));
-    if (options->dir == NULL && run_choose_task_dir(named_after_job) && !options->quiet && !options->has_changed_mode) {
+    if (options->dir == NULL && run_choose_task_dir(named_after_job, options->job) && !options->quiet &&
+        !options->has_changed_mode) {
         fprintf(stderr, "cairn: run: the default DIR is another run's, so this task of the array uses %s\n", given);
     }
     if (given[0] == '\0') {

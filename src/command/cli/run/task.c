@@ -2,6 +2,8 @@
  * so that a task which is submitted again resumes its run, as any repeated command does. */
 #include "command/cli/run/task.h"
 
+#include "command/cli/sbatch/control.h"
+#include "command/supervisor/identity.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -107,7 +109,20 @@ static bool may_be_of_other(const char *dir)
     return may_be;
 }
 
-bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES])
+/* `--array=1-10%1` is a common way to continue one run through several time limits. */
+static bool continues_chain(const char *dir, const char *const *job)
+{
+    cairn_run_record *record = NULL;
+    slurm_job said;
+    const bool is_same = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished &&
+                         cairn_identity_same_arguments(&(cairn_identity){.job = job}, record);
+
+    cairn_run_record_free(record);
+    return is_same && getenv("SLURM_ARRAY_JOB_ID") != NULL && slurm_read_job(slurm_this_start().id, &said) &&
+           said.is_serial;
+}
+
+bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
 {
     char own[CAIRN_PATH_BYTES];
     uint64_t task = 0;
@@ -117,6 +132,13 @@ bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES])
     }
     (void)cairn_path_format(own, NULL, "%s-task-%" PRIu64, dir, task);
     if (access(own, F_OK) != 0 && !may_be_of_other(dir) && claim(dir, task)) {
+        return false;
+    }
+    if (access(own, F_OK) != 0 && continues_chain(dir, job)) {
+        fprintf(stderr,
+                "cairn: run: warning: the array runs one task at a time, so this one continues the run in %s. "
+                "If each task is a case of its own, give each a --dir\n",
+                dir);
         return false;
     }
     (void)claim(own, task); /* the supervisor reports what is wrong with it */

@@ -7,8 +7,8 @@
 
 /* `dir` is the usual default. The first task that comes keeps it, as does one with a working
  * directory of its own. For the others "-task-N" is appended, and then the result is true. Outside
- * an array this does nothing. */
-bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES]);
+ * an array this does nothing, nor where the tasks run one at a time and `job` is unfinished. */
+bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job);
 /* Whether this process is in a task, and DIR is the default of another one. */
 bool run_is_of_other_task(const char *dir);
 

@@ -104,6 +104,7 @@ void slurm_parse_job(const char *text, slurm_job *job)
     (void)copy_field(text, "WorkDir", "\n", job->workdir, sizeof job->workdir);
     job->restarts = cairn_leading_u64(FIELD("Restarts", word), 0);
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
+    job->is_serial = strcmp(FIELD("ArrayTaskThrottle", word), "1") == 0;
     job->is_held = strcmp(FIELD("Priority", word), "0") == 0;
     /* While a job leaves its nodes, its state is COMPLETING whatever the cause. */
     const bool is_preempted =

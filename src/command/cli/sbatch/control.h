@@ -36,6 +36,7 @@ typedef struct slurm_job {
     char workdir[CAIRN_PATH_BYTES];
     uint64_t restarts;
     bool forbids_requeue, is_held;
+    bool is_serial;      /* its array runs one task at a time */
     bool is_interrupted; /* by its time limit, a preemption or a lost node */
 } slurm_job;
 
