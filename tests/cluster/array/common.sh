@@ -3,8 +3,8 @@
 # undisturbed array. In each round some are killed and some are requeued, with or without a recent
 # snapshot, before their work or in the middle of it. Every third round also loses a host.
 #
-# A site (slurm.sh here, tests/sites/array_common.sh) sets $what, $array_gates and $array_runs, which
-# has the DIR of each task, and defines these functions:
+# A site (slurm.sh here, tests/sites/array_common.sh) sets $what, $array_gates and $array_runs,
+# which has the DIR of each task, and defines these functions:
 #
 #   in_array COMMAND             runs a text for bash in the array's working directory
 #   await_array COMMAND...
@@ -121,8 +121,8 @@ print_array='find . -name ".cairn" -prune -o ! -name "*.out" -printf "%p %y %m\n
 neighbours_warning='cairn: warning: /tmp/array-.* does no harm if it is another job'
 doubt_warning='cairn: warning: .* cannot tell whether the job has appended them'
 
-# expect_undisturbed_array DIRECTORY LOG...: that has the files of the undisturbed array. No line may
-# be missing. One that all tasks write may be doubled for each doubt in the logs.
+# expect_undisturbed_array DIRECTORY LOG...: that has the files of the undisturbed array. No line
+# may be missing. One that all tasks write may be doubled for each doubt in the logs.
 expect_undisturbed_array() {
     local doubts show=$1.diff
     doubts=$(cat "${@:2}" | grep -c "$doubt_warning")

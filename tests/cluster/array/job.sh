@@ -1,6 +1,6 @@
 #!/bin/bash
-# job.sh GATES ROUNDS slurm|nfs: a task of an array, which shares its directories and some files with
-# the other tasks. Before each round it waits until the test has made a link in the directory GATES.
+# job.sh GATES ROUNDS slurm|nfs: a task of an array, which shares its directories and some files
+# with the other tasks. Before each round it waits for a link that the test makes in GATES.
 set -eu
 gates=$1 rounds=$2 site=$3
 task=$SLURM_ARRAY_TASK_ID scratch=/tmp/array-$SLURM_ARRAY_JOB_ID

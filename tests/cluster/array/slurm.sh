@@ -67,7 +67,8 @@ random_array() {
     local options=(--array=1-8 --partition=array --cpus-per-task=3)
     mkdir "$plain.gates" "$array_gates" && open_array_gates "$plain.gates" "$2"
     user_directory "$plain" && install -m 755 "$array_job" "$work.sh"
-    id=$(as_cluster_user "$plain" sbatch --parsable --output=%a.out "${options[@]}" "$work.sh" "$plain.gates" "$2" slurm)
+    id=$(as_cluster_user "$plain" sbatch --parsable --output=%a.out "${options[@]}" \
+        "$work.sh" "$plain.gates" "$2" slurm)
     await_array has_left_queue "$id" || return
     submit_array "${options[@]}" "$work.sh" "$array_gates" "$2" slurm
     if disturb_array "$1" "$2"; then
@@ -89,7 +90,7 @@ random_arrays() {
     local seed
     on head scontrol create PartitionName=array Nodes="$(IFS=, && echo "${array_nodes[*]}")"
     for seed in "${@:2}"; do
-        random_array "$seed" "$1"
+        (failures=0 && random_array "$seed" "$1" && [ "$failures" -eq 0 ]) || failures=$((failures + 1))
     done
 }
 
