@@ -2,6 +2,7 @@
 #include "rank/coord/consensus_parts.h"
 
 #include "foundation/os/notify.h"
+#include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -31,6 +32,17 @@ static bool began_from_snapshot(const char *dir)
     return has;
 }
 
+/* Whether an earlier launch came so far that it had a group. Without its events it may have. */
+static bool has_computed(const cairn_process *p)
+{
+    cairn_run_events events;
+    const bool has = cairn_run_events_read(p->dir, p->run, &events, NULL) != CAIRN_OK ||
+                     cairn_run_events_last(&events, RUN_EVENT_COMPUTING) != NULL;
+
+    cairn_run_events_free(&events);
+    return has;
+}
+
 /* The first group of a DIR. Its record is written before any log, so logs without a record mean
  * that it was lost. */
 static cairn_status begin_group(cairn_process *p, const cairn_group *group, cairn_error *error)
@@ -44,7 +56,8 @@ static cairn_status begin_group(cairn_process *p, const cairn_group *group, cair
             "%s is missing, but the consensus logs exist: it is unknown what was committed, so nothing was changed",
             record);
     }
-    if (p->incarnation > 0 || (cairn_store_has_committed(p->dir) && !began_from_snapshot(p->dir))) {
+    if ((p->incarnation > 0 && has_computed(p)) ||
+        (cairn_store_has_committed(p->dir) && !began_from_snapshot(p->dir))) {
         cairn_notify(CAIRN_WARNING,
                      "%s/consensus is missing, and is created again: the key-value store starts empty, and snapshots "
                      "with an intact commit record count as committed",

@@ -253,6 +253,14 @@ rm -rf "$dir/consensus"
 until_stopped "$dir" "$(next_of "$newest")"
 goes_on "after it was taken over" "$(committed "$dir")"
 
+echo "- no log, since the first launch was killed before it made one"
+# shellcheck disable=SC2016 # for the wrapper
+run "$cairn" run -n 1 --dir "$room/early" -- sh -c '! mkdir "$0" || kill -KILL $$; exec "$@"' "$room/killed" \
+    "$jobs/heat" --size 16 --steps 2
+expect_code 0 "an early kill"
+expect_deaths 1 "an early kill"
+expect_no_text "$err" 'consensus is missing' "an early kill"
+
 echo "- a majority of the logs is lost"
 fresh
 rm -rf "$dir"/consensus/group-*/acceptor-000000
