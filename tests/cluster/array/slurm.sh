@@ -63,25 +63,23 @@ expect_task() {
 random_array() {
     local began=$SECONDS
     begin_case "an array of $2 rounds with SEED=$1"
-    local plain=$work.plain array_gates=$work.gates task lines
-    local options=(--array=1-8 --partition=array --cpus-per-task=3)
+    local plain=$work.plain array_gates=$work.gates plain_id task lines
     mkdir "$plain.gates" "$array_gates" && open_array_gates "$plain.gates" "$2"
     user_directory "$plain" && install -m 755 "$array_job" "$work.sh"
-    id=$(as_cluster_user "$plain" sbatch --parsable --output=%a.out "${options[@]}" \
-        "$work.sh" "$plain.gates" "$2" slurm)
-    await_array has_left_queue "$id" || return
-    submit_array "${options[@]}" "$work.sh" "$array_gates" "$2" slurm
+    submit_array --array=1-8 --partition=array --cpus-per-task=3 "$work.sh" "$array_gates" "$2" slurm
+    plain_id=$(as_cluster_user "$plain" sbatch --parsable --output=%a.out --array=1-8 \
+        "$work.sh" "$plain.gates" "$2" slurm) || fail "$what: sbatch"
     if disturb_array "$1" "$2"; then
         mapfile -t lines < <(seq -f 'round %g' 0 "$2")
         for task in "${array_tasks[@]}"; do
             expect_task "$task" "${lines[@]}"
         done
+        await_array has_left_queue "$plain_id"
         expect_undisturbed_array "$plain" "$work"/*.out
     else
         tail -n 8 "$work"/*.out
         on head scancel "$array"
     fi
-    [ -z "${KEEP-}" ] || [ "$failures" -eq 0 ] || cp -a "$work" "$KEEP/slurm-$1"
     took "$what"
 }
 
