@@ -26,14 +26,11 @@ requeue_task() {
     on head scontrol requeue "${array}_$1"
 }
 
-is_down() {
-    on head scontrol show node "$1" | grep -q State=DOWN
-}
-
+# Slurm would take half a minute to notice the loss; slurm/sbatch_lost.sh waits for that.
 lose_host() {
     power_off "$1"
     on "$1" rm -rf "/tmp/array-$array"
-    await_array is_down "$1"
+    on head scontrol update NodeName="$1" State=DOWN Reason=lost
     power_on "$1"
 }
 
