@@ -593,8 +593,10 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
     the.has_series = one_in(2);
     the.has_tallies = seed % 3 == 0;
-    the.limits = (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100,
-                             seed % 2 == 0 ? 0 : 100};
+    the.limits =
+        (jn_limits){saves_ahead ? 8 : 1,    saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100, 0,
+                    seed % 2 == 0 ? 0 : 100};
+    the.limits.appends = the.limits.changes;
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }

@@ -344,7 +344,7 @@ static void lose_host(void)
 
 static bool is_provable(void)
 {
-    return the.limits.synced_appends > 0 && the.limits.changes > 1 && !second.has_twins && !second.is_torn;
+    return the.limits.synced_appends > 0 && the.limits.appends > 1 && !second.has_twins && !second.is_torn;
 }
 
 static bool try_undo(void)
@@ -464,7 +464,7 @@ void neighbour_run(void)
     the.hosts = one_in(2) ? 2 : 1;
     the.is_by_path = false;
     the.skew[0] = the.skew[1] = 0;
-    the.limits = (jn_limits){8, 32, FILE_BYTES, one_in(2) ? 1 : 100, one_in(3) ? 0 : 100};
+    the.limits = (jn_limits){8, 32, FILE_BYTES, 100, one_in(2) ? 1 : 100, one_in(3) ? 0 : 100};
     second.has_twins = the.ranks == 1 && the.limits.synced_appends > 0 && !the.loses_hosts && one_in(2);
     tell("\na second job; %u ranks, %u hosts, %u synced", the.ranks, the.hosts, the.limits.synced_appends);
     for (uint32_t i = 0; i < the.ranks * CALLS; i++) {

@@ -231,8 +231,9 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
     const jn_log *log = recorder->log;
     const jn_entry *last = &known->last;
     uint64_t place = 0;
+    const uint32_t limit = (change.flags & JN_APPEND) != 0 ? recorder->limits.appends : recorder->limits.changes;
 
-    if (known->changes >= recorder->limits.changes && known->last_place != 0 && !known->last_stays && !stays) {
+    if (known->changes >= limit && known->last_place != 0 && !known->last_stays && !stays) {
         place = known->last_place;
         change.replaced = hull(last->replaced, jn_range_of(last));
         change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;

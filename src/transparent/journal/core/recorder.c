@@ -5,8 +5,12 @@
 
 #include <errno.h>
 
-const jn_limits jn_default_limits = {
-    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096, .synced_appends = 100};
+const jn_limits jn_default_limits = {.ahead_min = 64 << 10,
+                                     .ahead_max = 16 << 20,
+                                     .sample = JN_PAYLOAD_BYTES,
+                                     .changes = 4096,
+                                     .appends = 1 << 20,
+                                     .synced_appends = 100};
 
 uint64_t jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
 {

@@ -14,6 +14,7 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
     uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
+    uint32_t appends;              /* the same for appends, whose entries prove whose the bytes are */
     uint32_t synced_appends;       /* in a row; after these, one in JN_APPEND_PERIOD is synced */
 } jn_limits;
 
