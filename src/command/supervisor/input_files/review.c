@@ -79,7 +79,7 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
 
     for (size_t i = 0; i < changes.count; i++) {
         if (matters(&changes.items[i], identity, record, options)) {
-            is_refused = is_refused || !(changes.items[i].may_be_own || changes.items[i].has_grown);
+            is_refused = is_refused || !changes.items[i].may_be_own;
             changes.items[kept++] = changes.items[i];
         }
     }

@@ -9,7 +9,7 @@ typedef struct cairn_input_change {
     const char *what; /* follows the name in a sentence, as "has changed" or "is gone" */
     bool is_standard_input;
     bool may_be_own; /* the job may have changed it, so it is no reason to refuse a resume */
-    bool has_grown;  /* it still begins with what was noted, which is no reason either */
+    bool has_grown;  /* it still begins with what was noted, as if other jobs append to it */
 } cairn_input_change;
 
 typedef struct cairn_input_changes {
