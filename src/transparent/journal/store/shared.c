@@ -14,11 +14,15 @@
 #include <unistd.h>
 
 /* On a local disk a lease makes all who open the file wait. Over a network, appends are safe only
- * under a lock, so that is taken instead. Returns false if another process has the lock. */
+ * under a lock, so that is taken instead. Returns false if another process has the lock, or the
+ * file's size may be stale. */
 static bool keep_others_out(int fd)
 {
     if (cairn_fs_kind_of(cairn_fs_type(fd)) != CAIRN_FS_LOCAL) {
-        return flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+        const bool is_free = flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+
+        /* GlusterFS answers even a forced stat from its cache, which the reply to a sync renews. */
+        return is_free && fsync(fd) == 0;
     }
     if (fcntl(fd, F_SETSIG, SIGURG) == 0) { /* which does nothing, unlike SIGIO */
         (void)fcntl(fd, F_SETLEASE, F_WRLCK);
