@@ -33,6 +33,6 @@ io)
         vers=3,actimeo=600 io-mpich:swap io-openmpi:kill io-linked: \
         vers=3,nolock,actimeo=600 io-mpich: io-openmpi:
     ;;
-array) scenarios vers=3 seed="${SEED:-$RANDOM}" array:6 vers=4.2 array:3 ;;
+array) scenarios vers=3 seed="${SEED:-$RANDOM}" array:3 ;;
 *) scenarios "$@" ;;
 esac

@@ -81,6 +81,7 @@ random_array() {
 }
 
 # random_arrays ROUNDS SEED...
+# shellcheck disable=SC2030,SC2031 # a subshell gives each case a directory of its own
 random_arrays() {
     local seed
     on head scontrol create PartitionName=array Nodes="$(IFS=, && echo "${array_nodes[*]}")"
