@@ -274,10 +274,11 @@ static void signals(void)
 
 static void write_many_pieces(void)
 {
-    const int log = opened("a", O_WRONLY | O_APPEND);
+    const int log = opened("a", O_WRONLY);
     const int large = opened("large", O_WRONLY);
     static const char page[4096] = "new";
 
+    MUST(lseek(log, 0, SEEK_END) >= 0);
     for (int i = 0; i < 9000; i++) {
         MUST(write(log, "piece\n", 6) == 6 && (i >= 600 || write(large, page, sizeof page) == sizeof page));
     }

@@ -277,7 +277,7 @@ static void sync_if_finished(companion *c)
     const bool is_final = !c->is_ending || c->exit_status == 0 || (c->is_step && may_be_own);
     cairn_error error;
 
-    if (is_final) {
+    if (is_final || c->ending.is_own) {
         cairn_journal_warn_of_leftovers(c->journal);
     }
     if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||

@@ -132,6 +132,7 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
     }
     if (only_reads(how[0])) {
         jn_read_path(request, directory, address);
+        jn_hide_ahead(request, directory, address, how[0]);
     } else if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
         lose_sight(request, "the program opens files with RESOLVE_IN_ROOT, which the journal does not follow");
     } else {
@@ -404,7 +405,11 @@ static bool decode_read(jn_request *request, const uint64_t *a)
 
     if (number == SYS_openat && only_reads((uint32_t)a[2])) {
         jn_read_path(request, (int)a[0], a[1]);
-    } else if (number == SYS_execve || (number == SYS_open && only_reads((uint32_t)a[1]))) {
+        jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
+    } else if (number == SYS_open && only_reads((uint32_t)a[1])) {
+        jn_read_path(request, AT_FDCWD, a[0]);
+        jn_hide_ahead(request, AT_FDCWD, a[0], (uint32_t)a[1]);
+    } else if (number == SYS_execve) {
         jn_read_path(request, AT_FDCWD, a[0]);
     } else {
         return false;

@@ -240,7 +240,7 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     }
 }
 
-static bool is_repeated(jn_request *request, const jn_target *target, const jn_entry *change, const jn_data *data)
+static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *change, const jn_data *data)
 {
     if (request->journal->ahead.count == 0 || (change->flags & JN_APPEND) == 0 || !is_active(request)) {
         return false;
@@ -444,7 +444,9 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
         jn_announce_use(request->journal, place->path);
     }
     if ((flags & O_CREAT) != 0) {
-        jn_create_place(request, place, (jn_creation){.truncates = (flags & O_TRUNC) != 0, .appends = appends});
+        jn_create_place(
+            request, place,
+            (jn_creation){.truncates = (flags & O_TRUNC) != 0, .appends = appends, .is_exclusive = is_exclusive});
     }
     if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, place)) {
         jn_change_place(request, place, (jn_entry){.flags = JN_RESIZE, .length = JN_END});

@@ -109,7 +109,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
-        journal->channel.stops_reads = journal->sharing != NULL;
+        journal->channel.stops_reads = journal->sharing != NULL || journal->ahead.count > 0;
         journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;

@@ -160,6 +160,17 @@ static void add_link(cairn_journal *journal, int directory, const char *name)
     }
 }
 
+/* A user who only looks at the results is no job. */
+static bool is_interactive_shell(pid_t process)
+{
+    char path[CAIRN_PATH_BYTES];
+    char input[sizeof "/dev/pts/"] = "";
+
+    return getsid(process) == process &&
+           readlink(cairn_proc_path(path, process, "fd/0"), input, sizeof input - 1) > 0 &&
+           strcmp(input, "/dev/pts/") == 0;
+}
+
 static void list_used(cairn_journal *journal)
 {
     char path[CAIRN_PATH_BYTES];
@@ -170,7 +181,9 @@ static void list_used(cairn_journal *journal)
             is_own(&journal->neighbours, process)) {
             continue;
         }
-        add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
+        if (!is_interactive_shell(process)) {
+            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
+        }
         CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
             /* The mode of the link is that of the descriptor. */
             if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0) {

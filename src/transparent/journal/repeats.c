@@ -9,9 +9,11 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
+#define COPY_BYTES   ((uint64_t)64 << 20) /* at most, of a file that is copied for a reader */
 #define SEARCH_BYTES ((size_t)256 << 10)
 
 static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
@@ -124,8 +126,28 @@ static void answer_append(jn_request *request, jn_ahead_node *node, const jn_tar
     }
 }
 
-bool jn_repeat_append(jn_request *request, const jn_target *target, const char *path, const jn_data *data,
-                      size_t length)
+/* A line that is written in pieces has begun as before, and goes on differently. Its new version
+ * needs that beginning too. */
+static void repeat_line(jn_request *request, jn_ahead_node *node, jn_target *target, char *buffer)
+{
+    cairn_journal *journal = request->journal;
+    const jn_files *files = &journal->disk.files;
+    const jn_range line = node->line;
+    const jn_target own = {target->path, node->path, target->state};
+    int fd = jn_open(target->access, O_WRONLY | O_APPEND);
+    size_t got = 0;
+
+    node->line = (jn_range){0};
+    if (fd >= 0 && files->read(files->context, target->access, line.from, buffer, line.to - line.from, &got) == 0 &&
+        append_rest(journal, fd, &own, buffer, got) == 0) {
+        node->cursor = line.from;
+        (void)jn_ranges_add(&node->bytes, line); /* without memory, the warning counts fewer bytes */
+        target->state.size += got;
+    }
+    cairn_close(&fd);
+}
+
+bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length)
 {
     cairn_journal *journal = request->journal;
     const jn_files *files = &journal->disk.files;
@@ -150,10 +172,82 @@ bool jn_repeat_append(jn_request *request, const jn_target *target, const char *
 
     if (repeat.length > 0) {
         answer_append(request, node, target, &append, repeat);
+    } else if (buffer != NULL && node->line.from < node->line.to) {
+        repeat_line(request, node, target, buffer);
     }
     free(all);
     free(buffer);
     return request->is_answered;
+}
+
+/* Returns a descriptor for reading, or -1. */
+static int copy_without(cairn_journal *journal, const jn_ahead_node *node, uint64_t size)
+{
+    const jn_files *files = &journal->disk.files;
+    char link[JN_LINK_BYTES];
+    int copy = size <= COPY_BYTES ? memfd_create(jn_base(node->path), MFD_CLOEXEC) : -1;
+    jn_range rest = {0, size};
+    jn_range gap;
+    size_t got = 1;
+    bool ok = copy >= 0;
+
+    while (ok && got > 0 && jn_ranges_gap(&node->bytes, rest, &gap)) {
+        const size_t wanted = jn_min(gap.to - gap.from, JN_PAYLOAD_BYTES);
+
+        ok = files->read(files->context, node->path, gap.from, journal->data, wanted, &got) == 0 &&
+             cairn_write_all(copy, journal->data, got);
+        rest.from = gap.from + got;
+    }
+    (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", copy);
+    const int fd = ok ? jn_open(link, O_RDONLY) : -1;
+
+    cairn_close(&copy);
+    return fd;
+}
+
+static bool has_bytes_ahead(const jn_ahead *ahead)
+{
+    for (size_t i = 0; i < ahead->count; i++) {
+        if (ahead->items[i].bytes.count > 0 && !jn_ahead_is_abandoned(&ahead->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A job that finds its own "done" in a summary would skip work whose results were rolled back. */
+void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_t flags)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES];
+    jn_place place = {0};
+    jn_state state = {0};
+
+    if (request->must_wait || request->failure != 0 || !has_bytes_ahead(&journal->ahead) ||
+        jn_peek_string(&journal->channel, thread, address, text) != 0) {
+        return;
+    }
+    const int failure = jn_resolve(&journal->disk, thread, directory, text, (flags & O_NOFOLLOW) == 0, &place);
+    jn_ahead_node *node = failure == 0 && S_ISREG(place.state.mode) ? find(journal, place.path) : NULL;
+
+    jn_place_free(&place);
+    if (node == NULL || node->bytes.count == 0 || jn_ahead_is_abandoned(node) ||
+        journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
+        return;
+    }
+    int fd = copy_without(journal, node, state.size);
+
+    request->is_answered = fd >= 0 && jn_channel_give(&journal->channel, request->call, fd, flags);
+    cairn_close(&fd);
+    if (!request->is_answered && !node->was_seen) {
+        (void)snprintf(text, sizeof text,
+                       "the job reads %.300s, which has lines that it appended before a rollback; if it skips work "
+                       "for that reason, its results are incomplete",
+                       node->path);
+        journal->options.warn(journal->options.context, text);
+        node->was_seen = true;
+    }
 }
 
 bool jn_repeat_mkdir(jn_request *request, const jn_place *place)
@@ -217,8 +311,8 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     } else if (bytes > 0) {
         (void)snprintf(text, sizeof text,
                        "%.300s has %" PRIu64 " bytes, the first at offset %" PRIu64 ", that the job has not appended "
-                       "again after a rollback; they stay, since others may append to that file too, so lines that "
-                       "came out differently are doubled",
+                       "again after a rollback; they stay, since others may append to that file too. If those lines "
+                       "came out differently, they are doubled; if the job has skipped their work, that is missing",
                        node->path, bytes, ranges[0].from);
     } else {
         return;

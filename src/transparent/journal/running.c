@@ -99,7 +99,12 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
     journal->waiting = 0;
     journal->recorder.newborn = (jn_state){0};
     for (size_t i = 0; i < journal->running_count;) {
-        i += journal->running[i].thread != thread || !finish(journal, i, true);
+        const jn_running *call = &journal->running[i];
+        /* A command may end after its append, and the log should soon say that it was made. */
+        const bool is_urgent =
+            call->path == NULL && (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
+
+        i += (call->thread != thread && !is_urgent) || !finish(journal, i, call->thread == thread);
     }
 }
 

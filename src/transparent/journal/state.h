@@ -243,9 +243,11 @@ typedef struct jn_data {
 cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *error);
 /* At a cut: makes what is still ahead durable in the new segment. */
 cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error);
+/* A file is about to be opened for reading. If bytes of it are ahead, answers with a copy that lacks
+ * them. */
+void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_t flags);
 /* These return true if the call is not to be recorded: it is answered, or must wait. */
-bool jn_repeat_append(jn_request *request, const jn_target *target, const char *path, const jn_data *data,
-                      size_t length);
+bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length);
 bool jn_repeat_mkdir(jn_request *request, const jn_place *place);
 bool jn_refuse_truncation(jn_request *request, const jn_place *place);
 

@@ -121,6 +121,38 @@ expect_code 0 "$what"
 expect_lines "$work/summary.txt" "$what" same same
 expect_no_text "$err" "warning: .*$work" "$what"
 
+begin_case "a job that looks for its own line, and is killed twice"
+write_job <<'EOF'
+gate begin
+until mkdir lock 2>/dev/null; do gate lock; done
+grep -qs "task done" summary.txt || { echo own >result && echo "task done" >>summary.txt; }
+printf 'attempt ' >>summary.txt && cat "$gates/attempt" >>summary.txt
+rmdir lock
+until (set -C; : >lock.file) 2>/dev/null; do gate file; done
+rm lock.file
+gate end
+EOF
+echo 1 >"$gates/attempt"
+pass begin
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at end' && kill_job
+other summary.txt other
+"${as_user[@]}" mkdir lock && other lock.file other
+echo 2 >"$gates/attempt"
+rm "$gates/begin"
+begin_transparent --script --interval off -- "$job"
+await "the gate" program_of 0 sleep && kill_job
+pass begin end
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at lock'
+rmdir "$work/lock" && pass lock
+await_text "$out" 'at file'
+rm "$work/lock.file" && pass file
+finish
+expect_code 0 "$what"
+expect_lines "$work/result" "$what: its result" own
+expect_lines "$work/summary.txt" "$what" "task done" "attempt 1" "attempt 2" other
+
 begin_case "a job that has written nothing yet"
 write_job <<'EOF'
 mkdir results || exit 1

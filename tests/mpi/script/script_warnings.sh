@@ -28,9 +28,9 @@ force() {
     local what="--force"
     fresh
     write_job <<END
-exec 3>>script.log
+exec 3>script.log
 echo before >&3
-mpirun -n 1 sh -c "exec 3>>step.log; echo before >&3; \$gated; echo after >&3" step
+mpirun -n 1 sh -c "exec 3>step.log; echo before >&3; \$gated; echo after >&3" step
 echo after >&3
 END
     rm -f "$room/open"
@@ -38,7 +38,7 @@ END
     await_text "$out" 'step begins'
     "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
     finish
-    echo foreign | tee -a "$work/script.log" >>"$work/step.log"
+    echo other | tee -a "$work/script.log" >>"$work/step.log"
     open_ranks
 
     resume
@@ -48,8 +48,8 @@ END
     expect_code 0 "$what"
     expect_text "$err" 'warning: .*script.log' "$what"
     expect_text "$err" 'step 1: warning: .*step.log' "$what"
-    expect_lines "$work/script.log" "$what: the script's file" before foreign after
-    expect_lines "$work/step.log" "$what: the step's file" before foreign after
+    expect_lines "$work/script.log" "$what: the script's file" before after
+    expect_lines "$work/step.log" "$what: the step's file" before after
     [ -z "$(find "$dir" -name force)" ] || fail "$what: a file 'force' is left"
     expect_no_text "$dir/invocation.json" force "$what is remembered"
 }

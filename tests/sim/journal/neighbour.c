@@ -7,7 +7,7 @@
  *   mkdir      the first job's mkdir succeeds if it did so the first time
  *   missing    in the end each line and file of the first job is there
  *   doubled    once, unless the undo has warned
- *   doubt      it warns only if appends have no durable entries, are torn, or look like the other's */
+ *   doubt      it warns only if appends have no durable entries, are lost, or look like the other's */
 #include "foundation/base/array.h"
 #include "world.h"
 
@@ -44,8 +44,7 @@ static struct {
     uint32_t count;
     bool is_maker;  /* of the directory */
     bool is_inside; /* it works in the directory, and an undo can see that */
-    bool has_raced; /* it has acted between a record and its call */
-    bool has_twins, is_torn, has_doubt;
+    bool has_twins, has_lost, is_torn, has_doubt;
     bool has_directory, had_directory; /* the first job has made it: by now, and by the snapshot */
     uint64_t generation, attempt, saved_attempt;
 } second;
@@ -193,7 +192,6 @@ static bool write_to(task *t, const char *path, uint32_t flags, const char *data
     const jn_entry change = {
         .flags = JN_WRITE | JN_DIGEST | flags, .length = bytes, .digest = model_files.digest(data, bytes)};
     jn_target target = {.path = path, .access = path};
-    const uint32_t acts = second.count;
     uint32_t file = 0;
 
     if (t->tally.inode != inode || one_in(4)) {
@@ -206,7 +204,6 @@ static bool write_to(task *t, const char *path, uint32_t flags, const char *data
     }
     tally_announce(&t->tally, bytes);
     act_now_and_then();
-    second.has_raced |= second.count != acts;
     fs_write(inode, flags == JN_APPEND ? the.fs.nodes[inode].now.size : 0, data, bytes);
     if (!may_step()) {
         return false;
@@ -331,7 +328,8 @@ static void lose_host(void)
         if (file->dirty != 0 && file->now.size > file->durable.size && one_in(2)) {
             const uint64_t size = file->durable.size + below(file->now.size - file->durable.size);
 
-            second.is_torn |= second.has_raced || the.ranks > 1 || (size > 0 && file->now.bytes[size - 1] != '\n');
+            second.has_lost = true;
+            second.is_torn |= size > 0 && file->now.bytes[size - 1] != '\n';
             memset(file->now.bytes + size, 0, FILE_BYTES - size);
             file->now.size = size;
         }
@@ -344,7 +342,7 @@ static void lose_host(void)
 
 static bool is_provable(void)
 {
-    return the.limits.synced_appends > 0 && the.limits.appends > 1 && !second.has_twins && !second.is_torn;
+    return the.limits.synced_appends > 0 && the.limits.appends > 1 && !second.has_twins && !second.has_lost;
 }
 
 static bool try_undo(void)

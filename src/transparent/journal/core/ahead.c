@@ -2,8 +2,13 @@
 
 #include "foundation/base/array.h"
 
-/* A program that has appended so often without repeating anything has taken another course. */
 #define MISSES_MAX 1000
+#define LINE_BYTES 4096 /* anything longer is no line */
+
+bool jn_ahead_is_abandoned(const jn_ahead_node *node)
+{
+    return node->misses == MISSES_MAX;
+}
 
 bool jn_ahead_is_due(const jn_ahead_node *node)
 {
@@ -112,7 +117,7 @@ static jn_repeat match_next(const jn_ahead_node *node, const jn_files *files, co
         if (!file_has(files, append, (jn_range){from, to}, append->data + repeat.length)) {
             return (jn_repeat){0};
         }
-        repeat = (jn_repeat){{node->bytes.items[first].from, to}, repeat.length + (to - from)};
+        repeat = (jn_repeat){{node->bytes.items[first].from, to}, repeat.length + (to - from), false};
     }
     const bool can_continue =
         repeat.length > 0 && (append->data[repeat.length - 1] == '\n' || repeat.range.to == append->file_size);
@@ -160,7 +165,7 @@ static jn_repeat match_nearby(const jn_ahead_node *node, const jn_files *files, 
         const size_t at = find_lines(append->buffer + (from - start), bytes, append);
 
         if (at < bytes) {
-            return (jn_repeat){{from + at, from + at + append->length}, append->length};
+            return (jn_repeat){{from + at, from + at + append->length}, append->length, false};
         }
     }
     return (jn_repeat){0};
@@ -168,18 +173,23 @@ static jn_repeat match_nearby(const jn_ahead_node *node, const jn_files *files, 
 
 jn_repeat jn_ahead_match(jn_ahead_node *node, const jn_files *files, const jn_append *append)
 {
-    if (node->misses == MISSES_MAX || append->length == 0) {
+    if (jn_ahead_is_abandoned(node) || append->length == 0) {
         return (jn_repeat){0};
     }
     jn_repeat repeat = match_next(node, files, append);
 
     repeat = repeat.length > 0 ? repeat : match_nearby(node, files, append);
+    repeat.ends_line = repeat.length < append->length || append->data[append->length - 1] == '\n';
     node->misses += repeat.length == 0;
     return repeat;
 }
 
 bool jn_ahead_take(jn_ahead_node *node, jn_repeat repeat)
 {
+    const jn_range line = {node->line.to == repeat.range.from ? node->line.from : repeat.range.from, repeat.range.to};
+    const bool is_piece = !repeat.ends_line && repeat.range.to - repeat.range.from == repeat.length;
+
+    node->line = is_piece && line.to - line.from <= LINE_BYTES ? line : (jn_range){0};
     node->cursor = repeat.range.to;
     node->misses = 0;
     return jn_ranges_remove(&node->bytes, repeat.range);

@@ -17,7 +17,8 @@ typedef struct jn_ahead_node {
     jn_ranges bytes;
     uint64_t cursor; /* the end of the last bytes that were repeated */
     uint32_t misses; /* appends since then */
-    bool is_reported;
+    jn_range line;   /* the repeated pieces of a line that has not ended */
+    bool is_reported, was_seen;
 } jn_ahead_node;
 
 /* All zeros is an empty list. */
@@ -33,6 +34,8 @@ bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t fla
 /* Returns NULL if nothing is ahead at this path any more. */
 jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank);
 bool jn_ahead_is_due(const jn_ahead_node *node);
+/* Whether the program has taken another course, and is not expected to repeat these bytes. */
+bool jn_ahead_is_abandoned(const jn_ahead_node *node);
 /* Writes the JN_AHEAD entries of the list. Returns whether there are any. */
 bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log);
 void jn_ahead_free(jn_ahead *ahead);
@@ -52,6 +55,7 @@ typedef struct jn_append {
 typedef struct jn_repeat {
     jn_range range;
     size_t length;
+    bool ends_line;
 } jn_repeat;
 
 /* The length is 0 if the append is new. It is less than that of the append if the file has only its

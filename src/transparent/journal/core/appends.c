@@ -276,6 +276,8 @@ static bool locate_one(tail *t, append *a)
         t->is_overwritten |=
             (is_expected && room == 0 && !t->has_undo && !t->node->is_assumed) || !has(entry, JN_APPEND);
         t->has_lost = true;
+        /* Something may have moved it, as by sorting the file. */
+        t->is_doubtful |= a->has_digest && is_settled(entry) && end <= t->range.to && !t->has_undo;
     } else {
         t->unknown += a->length - (a->found.to - a->found.from);
     }
@@ -510,6 +512,17 @@ bool jn_leave_appended(jn_plan *plan, uint32_t index)
 
 /* ---------------------------------------------------------------- directories */
 
+/* If such a directory stayed, the repeated rename would put the job's into it. */
+static bool was_renamed(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_NAME && !has(&plan->items[at].entry, JN_REMOVES)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool jn_may_stay(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -520,7 +533,8 @@ bool jn_may_stay(const jn_plan *plan, uint32_t index)
     for (; !node->survives; node = &plan->nodes[plan->slots[node->slot].parent]) {
         const jn_slot *slot = &plan->slots[node->slot];
 
-        if (node->slot == 0 || node->is_target || node->is_foreign || slot->target != 0 || slot->is_aside) {
+        if (node->slot == 0 || node->is_target || node->is_foreign || slot->target != 0 || slot->is_aside ||
+            was_renamed(plan, node)) {
             return false;
         }
     }

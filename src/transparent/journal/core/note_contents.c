@@ -381,13 +381,14 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
     }
     if (outcome == JN_SUCCEEDED) {
         known->last.flags |= JN_DONE;
-        /* Until the log says so, an append cannot be told from another job's with the same bytes. */
-        if ((known->last.flags & JN_PROMISES) != 0) {
-            settle(recorder, known);
-        }
     } else if (outcome == JN_FELL_SHORT) {
         known->last.flags &= ~(uint32_t)JN_DIGEST;
         known->last_fell_short = true;
+    }
+    /* Until the log says that it is over, an append cannot be told from another job's with the same
+     * bytes. */
+    if ((known->last.flags & JN_PROMISES) != 0) {
+        settle(recorder, known);
     }
 }
 

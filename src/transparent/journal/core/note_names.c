@@ -9,7 +9,8 @@ typedef struct slot {
     const char *path;
     jn_id parent, node;
     jn_state state, directory;
-    uint32_t flags; /* of the volume */
+    uint32_t flags;    /* of the volume */
+    bool is_exclusive; /* the rank has created this file with O_EXCL */
 } slot;
 
 static size_t directory_length(const char *path)
@@ -77,6 +78,27 @@ static jn_known *know_parent(jn_recorder *recorder, const slot *found)
     return known;
 }
 
+static bool stop_at_name(void *is_empty, const char *name)
+{
+    (void)name;
+    *(bool *)is_empty = false;
+    return false;
+}
+
+/* The time of an empty directory or a lock file that is about to be removed, and else 0. It tells
+ * one that is still there from another job's with its name and inode. */
+static int64_t time_of_lock(const jn_files *files, const slot *found, bool is_exclusive)
+{
+    jn_state state = {0};
+    bool is_lock = is_exclusive || S_ISDIR(found->state.mode);
+
+    if (!is_lock || is_by_path(found) ||
+        (!is_exclusive && files->list(files->context, found->path, stop_at_name, &is_lock) != 0)) {
+        return 0;
+    }
+    return is_lock && files->look(files->context, found->path, true, &state) == 0 ? state.mtime : 0;
+}
+
 /* Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
  * the only proof that a new name is the job's. A file in memory does not outlive the host that
  * loses its entry. There the first new name in a directory is synced, so that the undo can warn if
@@ -93,6 +115,8 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
         entry.mode = found->state.mode;
         entry.size = found->state.size;
     }
+    entry.mtime =
+        (flags & JN_FREES) != 0 && incoming == 0 ? time_of_lock(recorder->files, found, found->is_exclusive) : 0;
     recorder->name_place = jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
@@ -105,7 +129,8 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
 
     recorder->must_sync |= (is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
     parent->has_new_name |= found->state.mode == 0;
-    return !is_first || jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? 0 : ENOMEM;
+    /* Others may take such a lock next, so the job's next one needs its proof again. */
+    return jn_table_set(&recorder->slots, key, found->parent.inode, entry.mtime == 0) ? 0 : ENOMEM;
 }
 
 static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
@@ -233,14 +258,16 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */
-static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
+static int note_birth(jn_recorder *recorder, const slot *found, const jn_creation *creation)
 {
     const bool is_regular = S_ISREG(found->state.mode);
+    uint32_t flags = flags_of(creation);
     jn_known *known = know(recorder, found);
 
     if (known == NULL) {
         return ENOMEM;
     }
+    known->is_exclusive = creation->is_exclusive;
     known->is_born |= is_regular && found->state.size == 0;
     known->was_made_appending = (flags & JN_APPEND) != 0;
     recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
@@ -264,7 +291,7 @@ int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creat
 
     /* This entry ends the doubt about the slot, so it must not be the only one that a crash
      * leaves. */
-    failure = found.state.mode != 0 ? note_birth(recorder, &found, flags) : 0;
+    failure = found.state.mode != 0 ? note_birth(recorder, &found, creation) : 0;
     jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
     return failure;
 }
@@ -273,7 +300,9 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot)
 {
     slot found;
     const int failure = locate(recorder, spot, &found);
+    const jn_known *known = jn_know(recorder, NULL, &spot->state, (jn_id){0}, 0);
 
+    found.is_exclusive = known != NULL && known->is_exclusive;
     return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found, 0);
 }
 

@@ -42,7 +42,7 @@ typedef struct jn_known {
     jn_entry last;      /* its newest JN_CHANGE */
     uint64_t last_place;
     bool last_stays, last_may_run, last_fell_short;
-    bool was_made_appending;
+    bool was_made_appending, is_exclusive;
     bool is_shared;    /* others append to it too */
     bool is_rewritten; /* it has a JN_CHANGE that is no append */
     uint32_t changes;
@@ -90,8 +90,9 @@ int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot);
 
 typedef struct jn_creation {
     bool truncates; /* the call empties the file if another one has just created it */
-    bool appends;   /* O_APPEND */
-    jn_id parent;   /* jn_note_create sets it */
+    bool is_exclusive;
+    bool appends; /* O_APPEND */
+    jn_id parent; /* jn_note_create sets it */
 } jn_creation;
 
 typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;

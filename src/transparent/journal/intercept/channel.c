@@ -12,6 +12,7 @@
 #include "transparent/journal/intercept/forks.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,10 +28,17 @@ typedef struct response {
     uint32_t flags;
 } response;
 
+typedef struct addition {
+    uint64_t id;
+    uint32_t flags, source, number, new_flags;
+} addition;
+
 #define NOTIF_RECV      _IOWR('!', 0, jn_call)
 #define NOTIF_SEND      _IOWR('!', 1, response)
 #define NOTIF_ID_VALID  _IOR('!', 2, uint64_t) /* the number of Linux 5.0, which later ones accept */
+#define NOTIF_ADDFD     _IOW('!', 3, addition)
 #define NOTIF_SET_FLAGS _IOW('!', 4, uint64_t)
+#define ADDFD_SEND      2 /* Linux 5.14 */
 #define CONTINUE        1
 #define ERESTARTNOINTR  513 /* the kernel's: with a pending signal it repeats the call */
 #define SYNC_WAKE_UP    1   /* the two threads hand the processor to each other */
@@ -301,6 +309,15 @@ bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t
         return send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) == sizeof message;
     }
     return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .value = value}) == 0;
+}
+
+bool jn_channel_give(const jn_channel *channel, const jn_call *call, int fd, uint64_t flags)
+{
+    const addition given = {
+        .id = call->id, .flags = ADDFD_SEND, .source = (uint32_t)fd, .new_flags = (uint32_t)flags & O_CLOEXEC};
+
+    return channel->listener >= 0 &&
+           (ioctl(channel->listener, NOTIF_ADDFD, &given) >= 0 || errno == ENOENT || errno == ESRCH);
 }
 
 int jn_channel_restart_calls(jn_channel *channel, pid_t thread)

@@ -56,6 +56,9 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call);
 bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call);
 /* Lets a call return `value` without being made. False if it no longer waits. */
 bool jn_channel_complete(const jn_channel *channel, const jn_call *call, int64_t value);
+/* Lets an open with these flags return a copy of `fd`. False if that cannot be done, and the call
+ * still waits. */
+bool jn_channel_give(const jn_channel *channel, const jn_call *call, int fd, uint64_t flags);
 /* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
  * an errno. */
 int jn_channel_restart_calls(jn_channel *channel, pid_t thread);

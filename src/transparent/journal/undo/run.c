@@ -28,7 +28,7 @@ static cairn_status apply(jn_undo *u)
     if (status != CAIRN_OK) {
         return status;
     }
-    const bool ok = u->plan.node_count == 0 ||
+    const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
     status = ok && u->force ? jn_make_deleted(u) : status;
