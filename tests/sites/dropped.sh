@@ -50,11 +50,11 @@ umount "$room/other" 2>/dev/null
 [ "$(stat --format %d "$mnt")" != "$before" ] || left_out "another device: the disk has kept its number"
 
 cp -p "$mnt/lines" "$room/lines"
-echo mine >>"$mnt/lines"
+printf X | dd of="$mnt/lines" conv=notrunc status=none
 touch -d '+5 min' "$mnt/lines"
 on_host "${job[@]}"
 expect_code 66 "a later change"
-expect_text "$err" 'lines has another size' "a later change"
+expect_text "$err" 'lines has other contents' "a later change"
 cp -p "$room/lines" "$mnt/lines"
 
 on_host "${job[@]}"

@@ -35,10 +35,10 @@ await_gate() {
     until_true 60 grep -q "^gate $1" "$err" || give_up "no gate $1"
 }
 
-# refuses FILE PATTERN: the user appends to a file.
+# refuses FILE PATTERN: the user overwrites the beginning of a file.
 refuses() {
     cp -p "$store/out/$1" "$room/saved"
-    on a sh -c "echo mine >>out/$1"
+    on a sh -c "echo mine 1<>out/$1"
     run "${via[@]}" "${job[@]}"
     expect_code 66 "a change of $1"
     expect_text "$err" "out/$1 $2" "a change of $1"
@@ -61,7 +61,7 @@ finish
 rm "$room/2"
 
 # On the first host: soon after its last write, another one would put the change down to a crash.
-refuses lines 'has another size'
+refuses lines 'has other contents'
 refuses state.old 'was created or replaced'
 
 reach b

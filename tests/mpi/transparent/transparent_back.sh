@@ -20,7 +20,7 @@ reach 4 && take_snapshot
 expect_completion
 
 what="a changed file keeps the run as it was"
-cp -p "$work/log.0" "$room/log" && echo foreign >>"$work/log.0"
+cp -p "$work/log.0" "$room/log" && printf X | dd of="$work/log.0" conv=notrunc status=none
 as_cairn resume "$dir" --from 1
 expect_code 66 "$what"
 expect_text "$err" 'the run has not gone back' "$what"

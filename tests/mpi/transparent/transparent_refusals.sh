@@ -59,7 +59,7 @@ begin_transparent "${command[@]}"
 reach 1 && take_snapshot
 reach 3 && kill_job && collect_output
 cp -p "$work/log.1" "$room/log.1"
-echo "somebody else's line" >>"$work/log.1"
+printf X | dd of="$work/log.1" conv=notrunc status=none
 refused '^cairn: run: snapshot 1 cannot be resumed .*log\.1'
 diff -r "$room/before/work" "$work" || fail "$what: files were rolled back"
 cp -p "$room/log.1" "$work/log.1"

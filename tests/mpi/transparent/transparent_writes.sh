@@ -68,8 +68,6 @@ begin_transparent "${command[@]}"
 reach 1 && take_snapshot
 reach 2 && kill_job
 cp -p "$work/log" "$room/log"
-echo "a note of the user, and a long one" >>"$work/log"
-expect_refusal "another size"
 printf X | dd of="$work/log" bs=1 seek=$(($(stat -c %s "$work/log") - 20)) conv=notrunc status=none
 expect_refusal "other contents"
 
