@@ -422,6 +422,35 @@ bool jn_build_from_sources(jn_plan *plan)
     return !is_reordered || build_again(plan);
 }
 
+/* A snapshot's cut repeats what was ahead then. The log of an undo has all that is ahead of its
+ * snapshot, and so of the older ones, until another undo has gone back as far. */
+static bool is_current(const jn_plan *plan, const jn_source *source)
+{
+    for (size_t i = 0; source->is_undo && i < plan->source_count; i++) {
+        const jn_source *later = &plan->sources[i];
+
+        if (later->is_undo && later->is_done && later->generation > source->generation &&
+            later->attempt <= source->attempt) {
+            return false;
+        }
+    }
+    return source->is_undo ? source->attempt >= plan->attempt : source->attempt == plan->attempt;
+}
+
+bool jn_collect_ahead(jn_plan *plan)
+{
+    for (uint32_t at = 1; at <= plan->item_count; at++) {
+        const jn_item *item = &plan->items[at];
+        const jn_entry *entry = &item->entry;
+
+        if (entry->kind == JN_AHEAD && is_current(plan, &plan->sources[item->source]) &&
+            !jn_ahead_add(&plan->ahead, item->text, entry->mode, entry->flags, jn_range_of(entry))) {
+            return jn_no_memory(plan);
+        }
+    }
+    return true;
+}
+
 void jn_plan_free(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->item_count; i++) {

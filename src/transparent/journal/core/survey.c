@@ -153,34 +153,6 @@ static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state
     return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
 }
 
-/* Whether the job has made and removed a directory or a lock file here, and this is another job's.
- * If the removal has failed, a later undo may have given the job's own another time. */
-static bool is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
-{
-    const jn_item *removal = &plan->items[slot->last_item];
-
-    if (!slot->is_changed || slot->target != 0 || removal->entry.kind != JN_NAME || removal->entry.mtime == 0 ||
-        removal->entry.mtime == state->mtime || jn_type(removal->entry.node) != (state->mode & S_IFMT)) {
-        return false;
-    }
-    const jn_node *node = &plan->nodes[removal->node];
-
-    if (node->is_target || node->last_item != slot->last_item) {
-        return false;
-    }
-    for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {
-        if (source->is_started && source->generation > plan->sources[removal->source].generation) {
-            return false;
-        }
-    }
-    for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
-        if (plan->slots[at].last_item > slot->last_item) { /* the removal has failed */
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -200,7 +172,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!leads_on && supersede(plan, at)) {
         return true;
     }
-    if (is_made_again(plan, slot, &state)) {
+    if (jn_is_made_again(plan, slot, &state)) {
         slot->is_changed = false;
         return true;
     }

@@ -1,0 +1,76 @@
+/* Decides about the directories and lock files that the job has made, and that other jobs may use or
+ * make too. docs/internals/shared-files.md has the reasons. */
+#include "transparent/journal/core/plan.h"
+
+#include <stdlib.h>
+
+/* If such a directory stayed, the repeated rename would put the job's into it. */
+static bool was_renamed(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_NAME && (plan->items[at].entry.flags & JN_REMOVES) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool jn_may_stay(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (!S_ISDIR(node->state.mode) || node->survives) {
+        return false;
+    }
+    for (; !node->survives; node = &plan->nodes[plan->slots[node->slot].parent]) {
+        const jn_slot *slot = &plan->slots[node->slot];
+
+        if (node->slot == 0 || node->is_target || node->is_foreign || slot->target != 0 || slot->is_aside ||
+            was_renamed(plan, node)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool jn_leave_directory(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    jn_slot *slot = &plan->slots[node->slot];
+    const jn_item *maker = &plan->items[slot->creation != 0 ? slot->creation : slot->last_item];
+    char *path = jn_node_path(plan, index);
+    const bool ok =
+        path != NULL && jn_ahead_add(&plan->ahead, path, plan->sources[maker->source].rank, JN_CREATES, (jn_range){0});
+
+    free(path);
+    node->stays = true;
+    slot->is_changed = false;
+    return ok || jn_no_memory(plan);
+}
+
+/* If the removal has failed, a later undo may have given the job's own another time. */
+bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
+{
+    const jn_item *removal = &plan->items[slot->last_item];
+
+    if (!slot->is_changed || slot->target != 0 || removal->entry.kind != JN_NAME || removal->entry.mtime == 0 ||
+        removal->entry.mtime == state->mtime || jn_type(removal->entry.node) != (state->mode & S_IFMT)) {
+        return false;
+    }
+    const jn_node *node = &plan->nodes[removal->node];
+
+    if (node->is_target || node->last_item != slot->last_item) {
+        return false;
+    }
+    for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {
+        if (source->is_started && source->generation > plan->sources[removal->source].generation) {
+            return false;
+        }
+    }
+    for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
+        if (plan->slots[at].last_item > slot->last_item) { /* the removal has failed */
+            return false;
+        }
+    }
+    return true;
+}
