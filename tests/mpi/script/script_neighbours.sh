@@ -30,7 +30,7 @@ other() {
 }
 
 resume() {
-    run "${as_user[@]}" "$cairn" resume "$dir" "$@"
+    run "${as_user[@]}" "$cairn" resume "$dir"
 }
 
 shares_lines() {

@@ -357,9 +357,10 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     if (is_changed) {
         changed = the.fs;
         plan_load(&plan, goal->attempt);
+        const bool is_missed = (jn_plan_check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
+
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
-        if ((jn_plan_check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0 ||
-            memcmp(&changed, &the.fs, sizeof changed) != 0) {
+        if (is_missed || memcmp(&changed, &the.fs, sizeof changed) != 0) {
             fail("foreign", "the user's change is not refused");
         }
         the.totals->refused++;
