@@ -276,6 +276,7 @@ done
 
 # Options of others, which the pages name too.
 tr ' ' '\n' >"$room/others" <<'TEXT'
+--array
 --block-signal --build --cflags --config --cpus-per-task --data --data-binary --data-urlencode --exclusive --export --gpus-per-node --inject-checksums --robot --try-toolchain --install --libs --map-by --mca --mpi --no-kill --nodes --ntasks-per-node --open-mode
 --bind-to --constraint --contain --containall --filesetdf --input --ntasks --pid --resume --variable --viscosity --wrap
 --chdir --dependency --gres --host --jobid --mem --send-libs --no-requeue --parsable --test-only --wait

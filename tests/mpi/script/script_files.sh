@@ -126,7 +126,7 @@ fi
 
 if afresh "foreign changes are still refused" <<'EOF'; then
 change() { echo step >>shared; gate changed; }
-exec 3>>shared 4>>own
+exec 3<>shared 4>own
 step change
 gate later
 echo script >&3
