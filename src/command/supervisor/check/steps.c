@@ -63,14 +63,30 @@ static void check_streams(const checked_step *step)
     }
 }
 
-/* Sets *record if the step has begun. */
+/* A rank makes its journal after the record is written. Other files of the step may precede that. */
+static bool was_launched(const checked_step *step)
+{
+    char all[CAIRN_PATH_BYTES];
+    char journal[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, path_of(all, step, RUNDIR_TRANSPARENT)) {
+        if (cairn_rundir_of_run(journal, step->dir, entry.name, RUNDIR_JOURNAL, NULL) == CAIRN_OK &&
+            access(journal, F_OK) == 0) {
+            return true;
+        }
+    }
+    return cairn_store_has_committed(step->dir);
+}
+
+/* Sets *record if the step has begun. Its supervisor may be doing that at this moment. */
 static cairn_status read_unfinished(const checked_step *step, cairn_run_record **record, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_step_request request;
+    const bool needs_record = was_launched(step);
     cairn_status status = cairn_run_record_read(step->dir, record, error);
 
-    if (status == CAIRN_E_NOT_FOUND && !has(step, RUNDIR_TRANSPARENT) && !cairn_store_has_committed(step->dir)) {
+    if (status == CAIRN_E_NOT_FOUND && !needs_record) {
         status = CAIRN_OK;
     }
     if (status == CAIRN_OK && *record != NULL && (*record)->finished) { /* it would run again */
