@@ -18,7 +18,7 @@ options_in() {
 
 # The first words of lines that begin with an option, and all of such a line that are options.
 offered() {
-    sed -nE 's/^ +(-[a-z], )?(--[a-z0-9-]+).*/\2/p' | sort -u
+    sed -nE 's/^ +(-[a-zA-Z], )?(--[a-z0-9-]+).*/\2/p' | sort -u
 }
 
 echo "- each command and job has a page, without a fault, with the options of --help and of the completion"
