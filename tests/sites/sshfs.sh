@@ -38,7 +38,7 @@ await_gate() {
 # refuses FILE PATTERN: the user overwrites the beginning of a file.
 refuses() {
     cp -p "$store/out/$1" "$room/saved"
-    on a sh -c "echo mine 1<>out/$1"
+    on a sh -c "echo mine, and longer 1<>out/$1"
     run "${via[@]}" "${job[@]}"
     expect_code 66 "a change of $1"
     expect_text "$err" "out/$1 $2" "a change of $1"
