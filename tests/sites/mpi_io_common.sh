@@ -84,5 +84,6 @@ conclude_io() {
     launch "${hosts[@]}"
     finish
     expect_code 3 "$case: what needs locks"
-    expect_text "$err" 'out/contested: the shared file pointer needs file locks, and this mount has none between' "$case"
+    expect_text "$err" 'out/contested: the shared file pointer needs file locks, and this mount has none between' \
+        "$case"
 }

@@ -16,7 +16,7 @@ static const char *absolute(const char *name)
 {
     static char path[CAIRN_PATH_BYTES];
 
-    (void)cairn_path_format(path, NULL, "%s/work/%s", bed.top, name);
+    (void)cairn_path_format(path, NULL, "%s/%s/%s", bed.top, "work", name);
     return path;
 }
 

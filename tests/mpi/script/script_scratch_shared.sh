@@ -74,7 +74,8 @@ share() {
     go_to first
     begin_transparent "${command[@]}"
     reach 1
-    neighbour 'echo first 1 | tee -a log open >/dev/null; mkdir gone; echo not-for-DIR >gone/file; echo not-for-DIR >removed'
+    neighbour 'echo first 1 | tee -a log open >/dev/null; mkdir gone
+        echo not-for-DIR >gone/file; echo not-for-DIR >removed'
     save
     reach 2
     lose_job
@@ -129,7 +130,8 @@ move_together() {
     for task in 1 2; do
         dir=$top.$task
         begin_transparent --interval off "$([ $task = 1 ] && echo -n1 || echo --script)" -- bash -c '
-            gates=$1; . "$gates/../pause"; mkdir -p "$2"; echo "$0 before" >>"$2/log"; pause 1; echo "$0 after" >>"$2/log"
+            gates=$1; . "$gates/../pause"; mkdir -p "$2"
+            echo "$0 before" >>"$2/log"; pause 1; echo "$0 after" >>"$2/log"
             ' "$task" "$gates" "$common"
         reach 1 && stop_job
     done

@@ -45,7 +45,8 @@ contents() {
 }
 
 echo "- what a job reads is noted, on all ranks, and survives SIGKILL"
-work=$room/state/work dir=$room/state/work/run
+work=$room/state/work
+dir=$work/run
 as_user=("${ordinary[@]}" env -C "$work" -u PYTHONDONTWRITEBYTECODE "HOME=$room/home" "TEST_OWNER=$room"
     "LD_LIBRARY_PATH=$work/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}")
 long=$(printf 'long%.0s' {1..30})
@@ -93,8 +94,9 @@ truncate -s 300M "$work/huge" && touch -r "$room/time" "$work/huge" && mv "$room
 
 echo "- a copy by tar has the same inputs"
 mkdir "$room/copy" && tar -C "$room/state" --exclude='*.sock' -cS . | tar -C "$room/copy" -x
-echo 2 >"$room/copy/work/stdio"
-run "${ordinary[@]}" env -C "$room/copy/work" "$cairn" run --transparent --dir run "${command[@]}"
+copy=$room/copy/work
+echo 2 >"$copy/stdio"
+run "${ordinary[@]}" env -C "$copy" "$cairn" run --transparent --dir run "${command[@]}"
 expect_code 2 "a copy"
 [ "$(grep 'input file' "$err")" = 'cairn: run: the input file stdio has changed' ] || fail "a copy: other files are named"
 rm -r "$room/copy"

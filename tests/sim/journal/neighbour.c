@@ -386,6 +386,8 @@ static bool try_undo(void)
 static void roll_back(void)
 {
     for (int tries = 0; !is_broken(); tries++) {
+        /* After a kill between the cut and its record, identical lines of the second job look like
+         * the first's. The undo then refuses, and loses nothing. */
         the.steps_left = tries < 2 && !second.has_twins && one_in(3) ? 1 + (int64_t)below(40) : -1;
         tell("undo to %" PRIu64 " with %" PRId64 " steps", second.saved_attempt, the.steps_left);
         const bool is_done = try_undo();

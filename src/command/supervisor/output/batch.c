@@ -41,7 +41,7 @@ typedef struct mark {
     uint64_t place; /* 0 in release 67d0f18d */
 } mark;
 
-/* Who has recorded a batch, and will mark it before its write. Release 67d0f18d has left zeros. */
+/* The process that recorded a batch, and marks it before its write. Zeros in release 67d0f18d. */
 typedef struct recorder {
     uint64_t sequence, host;
 } recorder;

@@ -2,7 +2,7 @@
 #ifndef CAIRN_OS_HOST_MOUNT_H
 #define CAIRN_OS_HOST_MOUNT_H
 
-/* Who respects the locks of fcntl(2) on a file. */
+/* The hosts on which the locks of fcntl(2) on a file take effect. */
 typedef enum cairn_lock_reach {
     CAIRN_LOCKS_UNKNOWN,   /* the file system does not tell */
     CAIRN_LOCKS_ABSENT,    /* the calls fail */
