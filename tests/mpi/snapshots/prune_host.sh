@@ -138,7 +138,8 @@ expect_code 0 "prune DIR"
 
 echo "- ranks that /proc does not show to be a run's keep their snapshots"
 dir=$room/plain
-CAIRN_DIR=$dir CAIRN_LOCAL=$local CAIRN_INTERVAL=shared=off,local=0.1 begin mpirun -n 1 "${heat[@]}"
+CAIRN_DIR=$dir CAIRN_LOCAL=$local CAIRN_INTERVAL=shared=off,local=0.1 \
+    begin mpirun --allow-run-as-root -n 1 "${heat[@]}"
 until_true 30 has_local "$dir" || give_up "plain mpirun: no local snapshot"
 rank=$(pgrep -P "$pid")
 kill -STOP "$rank"
