@@ -77,7 +77,8 @@ typedef struct cairn_run_options {
     const char *interval, *local, *files, *clock, *copies, *watch;
     double mtbf, wait_timeout;
     uint32_t keep, trace_size;
-    bool incremental, no_copy, trace;
+    const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
+    bool no_copy, trace;
     const char *final_from;
     bool final_snapshot;
     cairn_kill_order kills[CAIRN_KILLS_MAX];

@@ -2,6 +2,7 @@
  *
  *   rename   a file that another has renamed can be renamed again, as where a rename is a copy
  *   stale    unlink has no visible effect
+ *   link     there are no hard links
  *   write    a write that is synced fails, as beyond a quota that cannot be read
  *   quota    the same for fsync of a regular file
  *   mkdir    that call hangs while the file $FAULT_GATE exists, and creates $FAULT_GATE.reached
@@ -27,11 +28,11 @@ static bool has_fault(const char *name, const char *path)
 
 static bool descriptor_has_fault(const char *name, int fd)
 {
-    char link[32];
+    char entry[32];
     char path[PATH_MAX] = "";
 
-    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    return readlink(link, path, sizeof path - 1) > 0 && has_fault(name, path);
+    (void)snprintf(entry, sizeof entry, "/proc/self/fd/%d", fd);
+    return readlink(entry, path, sizeof path - 1) > 0 && has_fault(name, path);
 }
 
 static void hang(void)
@@ -59,6 +60,15 @@ int rename(const char *old, const char *new)
 int unlink(const char *name)
 {
     return has_fault("stale", name) && strstr(name, "/removed") != NULL ? 0 : unlinkat(AT_FDCWD, name, 0);
+}
+
+int link(const char *from, const char *to)
+{
+    if (has_fault("link", to)) {
+        errno = EPERM;
+        return -1;
+    }
+    return linkat(AT_FDCWD, from, AT_FDCWD, to, 0);
 }
 
 int mkdir(const char *path, mode_t mode)

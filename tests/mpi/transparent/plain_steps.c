@@ -25,7 +25,7 @@
 static int rank, count;
 static const char *gates;
 static uint64_t sum;
-static uint64_t *memory;
+static uint64_t *memory, *scratch;
 static size_t words;
 static int held = -1;
 static volatile sig_atomic_t is_asked_to_leave;
@@ -106,6 +106,18 @@ static void fill_memory(int mebibytes)
     }
 }
 
+/* Each call changes every page. */
+static void fill_scratch(int mebibytes)
+{
+    const size_t length = (size_t)mebibytes << 17;
+
+    scratch = scratch != NULL ? scratch : malloc(length * sizeof *scratch);
+    require(scratch != NULL, "malloc");
+    for (size_t i = 0; i < length; i++) {
+        scratch[i] = (i * i) ^ (sum + UINT64_C(0x9e3779b97f4a7c15));
+    }
+}
+
 /* The buffer of standard output is left for exit to flush. */
 static void last_words(void)
 {
@@ -151,6 +163,8 @@ static void act(const char *action)
         require(close(held) == 0, "close");
     } else if (is(action, "memory")) {
         fill_memory(number);
+    } else if (is(action, "scratch")) {
+        fill_scratch(number);
     } else {
         require(is(action, "epilogue"), action);
     }
@@ -211,5 +225,6 @@ int main(int argc, char **argv)
     epilogue(argv + 3, log);
     require(fclose(log) == 0, "log");
     free(memory);
+    free(scratch);
     return 0;
 }

@@ -34,7 +34,7 @@ has_open() {
 afresh "relaunched; damaged between the check and the read"
 plain_user=("${as_user[@]}")
 as_user+=("LD_PRELOAD=$room/preload_gate.so" "GATE=$room/gate" "GATE_AT=${steps[0]}")
-begin_transparent -n 2 --interval off -- "${steps[@]}"
+begin_transparent -n 2 --interval off --no-incremental -- "${steps[@]}"
 as_user=("${plain_user[@]}")
 reach 1 && take_snapshot
 reach 2 && kill_program 0 && await_text "$err" 'restarted from snapshot 1 '

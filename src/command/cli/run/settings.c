@@ -110,6 +110,10 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
     if (row->id == OPTION_KILL) {
         return add_kill_orders(settings, value);
     }
+    if (row->id == OPTION_INCREMENTAL || row->id == OPTION_NO_INCREMENTAL) {
+        settings->run.incremental = row->id == OPTION_INCREMENTAL ? "1" : "0";
+        return RUN_CONTINUE;
+    }
     return cairn_usage_store(row, value, settings, &error) == CAIRN_OK ? RUN_CONTINUE : REFUSE("%s", error.text);
 }
 

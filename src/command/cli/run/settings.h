@@ -8,7 +8,8 @@
 #define RUN_CONTINUE (-1)       /* instead of an exit status */
 #define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
 
-enum { OPTION_KILL = 256, OPTION_WITHOUT }; /* the table does not store these, since they may be repeated */
+/* The table does not store these: two may be repeated, and of the other two the later one counts. */
+enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMENTAL };
 
 typedef struct run_settings {
     cairn_run_options run;

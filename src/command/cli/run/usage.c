@@ -73,8 +73,12 @@ static const cairn_usage_row rows[] = {
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
     FLAG("no-copy", no_copy,
          "copy nothing, even if memory is free: write the state from where it is, while the ranks wait"),
-    FLAG("incremental", incremental,
-         "write only the blocks that have changed since the last snapshot; the others are in hard links to its files"),
+    USAGE_FLAG(
+        "incremental", 0, OPTION_INCREMENTAL,
+        "write only the blocks that have changed since the last snapshot; the others are in hard links to its files "
+        "(default: for a process image of 64 MiB or more, if at least half of it is unchanged)"),
+    USAGE_FLAG("no-incremental", 0, OPTION_NO_INCREMENTAL,
+               "write every snapshot whole, so that damage to one spoils no other"),
     FLAG("undo-files", undo_files,
          "roll the files and standard output of a program that names its state back with its snapshots, so that they "
          "end as in an undisturbed run (x86-64 Linux)"),
