@@ -118,6 +118,28 @@ incremental() {
     end 2000
 }
 
+has_links() {
+    compgen -G "$dir/snapshots/$(committed "$dir")/older-*.h5" >/dev/null
+}
+
+# Large images share blocks by default. On a tight disk they are whole, unless only changes fit.
+shared_blocks() {
+    fresh ext4 900M
+    job=("$tools/site_tight" 12 54 "$gate")
+    start --interval off --transparent --keep 1
+    ask 0 snapshot
+    ask 0 snapshot
+    has_links || fail "$what: a snapshot with plenty of space is whole"
+    leave_free 30
+    ask 73 snapshot
+    ask 0 snapshot
+    has_links || fail "$what: a whole snapshot cannot have fitted"
+    leave_free 300
+    ask 0 snapshot
+    ! has_links || fail "$what: a snapshot on a tight disk links older files"
+    end 15000
+}
+
 last_snapshot() {
     fresh
     leave_free 16
@@ -226,8 +248,8 @@ ignored_error() {
 }
 
 [ $# -gt 0 ] || set -- named_state transparent ignored_error last_snapshot local_and_flush taken_meanwhile
-[ "$1" != all ] || set -- named_state undo_files transparent libraries incremental last_snapshot local_and_flush \
-    taken_meanwhile close_fit inodes hidden_quota ignored_error
+[ "$1" != all ] || set -- named_state undo_files transparent libraries incremental shared_blocks last_snapshot \
+    local_and_flush taken_meanwhile close_fit inodes hidden_quota ignored_error
 for what; do
     echo "- ${what//_/ }"
     "$what"

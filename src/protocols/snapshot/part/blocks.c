@@ -107,21 +107,21 @@ static void divide_evenly(division *d, uint32_t block_bytes, bool is_image)
     }
 }
 
-/* A state that has changed throughout is hashed while it is written, which overlaps with the disk.
- * The samples are spread by the golden ratio, so that no regular pattern of changes hits them all. */
-static bool seems_all_changed(division *d, size_t count, bool (*is_unchanged)(division *d, size_t i))
+/* A state that is not compared is hashed while it is written, which overlaps with the disk. The
+ * samples are spread by the golden ratio, so that no regular pattern of changes hits them all. */
+static bool is_worth_comparing(division *d, size_t count, bool (*is_unchanged)(division *d, size_t i))
 {
+    unsigned missing = d->base->needs_half ? SAMPLES / 2 : 1;
+
     if (count < SAMPLED_MIN) {
-        return false;
+        return true;
     }
-    for (uint64_t i = 1; i <= SAMPLES; i++) {
+    for (uint64_t i = 1; i <= SAMPLES && missing > 0; i++) {
         const uint64_t fraction = (i * UINT64_C(0x9e3779b97f4a7c15)) >> 32;
 
-        if (is_unchanged(d, (size_t)((fraction * count) >> 32))) {
-            return false;
-        }
+        missing -= is_unchanged(d, (size_t)((fraction * count) >> 32));
     }
-    return true;
+    return missing == 0;
 }
 
 /* ---------------------------------------------------------------- arrays */
@@ -178,7 +178,7 @@ static void divide_array(division *d, const cairn_state *state)
 
     divide_evenly(d, cairn_array_block_bytes(state->bytes), false);
     if (d->base == NULL || !has_same_blocks(state, d->base->state) ||
-        seems_all_changed(d, blocks->count, is_unchanged)) {
+        !is_worth_comparing(d, blocks->count, is_unchanged)) {
         return;
     }
     for (size_t i = 0; d->status == CAIRN_OK && i < blocks->count; i++) {
@@ -341,7 +341,7 @@ static void divide_image(division *d, bool is_incremental)
 
     if (d->base != NULL && !know_base(d)) {
         d->status = CAIRN_E_NOMEM;
-    } else if (d->base != NULL && !seems_all_changed(d, windows, has_known_block)) {
+    } else if (d->base != NULL && is_worth_comparing(d, windows, has_known_block)) {
         match_image(d);
     } else {
         divide_evenly(d, is_incremental ? SHARED_BYTES : CAIRN_BLOCK_BYTES_MAX, true);

@@ -49,10 +49,11 @@ typedef struct cairn_block_base {
     const cairn_state *state;
     const cairn_blocks *blocks;
     uint32_t number; /* that its own file gets as an older one */
+    bool needs_half; /* as in cairn_part_contents */
 } cairn_block_base;
 
 /* Divides a state, and takes from `base` (or NULL) where its unchanged blocks are. Without a base,
- * or if it has changed throughout, it is left unhashed. The caller frees blocks->items, also after
+ * or if too much has changed, it is left unhashed. The caller frees blocks->items, also after
  * an error. Only a failure to read the state sets `error`. `unwanted` may be NULL. */
 cairn_status cairn_blocks_make(cairn_blocks *blocks, const cairn_state *state, bool is_incremental,
                                const cairn_block_base *base, const atomic_bool *unwanted, cairn_error *error);

@@ -58,7 +58,8 @@ static bool copy_sorted(cairn_part_draft *draft, const cairn_part_contents *cont
 }
 
 /* `base` has no states if there is none. */
-static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part *base, cairn_error *error)
+static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part *base, bool needs_half,
+                                cairn_error *error)
 {
     const cairn_manifest *old = &base->manifest;
     cairn_status status = CAIRN_OK;
@@ -72,6 +73,7 @@ static cairn_status make_blocks(cairn_stored_part *part, const cairn_stored_part
         if (same.state != NULL) {
             same.blocks = &base->blocks[same.state - old->states];
             same.number = (uint32_t)base->index->head.older_count + 1;
+            same.needs_half = needs_half;
         }
         status = cairn_blocks_make(&part->blocks[i], state, part->is_incremental, same.state != NULL ? &same : NULL,
                                    part->manifest.head.unwanted, error);
@@ -177,7 +179,7 @@ static cairn_status describe(cairn_part_draft *draft, const cairn_part_contents 
     } else {
         cairn_stored_free(&base);
     }
-    const cairn_status status = make_blocks(&draft->part, &base, error);
+    const cairn_status status = make_blocks(&draft->part, &base, contents->needs_half, error);
 
     if (status == CAIRN_OK && described.head.older_count > 0 && contents->scrub.count > 0) {
         scrub(&draft->part, &base, contents);

@@ -134,6 +134,7 @@ static cairn_status put_array(filler *fill, cairn_pieces *pieces, const cairn_bl
 /* A block is copied first: its memory may change meanwhile, which zstd does not survive. */
 typedef struct framer {
     ZSTD_CCtx *zstd;
+    uint64_t first, end; /* the bytes of the image that are in `plain` */
     char plain[CAIRN_BLOCK_BYTES_MAX], frame[ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)];
 } framer;
 
@@ -149,6 +150,7 @@ static framer *new_framer(cairn_error *error)
         return NULL;
     }
     made->zstd = zstd;
+    made->first = made->end = 0;
     return made;
 }
 
@@ -158,33 +160,49 @@ static void free_framer(framer *frames)
     free(frames);
 }
 
+/* Finds the copy of block i, which begins at `at`. Each read of a stopped program takes several
+ * system calls, so the next blocks that will be written are copied with it. */
+static cairn_status copy_block(framer *frames, const cairn_pieces *pieces, const cairn_blocks *blocks, size_t i,
+                               uint64_t at, const char **plain, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    if (at >= frames->end) {
+        size_t bytes = 0;
+
+        while (i < blocks->count && blocks->items[i].older == 0 &&
+               bytes + blocks->items[i].bytes <= sizeof frames->plain) {
+            bytes += blocks->items[i++].bytes;
+        }
+        frames->first = at;
+        frames->end = at + bytes;
+        status = cairn_pieces_copy(pieces, at, bytes, frames->plain, error);
+    }
+    *plain = frames->plain + (at - frames->first);
+    return status;
+}
+
 /* zstd fails only for lack of memory, and then the block is stored plain. */
-static size_t make_frame(framer *frames, uint32_t bytes, cairn_compression *compression)
+static size_t make_frame(framer *frames, const char *plain, uint32_t bytes, cairn_compression *compression)
 {
     if (cairn_compression_tries(compression, bytes)) {
         const double began = cairn_monotonic();
         const size_t stored =
-            ZSTD_compressCCtx(frames->zstd, frames->frame, sizeof frames->frame, frames->plain, bytes, ZSTD_LEVEL);
+            ZSTD_compressCCtx(frames->zstd, frames->frame, sizeof frames->frame, plain, bytes, ZSTD_LEVEL);
 
         if (!ZSTD_isError(stored)) {
             cairn_compression_tried(compression, bytes, stored, cairn_monotonic() - began);
             return stored;
         }
     }
-    return cairn_plain_frame(frames->frame, frames->plain, bytes);
+    return cairn_plain_frame(frames->frame, plain, bytes);
 }
 
 /* A block that was hashed before is hashed again, so its digest is surely that of its frame. */
-static cairn_status put_frame(filler *fill, framer *frames, const cairn_pieces *pieces, uint64_t at, cairn_block *block)
+static cairn_status put_frame(filler *fill, framer *frames, const char *plain, cairn_block *block)
 {
-    const cairn_status status =
-        is_unwanted(fill) ? stopped(fill) : cairn_pieces_copy(pieces, at, block->bytes, frames->plain, fill->error);
-
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    block->digest = cairn_image_block_digest(frames->plain, block->bytes);
-    block->stored_bytes = (uint32_t)make_frame(frames, block->bytes, &fill->compression);
+    block->digest = cairn_image_block_digest(plain, block->bytes);
+    block->stored_bytes = (uint32_t)make_frame(frames, plain, block->bytes, &fill->compression);
     block->offset = fill->at;
     block->frame_check = XXH3_64bits(frames->frame, block->stored_bytes);
     return put(fill, frames->frame, block->stored_bytes);
@@ -212,7 +230,10 @@ static cairn_status put_image(filler *fill, cairn_pieces *pieces, const cairn_bl
     }
     for (size_t i = 0; status == CAIRN_OK && i < blocks->count; i++) {
         if (blocks->items[i].older == 0) {
-            status = put_frame(fill, frames, pieces, at, &blocks->items[i]);
+            const char *plain = NULL;
+
+            status = is_unwanted(fill) ? stopped(fill) : copy_block(frames, pieces, blocks, i, at, &plain, fill->error);
+            status = status == CAIRN_OK ? put_frame(fill, frames, plain, &blocks->items[i]) : status;
         }
         at += blocks->items[i].bytes;
         status = status == CAIRN_OK ? cairn_pieces_release(pieces, at, fill->error) : status;
@@ -243,8 +264,10 @@ cairn_status cairn_image_measure(const cairn_state *state, const cairn_blocks *b
         if (unwanted != NULL && atomic_load(unwanted)) {
             status = cairn_fail(error, CAIRN_E_STOPPED, "an image is not wanted any more");
         } else if (block->older == 0) {
-            status = cairn_pieces_copy(&pieces, at, block->bytes, frames->plain, error);
-            *bytes += status == CAIRN_OK ? make_frame(frames, block->bytes, &compression) : 0;
+            const char *plain = NULL;
+
+            status = copy_block(frames, &pieces, blocks, i, at, &plain, error);
+            *bytes += status == CAIRN_OK ? make_frame(frames, plain, block->bytes, &compression) : 0;
         }
         at += block->bytes;
     }

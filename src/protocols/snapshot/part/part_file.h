@@ -37,6 +37,7 @@ typedef struct cairn_part_contents {
     size_t message_count;
     cairn_write_goal goal;
     bool incremental; /* the part uses `base`, and can be the base of a later one */
+    bool needs_half;  /* a long state uses `base` only if at least half of it seems unchanged */
     /* The file with this process's previous part on the same file system, or NULL. Any path is
      * safe: blocks are matched by their digests, and without a usable base all are written. */
     const char *base;

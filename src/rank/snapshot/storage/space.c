@@ -183,9 +183,9 @@ static void begin_round(cairn_process *p, uint64_t round)
 
 static void obey(cairn_process *p, uint64_t round, const verdict *v)
 {
+    check_of(p)->is_short = v->is_short || !v->fits; /* a part is measured as it will be written */
     if (v->fits) {
         check_of(p)->is_admitted = true;
-        check_of(p)->is_short = v->is_short;
         check_of(p)->reserve = v->reserve;
     } else {
         begin_round(p, round + MEASURED);

@@ -11,7 +11,7 @@ cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)
     const char *files = cairn_config_text(CONFIG_FILES);
     const bool is_auto = files == NULL || strcmp(files, "auto") == 0;
     space_check *space = &p->checkpoint->storage->space;
-    double incremental = 0.0;
+    double incremental = -1.0;
 
     if (!is_auto && strcmp(files, "rank") != 0 && strcmp(files, "host") != 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: auto, rank or host, not %s", cairn_config_name(CONFIG_FILES),
@@ -24,7 +24,9 @@ cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)
     }
     space->is_off = !cairn_reserve_is_on(&(cairn_reserve){.setting = space->setting});
     p->checkpoint->storage->has_host_files = is_auto ? p->count > CAIRN_SMALL_JOB_MAX : strcmp(files, "host") == 0;
-    p->checkpoint->storage->is_incremental = incremental > 0.0;
+    p->checkpoint->storage->incremental = incremental < 0.0   ? INCREMENTAL_WHERE_IT_PAYS
+                                          : incremental > 0.0 ? INCREMENTAL_ALWAYS
+                                                              : INCREMENTAL_NEVER;
     return CAIRN_OK;
 }
 

@@ -84,9 +84,13 @@ typedef struct space_check {
     uint64_t paused_after;      /* the newest snapshot in DIR at that time */
 } space_check;
 
+/* Which parts are incremental. */
+typedef enum incremental_mode { INCREMENTAL_NEVER, INCREMENTAL_WHERE_IT_PAYS, INCREMENTAL_ALWAYS } incremental_mode;
+
 typedef struct storage {
     space_check space;
-    bool has_host_files, is_incremental;
+    incremental_mode incremental;
+    bool has_host_files;
     bool has_warned;                           /* that unchanged blocks were written again */
     stored_part written;                       /* the newest one, which may not be committed yet */
     stored_part committed[CAIRN_LEVEL_MEMORY]; /* by level: the newest one that was committed or loaded */

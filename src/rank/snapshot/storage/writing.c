@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SCRUB_SHARES     8 /* snapshots that read all inherited blocks back between them */
-#define LAST_SCRUB_BYTES (UINT64_C(64) << 20)
+#define SCRUB_SHARES      8 /* snapshots that read all inherited blocks back between them */
+#define LAST_SCRUB_BYTES  (UINT64_C(64) << 20)
+#define LARGE_IMAGE_BYTES (UINT64_C(64) << 20) /* a smaller one is written in a tenth of a second */
 
 static void path_of(const cairn_process *p, const stored_part *part, char path[CAIRN_PATH_BYTES])
 {
@@ -43,6 +44,27 @@ static cairn_write_goal goal_of(const cairn_process *p)
     return is_last(p) ? CAIRN_WRITE_FASTEST : CAIRN_WRITE_BALANCED;
 }
 
+static uint64_t image_bytes(const cut *c)
+{
+    const cairn_state *last = c->state_count > 0 ? &c->states[c->state_count - 1] : NULL;
+
+    return last != NULL && last->kind == CAIRN_STATE_CAPTURED ? last->bytes : 0;
+}
+
+/* Linked files also hold outdated blocks, which can take the space of the next snapshot for good.
+ * So by default parts are whole where space is short. But either kind may be the only one that
+ * fits, so they alternate while attempts are refused. */
+static bool is_incremental(const cairn_process *p, const cut *c)
+{
+    const checkpoint *own = p->checkpoint;
+
+    if (own->storage->incremental != INCREMENTAL_WHERE_IT_PAYS) {
+        return own->storage->incremental == INCREMENTAL_ALWAYS;
+    }
+    return image_bytes(c) >= LARGE_IMAGE_BYTES &&
+           (goal_of(p) != CAIRN_WRITE_SMALLEST || own->copying.refusals_for_space % 2 == 1);
+}
+
 /* A part is based only on a file of the same name. So no two files of a snapshot share an older one,
  * and after a change of placement no file keeps those of many hosts from being freed. */
 static bool choose_base(const cairn_process *p, part_writing *w)
@@ -50,7 +72,7 @@ static bool choose_base(const cairn_process *p, part_writing *w)
     const storage *own = p->checkpoint->storage;
     const stored_part *base = &own->committed[w->part.level];
 
-    if (!own->is_incremental || base->number == 0 || base->process != p->self ||
+    if (!w->contents.incremental || base->number == 0 || base->process != p->self ||
         base->location.host != w->part.location.host) {
         return false;
     }
@@ -77,7 +99,8 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
                                      .state_count = c->state_count,
                                      .message_count = c->node_count,
                                      .goal = goal_of(p),
-                                     .incremental = own->storage->is_incremental}};
+                                     .incremental = is_incremental(p, c),
+                                     .needs_half = own->storage->incremental == INCREMENTAL_WHERE_IT_PAYS}};
     memcpy(w->part.run, p->run, sizeof w->part.run);
     w->reserve = cairn_storage_reserve(p);
     if (w->part.level != CAIRN_LEVEL_MEMORY) {
@@ -147,14 +170,18 @@ bool cairn_writing_is_wanted(const cairn_process *p, const part_writing *w)
 }
 
 /* Damage is always reported, and other causes once. Snapshots that are flushed to DIR may have
- * displaced the base there, which is no fault. */
+ * displaced the base there, which is no fault. Nor is a lack of hard links, unless the user has
+ * asked for incremental snapshots. */
 static void warn_of_rewrite(cairn_process *p, const part_writing *w)
 {
     const cairn_error *warning = w->damage.status != CAIRN_OK ? &w->damage : &w->outcome.warning;
     storage *own = p->checkpoint->storage;
 
-    if (warning->status != CAIRN_OK && (!own->has_warned || warning == &w->damage) &&
-        (warning->status != CAIRN_E_NOT_FOUND || p->checkpoint->flush.interval < 0.0)) {
+    if (own->incremental != INCREMENTAL_ALWAYS && warning != &w->damage && warning->status != CAIRN_OK &&
+        warning->status != CAIRN_E_CORRUPT && warning->status != CAIRN_E_NOT_FOUND) {
+        own->incremental = INCREMENTAL_NEVER;
+    } else if (warning->status != CAIRN_OK && (!own->has_warned || warning == &w->damage) &&
+               (warning->status != CAIRN_E_NOT_FOUND || p->checkpoint->flush.interval < 0.0)) {
         own->has_warned = true;
         cairn_notify(CAIRN_NOTE, "rank %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s",
                      p->self, w->part.number, warning->text);
