@@ -27,7 +27,11 @@ cairn_status cairn_pieces_view(cairn_pieces *pieces, uint64_t offset, size_t byt
                                cairn_error *error)
 {
     if (pieces->source != NULL && pieces->buffer == NULL) {
-        pieces->buffer = malloc(pieces->bytes < CAIRN_PIECE_BYTES ? (size_t)pieces->bytes + 1 : CAIRN_PIECE_BYTES);
+        const size_t pages = (size_t)(pieces->bytes / CAIRN_PIECE_ALIGNMENT) + 1;
+
+        pieces->buffer =
+            aligned_alloc(CAIRN_PIECE_ALIGNMENT,
+                          pieces->bytes < CAIRN_PIECE_BYTES ? pages * CAIRN_PIECE_ALIGNMENT : CAIRN_PIECE_BYTES);
         if (pieces->buffer == NULL) {
             (void)cairn_fail(error, CAIRN_E_NOMEM, "no memory to read a state");
             return CAIRN_E_NOMEM;
