@@ -131,17 +131,19 @@ static cairn_status put_array(filler *fill, cairn_pieces *pieces, const cairn_bl
 
 /* ---------------------------------------------------------------- images */
 
-/* A block is copied first: its memory may change meanwhile, which zstd does not survive. */
+/* A block is copied first: its memory may change meanwhile, which zstd does not survive. The buffers
+ * are placed so that no copy is slow (CAIRN_PIECE_ALIGNMENT). */
 typedef struct framer {
-    ZSTD_CCtx *zstd;
+    _Alignas(CAIRN_PIECE_ALIGNMENT) char plain[CAIRN_BLOCK_BYTES_MAX];
     uint64_t first, end; /* the bytes of the image that are in `plain` */
-    char plain[CAIRN_BLOCK_BYTES_MAX], frame[ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)];
+    ZSTD_CCtx *zstd;
+    _Alignas(CAIRN_PIECE_ALIGNMENT / 2) char frame[ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)];
 } framer;
 
 /* NULL: no memory. */
 static framer *new_framer(cairn_error *error)
 {
-    framer *made = malloc(sizeof *made);
+    framer *made = aligned_alloc(_Alignof(framer), sizeof *made);
     ZSTD_CCtx *zstd = made != NULL ? ZSTD_createCCtx() : NULL;
 
     if (zstd == NULL) {
