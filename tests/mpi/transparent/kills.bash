@@ -14,6 +14,7 @@ export OMP_NUM_THREADS=2 OPENBLAS_NUM_THREADS=2 OMP_WAIT_POLICY=passive OPENBLAS
 mkdir -m 777 "$room/trip"
 cp "$tools/preload_trip.so" "$room/"
 trip=$room/trip/order
+hold=$room/trip/hold # see held.h
 
 # The ways to kill, in the order of their use, and the spares of the launch in which each happens.
 # The first five are all different.
@@ -49,8 +50,8 @@ start() {
 
 # start_transparent OPTION...
 start_transparent() {
-    start LD_PRELOAD="$room/preload_trip.so" TRIP="$trip" "$cairn" run --transparent --dir "$dir" -n "$ranks" \
-        --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
+    start LD_PRELOAD="$room/preload_trip.so" TRIP="$trip" HOLD="$hold" "$cairn" run --transparent --dir "$dir" \
+        -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
 }
 
 # collect KIND: awaits the end, and moves the masked results to $room/KIND.
@@ -209,6 +210,7 @@ start_for() {
 kill_one_run() {
     local newest=0 resumed_from=0
     fresh_directories
+    touch "$hold"
     start_for "$done"
     while [ "$done" -lt "$1" ] && [ "$misses" -lt 12 ]; do
         way=${ways[done % ${#ways[@]}]%:*}
@@ -223,6 +225,7 @@ kill_one_run() {
         fi
         rm -f "$trip"
     done
+    rm "$hold"
     collect killed
 }
 

@@ -2,6 +2,8 @@
  * views. It checks the files whose contents depend on the order of the ranks, and removes them.
  *
  *     plain_files ROUNDS */
+#include "held.h"
+
 #include <mpi.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -114,15 +116,17 @@ int main(int argc, char **argv)
     MPI_Type_create_resized(MPI_INT, 0, size * (MPI_Aint)sizeof(int), &strided);
     MPI_Type_commit(&strided);
     MPI_File_set_view(sums, rank * (MPI_Offset)sizeof(int), MPI_INT, strided, "native", MPI_INFO_NULL);
-    for (int round = 0; round < rounds; round++) {
+    for (int round = 0; round < rounds || is_held(); round++) {
         const double now = MPI_Wtime();
 
         require(now >= time, "MPI_Wtime");
         time = now;
         append(records, round);
         overwrite(block, round);
-        update(sums, round);
-        write_frame(round);
+        if (round < rounds) { /* these files stay */
+            update(sums, round);
+            write_frame(round);
+        }
     }
     MPI_File_close(&records);
     MPI_File_close(&block);

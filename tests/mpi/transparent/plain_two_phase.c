@@ -5,6 +5,8 @@
  *   plain_two_phase calls         prints the system calls of all ranks for interleaved accesses
  *   plain_two_phase add ROUNDS    adds to numbers in a file, so that a round done twice shows
  *   plain_two_phase gaps ROUNDS   the same independently, while others write into the gaps */
+#include "held.h"
+
 #include <fcntl.h>
 #include <mpi.h>
 #include <stdbool.h>
@@ -272,13 +274,24 @@ static void count_calls(void)
 }
 
 /* In every third round the ranks write alone what aggregators write in the others. */
+/* Subtracts what the rounds of a held program have added, so that its file is that of any other. */
+static void subtract(MPI_File file, int count, int extra)
+{
+    MPI_File_read_at(file, 0, got[0], count, MPI_INT, MPI_STATUS_IGNORE);
+    for (int i = 0; i < count; i++) {
+        got[0][i] -= extra;
+    }
+    MPI_File_write_at(file, 0, got[0], count, MPI_INT, MPI_STATUS_IGNORE);
+}
+
 static void add_up(int rounds)
 {
+    int round = 0;
     MPI_File file = open_file("sums", MPI_MODE_RDWR | MPI_MODE_CREATE, SMALL_SECTIONS);
 
     set_view(file, 4);
     MPI_File_write_at_all(file, 0, values, 1000, MPI_INT, MPI_STATUS_IGNORE);
-    for (int round = 0; round < rounds; round++) {
+    for (; round < rounds || is_held(); round++) {
         MPI_File_read_at_all(file, 0, got[0], 1000, MPI_INT, MPI_STATUS_IGNORE);
         for (int i = 0; i < 1000; i++) {
             require(got[0][i]++ == values[i] + round, "a sum", round);
@@ -286,6 +299,7 @@ static void add_up(int rounds)
         (round % 3 == 2 ? MPI_File_write_at : MPI_File_write_at_all)(file, 0, got[0], 1000, MPI_INT, MPI_STATUS_IGNORE);
         (void)usleep(20000);
     }
+    subtract(file, 1000, round - rounds);
     MPI_File_close(&file);
 }
 
@@ -294,12 +308,13 @@ static void add_up(int rounds)
 static void add_in_gaps(int rounds)
 {
     const int count = rank == size - 1 ? 1 : COUNT;
+    int round = 0;
     MPI_File file;
 
     MPI_File_open(MPI_COMM_SELF, "columns", MPI_MODE_RDWR | MPI_MODE_CREATE, MPI_INFO_NULL, &file);
     set_view(file, 0);
     MPI_File_write_at(file, 0, got[0], COUNT, MPI_INT, MPI_STATUS_IGNORE);
-    for (int round = 0; round < rounds; round++) {
+    for (; round < rounds || is_held(); round++) {
         MPI_Barrier(MPI_COMM_WORLD);
         for (int turn = 0; turn < 100; turn++) {
             MPI_File_read_at(file, 0, got[0], count, MPI_INT, MPI_STATUS_IGNORE);
@@ -310,6 +325,7 @@ static void add_in_gaps(int rounds)
             (void)usleep(20);
         }
     }
+    subtract(file, count, (round - rounds) * 100);
     MPI_File_close(&file);
 }
 
