@@ -25,7 +25,7 @@ sample_snapshot() {
 
 # The variant `full` has a limit that leaves 5 % and 64 MiB. A kill for memory ends the benchmarks.
 full_node_round() (
-    group='' transparent+=(--restarts 0 --grace 0 --keep 9)
+    group='' transparent+=(--restarts 0 --grace 0 --keep 9 --no-incremental)
     if [ "$1" = plain ]; then
         sampled "${launch[@]}" -n 1 "$build/bin/mpi_memory" write "$mib" "$dir/plain"
         return
@@ -45,7 +45,7 @@ full_node_round() (
 bench_memory() {
     local mib group
     section 'Full nodes' 'One transparent rank with noisy doubles. The baseline is a write of them to a new file, with
-        fsync. A full node is a control group that leaves 5 % and 64 MiB, for cairn run and mpirun too. Two
+        fsync. A full node is a control group that leaves 5 % and 64 MiB, for cairn run and mpirun too. Two whole
         snapshots are requested. The first also saves the mapped libraries, and has to get the memory for its copy.'
     if [ ! -e "$build/libexec/cairn/cairn-companion" ] || ! group=$(new_memory_group 64 2>/dev/null); then
         not_measured all 'needs --transparent, and the right to make a control group'
