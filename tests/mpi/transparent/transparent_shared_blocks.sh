@@ -81,9 +81,9 @@ await_step() {
     await "the step" has_lines "$dir/steps/000001/log/events.jsonl" '"event":"computing"' "$1" 2>/dev/null
 }
 
-afresh "a step"
+afresh "a step, with one file for both ranks"
 printf '#!/bin/sh\nmpirun --oversubscribe -n 2 %s\n' "${steps[*]}" >"$room/job.sh" && chmod a+rx "$room/job.sh"
-begin_transparent --script --interval off -- "$room/job.sh"
+begin_transparent --script --files host --interval off -- "$room/job.sh"
 reach 1 && stop_run
 begin_resume && await_step 2 && stop_run
 dir=$dir/steps/000001 expect_links 1 "by default"
