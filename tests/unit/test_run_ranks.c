@@ -180,7 +180,31 @@ static void a_damaged_or_foreign_summary_is_ignored(void)
     end();
 }
 
+/* Released versions write the first 1144 or 1288 bytes of the file. */
+static void a_released_summary_lacks_only_the_new_fields(void)
+{
+    beat_publication written = publication_of(0, COUNT, 5);
+    beat_publication found;
+    char path[CAIRN_PATH_BYTES];
+
+    begin();
+    written.report.all.transfer = (beat_transfer){.snapshot = 3, .kind = BEAT_SAVING, .done = 1, .total = 2};
+    written.history = (launch_history){.period = 30, .schedule = {.due_at = 9}, .written_bytes = 7};
+    written.shortage.number = 4;
+    publish(BEAT_ROOT, written);
+    CU_ASSERT(beat_file_read(dir, BEAT_ROOT, LAUNCH, &found) && found.report.all.transfer.total == 2);
+    CU_ASSERT(found.history.schedule.due_at > 0 && found.history.written_bytes == 7);
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_SUMMARY, NULL);
+    CU_ASSERT(truncate(path, 1288) == 0 && beat_file_read(dir, BEAT_ROOT, LAUNCH, &found));
+    CU_ASSERT(found.report.all.transfer.total == 0 && found.history.written_bytes == 0 && found.shortage.number == 4);
+    CU_ASSERT(truncate(path, 1144) == 0 && beat_file_read(dir, BEAT_ROOT, LAUNCH, &found));
+    CU_ASSERT(found.report.all.most_steps == 6 && found.history.period > 0 && found.shortage.number == 0);
+    end();
+}
+
 UNIT_MAIN("run_ranks", {"a healthy job", a_healthy_job_needs_only_the_summary},
           {"an exit", an_exit_is_found_when_the_summary_stops}, {"a loss", a_loss_is_looked_into_at_once},
           {"a silent root", a_silent_root_hides_nobody}, {"a replacement", a_replacement_supersedes_its_predecessor},
-          {"a damaged summary", a_damaged_or_foreign_summary_is_ignored})
+          {"a damaged summary", a_damaged_or_foreign_summary_is_ignored},
+          {"a released summary", a_released_summary_lacks_only_the_new_fields})

@@ -29,6 +29,7 @@ void beat_source_add(beat_summary *into, const beat_source *source, uint32_t tim
         known.hidden = report->all.hidden + report->all.ranks - 1;
         known.slowest[0].is_silent = 1;
         known.first_silent = known.slowest[0];
+        known.transfer = (beat_transfer){0};
     }
     known.idle_ms = report->all.idle_ms + (now_ms - source->heard_ms);
     beat_summary_merge(into, &known);

@@ -1,5 +1,6 @@
 #include "protocols/heartbeat/file.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -10,17 +11,30 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MAGIC "CAIRNHB3"
+#define MAGIC       "CAIRNHB3"
+#define MAGIC_BYTES (sizeof MAGIC - 1)
+#define AT(member)  offsetof(beat_publication, member)
 
-typedef struct stored_publication {
-    char magic[sizeof MAGIC - 1];
-    char publication[offsetof(beat_publication, shortage)];
-    uint64_t checksum;
-    beat_shortage shortage;
-    uint64_t whole_checksum;
-} stored_publication;
+/* The ranges of a publication, in the order of the file. An empty one stands for a checksum. */
+static const struct piece {
+    size_t begin, end;
+} pieces[] = {
+    {0, AT(report.own.transfer)},
+    {AT(report.all), AT(report.all.transfer)},
+    {AT(history), AT(history.schedule)},
+    {0, 0},
+    {AT(shortage), sizeof(beat_publication)},
+    {0, 0},
+    {AT(report.own.transfer), AT(report.all)},
+    {AT(report.all.transfer), AT(history)},
+    {AT(history.schedule), AT(shortage)},
+    {0, 0},
+};
 
-_Static_assert(offsetof(stored_publication, shortage) == 1144, "another layout needs another MAGIC");
+#define FILE_BYTES (MAGIC_BYTES + sizeof(beat_publication) + (3 * sizeof(uint64_t)))
+
+_Static_assert(AT(report) + (2 * offsetof(beat_summary, transfer)) + offsetof(launch_history, schedule) == 1128,
+               "another layout of the first section needs another MAGIC");
 
 static const char *path_of(char path[CAIRN_PATH_BYTES], const char *dir, uint32_t rank)
 {
@@ -29,14 +43,47 @@ static const char *path_of(char path[CAIRN_PATH_BYTES], const char *dir, uint32_
     return path;
 }
 
-static uint64_t checksum_of(const stored_publication *stored)
+static void encode(char stored[FILE_BYTES], const beat_publication *publication)
 {
-    return cairn_digest_of(stored, offsetof(stored_publication, checksum)).low;
+    size_t at = MAGIC_BYTES;
+
+    memcpy(stored, MAGIC, MAGIC_BYTES);
+    for (const struct piece *piece = pieces; piece < pieces + CAIRN_COUNT_OF(pieces); piece++) {
+        if (piece->end > 0) {
+            memcpy(stored + at, (const char *)publication + piece->begin, piece->end - piece->begin);
+            at += piece->end - piece->begin;
+        } else {
+            const uint64_t checksum = cairn_digest_of(stored, at).low;
+
+            memcpy(stored + at, &checksum, sizeof checksum);
+            at += sizeof checksum;
+        }
+    }
 }
 
-static uint64_t whole_checksum_of(const stored_publication *stored)
+/* The sections from the first that is missing or torn on are left zero. */
+static beat_publication decode(const char stored[FILE_BYTES])
 {
-    return cairn_digest_of(stored, offsetof(stored_publication, whole_checksum)).low;
+    beat_publication intact = {0};
+    beat_publication found = {0};
+    size_t at = MAGIC_BYTES;
+
+    for (const struct piece *piece = pieces; piece < pieces + CAIRN_COUNT_OF(pieces); piece++) {
+        if (piece->end > 0) {
+            memcpy((char *)&found + piece->begin, stored + at, piece->end - piece->begin);
+            at += piece->end - piece->begin;
+            continue;
+        }
+        const uint64_t checksum = cairn_digest_of(stored, at).low;
+
+        if (memcmp(stored + at, &checksum, sizeof checksum) != 0) {
+            break;
+        }
+        at += sizeof checksum;
+        intact = found;
+    }
+    intact.shortage.text[sizeof intact.shortage.text - 1] = '\0';
+    return intact;
 }
 
 void beat_file_prepare(const char *dir)
@@ -50,15 +97,12 @@ void beat_file_prepare(const char *dir)
 void beat_file_write(const char *dir, uint32_t rank, const beat_publication *publication)
 {
     char path[CAIRN_PATH_BYTES];
-    stored_publication stored = {.shortage = publication->shortage};
+    char stored[FILE_BYTES];
     int fd = cairn_fs_create(path_of(path, dir, rank), O_WRONLY, 0644);
 
-    memcpy(stored.magic, MAGIC, sizeof stored.magic);
-    memcpy(stored.publication, publication, sizeof stored.publication);
-    stored.checksum = checksum_of(&stored);
-    stored.whole_checksum = whole_checksum_of(&stored);
+    encode(stored, publication);
     if (fd >= 0) {
-        (void)cairn_write_at(fd, &stored, sizeof stored, 0, path, NULL);
+        (void)cairn_write_at(fd, stored, sizeof stored, 0, path, NULL);
     }
     cairn_close(&fd);
 }
@@ -88,21 +132,15 @@ static bool is_summary(const beat_summary *summary)
 bool beat_file_read(const char *dir, uint32_t rank, uint32_t launch, beat_publication *publication)
 {
     char path[CAIRN_PATH_BYTES];
-    stored_publication stored = {0};
-    beat_publication found = {0};
+    char stored[FILE_BYTES] = {0};
     int fd = open(path_of(path, dir, rank), O_RDONLY | O_CLOEXEC);
     const bool is_read =
-        fd >= 0 && cairn_read_all(fd, &stored, sizeof stored) >= (ssize_t)offsetof(stored_publication, shortage);
+        fd >= 0 && cairn_read_all(fd, stored, sizeof stored) > 0 && memcmp(stored, MAGIC, MAGIC_BYTES) == 0;
+    const beat_publication found = decode(stored);
 
     cairn_close(&fd);
-    memcpy(&found, stored.publication, sizeof stored.publication);
-    if (!is_read || memcmp(stored.magic, MAGIC, sizeof stored.magic) != 0 || stored.checksum != checksum_of(&stored) ||
-        found.launch != launch || !is_summary(&found.report.own) || !is_summary(&found.report.all)) {
+    if (!is_read || found.launch != launch || !is_summary(&found.report.own) || !is_summary(&found.report.all)) {
         return false;
-    }
-    if (stored.whole_checksum == whole_checksum_of(&stored)) {
-        found.shortage = stored.shortage;
-        found.shortage.text[sizeof found.shortage.text - 1] = '\0';
     }
     *publication = found;
     return true;

@@ -40,6 +40,26 @@ typedef struct beat_shortage {
     char text[128]; /* continues "it ": what it needs, and what is free */
 } beat_shortage;
 
+/* Why the next snapshot comes when it does. */
+typedef enum beat_reason {
+    BEAT_REASON_UNKNOWN,
+    BEAT_REASON_OFF,      /* none is due: only a request takes one */
+    BEAT_REASON_GIVEN,    /* the user has chosen the interval */
+    BEAT_REASON_OPTIMUM,  /* Young and Daly's, for `cost` and `mtbf` */
+    BEAT_REASON_SHORTEST, /* that optimum is below the shortest interval */
+    BEAT_REASON_SHARE,    /* at that optimum, snapshots would take too much of the job's time */
+    BEAT_REASON_RETRY,    /* the last attempt has failed */
+    BEAT_REASON_REST      /* the job computes for as long as the last snapshot has held it up */
+} beat_reason;
+
+typedef struct beat_schedule {
+    double due_at;         /* of the next snapshot on any level; 0: there is none */
+    double cost;           /* seconds that a snapshot takes, by which the interval is chosen; 0: unknown */
+    double mtbf;           /* the mean seconds between failures that are assumed */
+    uint32_t reason;       /* beat_reason */
+    uint32_t is_estimated; /* `cost` comes from the job's memory, and has not been measured */
+} beat_schedule;
+
 typedef struct launch_history {
     double now;
     beat_start first, latest; /* that this process has seen */
@@ -47,6 +67,10 @@ typedef struct launch_history {
     beat_misses misses;
     double period;                    /* seconds from one snapshot in DIR to the next; 0: none are scheduled */
     uint32_t survived, last_survived; /* how many processes the job continues without, and the last */
+
+    /* Ranks of released versions lack the rest, which a reader then finds zero. */
+    beat_schedule schedule;
+    uint64_t written_bytes; /* by all ranks, for the commits */
 } launch_history;
 
 #endif

@@ -79,6 +79,18 @@ static void merge_slowest(beat_summary *into, const beat_summary *other)
     into->behind += other->behind;
 }
 
+static void merge_transfer(beat_transfer *into, const beat_transfer *other)
+{
+    if (other->snapshot == into->snapshot && other->kind == into->kind) {
+        into->done += other->done;
+        into->total += other->total;
+        into->age_ms = larger(into->age_ms, other->age_ms);
+        into->moving_ms = larger(into->moving_ms, other->moving_ms);
+    } else if (other->snapshot != into->snapshot ? other->snapshot > into->snapshot : other->kind > into->kind) {
+        *into = *other;
+    }
+}
+
 void beat_summary_merge(beat_summary *into, const beat_summary *other)
 {
     if (other->ranks == 0) {
@@ -92,6 +104,7 @@ void beat_summary_merge(beat_summary *into, const beat_summary *other)
         into->first_silent = other->first_silent;
     }
     merge_slowest(into, other);
+    merge_transfer(&into->transfer, &other->transfer);
 
     into->ranks += other->ranks;
     into->silent += other->silent;

@@ -1,7 +1,7 @@
 /* The heartbeats of any set of ranks, summed up in a value of fixed size. A pure core.
  *
  * Merging is associative and commutative, and all zeros is the summary of no rank. The struct has
- * no padding: it is sent between ranks and written to DIR as it is (file.h). */
+ * no padding: it is sent between ranks as it is, and written to DIR in pieces (file.h). */
 #ifndef CAIRN_HEARTBEAT_SUMMARY_H
 #define CAIRN_HEARTBEAT_SUMMARY_H
 
@@ -19,6 +19,23 @@ typedef struct beat_name {
 typedef struct beat_fraction {
     uint64_t done, total;
 } beat_fraction;
+
+/* In the order in which they follow each other for one snapshot. */
+typedef enum beat_transfer_kind {
+    BEAT_NO_TRANSFER,
+    BEAT_SAVING,
+    BEAT_CHECKING, /* a restore reads the parts once for their checksums, */
+    BEAT_RESTORING /* and then into their places */
+} beat_transfer_kind;
+
+/* A snapshot on its way to or from the disk. Of several, a sum has the newest. */
+typedef struct beat_transfer {
+    uint64_t snapshot;
+    uint64_t kind;        /* beat_transfer_kind */
+    uint64_t done, total; /* bytes of state, summed */
+    uint64_t age_ms;      /* since the snapshot or restore began; the maximum */
+    uint64_t moving_ms;   /* since `done` was 0; the maximum */
+} beat_transfer;
 
 typedef struct beat_summary {
     /* Numbers of ranks. */
@@ -47,6 +64,9 @@ typedef struct beat_summary {
 
     beat_name slowest[BEAT_NAMED]; /* the first of `behind`: silent ranks, then by number */
     beat_name first_silent;
+
+    /* Ranks of released versions lack the rest, which a reader then finds zero. */
+    beat_transfer transfer;
 } beat_summary;
 
 /* The summary of one rank. */

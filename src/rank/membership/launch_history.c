@@ -99,3 +99,13 @@ void cairn_launch_history_scheduled(double period)
         state.history.period = fmax(period, 1e-3);
     }
 }
+
+void cairn_launch_history_planned(beat_schedule schedule)
+{
+    state.history.schedule = schedule;
+}
+
+void cairn_launch_history_wrote(uint64_t bytes)
+{
+    state.history.written_bytes += bytes;
+}

@@ -26,5 +26,9 @@ void cairn_launch_history_short(uint64_t number, const char *text);
 beat_shortage cairn_launch_history_shortage(void);
 /* A snapshot in DIR is due this often. A negative value changes nothing. */
 void cairn_launch_history_scheduled(double period);
+/* When the next snapshot comes, and why. */
+void cairn_launch_history_planned(beat_schedule schedule);
+/* The ranks have written this much for a snapshot that is being committed. */
+void cairn_launch_history_wrote(uint64_t bytes);
 
 #endif
