@@ -80,39 +80,54 @@ static void floor_keeps_the_share(void)
     CU_ASSERT_EQUAL(cairn_interval_floor(0.0, 0.0), 0.0);
 }
 
+static cairn_interval_choice choose(double cost, double mtbf, double seconds, double failures)
+{
+    return cairn_interval_choose(&(cairn_interval_facts){cost, mtbf, seconds, failures});
+}
+
 static void auto_keeps_its_bounds(void)
 {
-    const cairn_interval_limits limits = {.share = 0.05, .shortest = 1.0, .longest = 3600.0};
-
-    /* Nothing binds: Daly's value. */
-    NEAR(cairn_interval_auto(0.1, 86400.0, &limits), cairn_interval_daly(0.1, 86400.0), 1e-12);
-    CU_ASSERT_EQUAL(cairn_interval_auto(10.0, 1e9, &limits), 3600.0);
-    CU_ASSERT_EQUAL(cairn_interval_auto(1e-6, 10.0, &limits), 1.0);
-    /* 18.69 s would give snapshots 9.7 % of the time. */
-    NEAR(cairn_interval_auto(2.0, 100.0, &limits), 38.0, 1e-12);
-    /* The share binds even over the longest. */
-    NEAR(cairn_interval_auto(1000.0, 100.0, &limits), 19000.0, 1e-9);
+    CU_ASSERT(choose(0.1, 0, 0, 0).seconds == 30.0 && choose(0.1, 0, 0, 0).bound == CAIRN_INTERVAL_BY_SHORTEST);
+    CU_ASSERT_EQUAL(choose(9, 0, 0, 0).bound, CAIRN_INTERVAL_BY_SHARE);
+    NEAR(choose(9, 0, 0, 0).seconds, 891.0, 1e-9);
+    /* A run that does not fail is trusted more as it ages, up to a day. */
+    NEAR(choose(0.1, 0, 36000, 0).seconds, cairn_interval_daly(0.1, 36000), 1e-12);
+    NEAR(choose(9, 0, 1e7, 0).seconds, cairn_interval_daly(9, 86400), 1e-12);
+    CU_ASSERT_EQUAL(choose(9, 0, 1e7, 0).bound, CAIRN_INTERVAL_BY_OPTIMUM);
     for (double cost = 1e-4; cost < 1e5; cost *= 1.7) {
-        for (double mtbf = 1e-2; mtbf < 1e9; mtbf *= 3.1) {
-            double interval = cairn_interval_auto(cost, mtbf, &limits);
+        for (double age = 1e-2; age < 1e9; age *= 3.1) {
+            const double interval = choose(cost, 0, age, 1).seconds;
 
-            CU_ASSERT_TRUE(cost / (interval + cost) <= 0.05 + 1e-12);
-            CU_ASSERT_TRUE(interval >= 1.0);
+            CU_ASSERT_TRUE(cost / (interval + cost) <= 0.01 + 1e-12 && interval >= 30.0);
+        }
+    }
+}
+
+static void known_failures_give_the_optimum(void)
+{
+    NEAR(choose(300, 3600, 0, 0).seconds, cairn_interval_daly(300, 3600), 1e-12);
+    NEAR(choose(300, 0, 7200, 2).seconds, cairn_interval_daly(300, 3600), 1e-12);
+    NEAR(choose(300, 1e6, 7200, 2).seconds, cairn_interval_daly(300, 3600), 1e-12);
+    NEAR(choose(300, 0, 1e6, 2).seconds, 29700.0, 1e-9); /* they are rarer than a day */
+    CU_ASSERT_EQUAL(choose(10, 1e12, 0, 0).seconds, 86400.0);
+    CU_ASSERT_EQUAL(choose(1e-3, 2, 0, 0).seconds, 2.0);
+    /* A job that fails regularly gets a snapshot in between, if one fits. */
+    for (double lifetime = 40; lifetime < 86400; lifetime *= 1.5) {
+        for (double cost = 1e-3; cost < lifetime / 5; cost *= 2) {
+            CU_ASSERT_TRUE(choose(cost, 0, 2 * lifetime, 2).seconds + cost < lifetime);
         }
     }
 }
 
 static void strange_input(void)
 {
-    const cairn_interval_limits limits = {.share = 0.05, .shortest = 1.0, .longest = 3600.0};
-
     CU_ASSERT_EQUAL(cairn_interval_daly(0.0, 100.0), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(-1.0, 100.0), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(NAN, 100.0), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(1.0, NAN), 0.0);
     CU_ASSERT_TRUE(isinf(cairn_interval_daly(1.0, INFINITY)));
-    CU_ASSERT_EQUAL(cairn_interval_auto(NAN, NAN, &limits), 1.0);
-    CU_ASSERT_EQUAL(cairn_interval_auto(1.0, INFINITY, &limits), 3600.0);
+    CU_ASSERT_EQUAL(choose(NAN, NAN, NAN, NAN).seconds, 30.0);
+    CU_ASSERT_EQUAL(choose(1.0, INFINITY, 0, 0).seconds, 86400.0);
 }
 
 static void test_levels(void)
@@ -142,13 +157,13 @@ static void test_levels(void)
     CU_ASSERT(cairn_intervals_parse("0", &i) && i.shared == 0.0 && i.memory < 0.0);
     CU_ASSERT(cairn_intervals_parse("off", &i) && i.shared < 0.0 && i.memory < 0.0);
     CU_ASSERT(cairn_intervals_parse("auto", &i) && i.shared_auto && i.memory < 0.0);
-    CU_ASSERT(cairn_intervals_parse("memory=2", &i) && i.shared == 30.0 && !i.shared_auto && i.memory == 2.0);
+    CU_ASSERT(cairn_intervals_parse("memory=2", &i) && i.shared_auto && i.memory == 2.0);
     CU_ASSERT(cairn_intervals_parse("shared=60,memory=0.5", &i) && i.shared == 60.0 && i.memory == 0.5);
     CU_ASSERT(cairn_intervals_parse("memory=0,shared=off", &i) && i.shared < 0.0 && i.memory == 0.0);
     CU_ASSERT(cairn_intervals_parse("shared=auto,memory=3", &i) && i.shared_auto && i.memory == 3.0);
     CU_ASSERT(cairn_intervals_parse("shared=9,local=3,memory=1", &i) && i.shared == 9.0 && i.local == 3.0 &&
               i.memory == 1.0);
-    CU_ASSERT(cairn_intervals_parse("local=4", &i) && i.shared == 30.0 && i.local == 4.0 && i.memory < 0.0);
+    CU_ASSERT(cairn_intervals_parse("local=4", &i) && i.shared_auto && i.local == 4.0 && i.memory < 0.0);
     CU_ASSERT(cairn_intervals_parse("flush=9,local=3", &i) && i.shared < 0.0 && i.local == 3.0 && i.flush == 9.0);
     CU_ASSERT(cairn_intervals_parse("local=3,flush=9,shared=60", &i) && i.shared == 60.0 && i.flush == 9.0);
     CU_ASSERT(cairn_intervals_parse("local=3", &i) && i.flush < 0.0);
@@ -166,4 +181,4 @@ static void test_levels(void)
 UNIT_MAIN("interval", {"levels", test_levels}, {"daly_values", daly_values},
           {"search_finds_the_root", search_finds_the_root}, {"daly_is_near_the_optimum", daly_is_near_the_optimum},
           {"floor_keeps_the_share", floor_keeps_the_share}, {"auto_keeps_its_bounds", auto_keeps_its_bounds},
-          {"strange_input", strange_input})
+          {"known_failures_give_the_optimum", known_failures_give_the_optimum}, {"strange_input", strange_input})

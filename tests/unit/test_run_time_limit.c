@@ -1,6 +1,7 @@
 /* When the supervisor warns of the grace period, and when it stops a job before its time limit. */
 #include "command/supervisor/launcher/slurm.h"
 #include "command/supervisor/monitor/stop/time_limit.h"
+#include "command/supervisor/restart/experience.h"
 #include "support/unit.h"
 
 #include <math.h>
@@ -19,7 +20,8 @@ static double seconds_left(void)
 static void begin(double allocation_end, double snapshot_seconds)
 {
     limit = (cairn_time_limit){.read_seconds_left = seconds_left};
-    facts = (cairn_time_limit_facts){.grace = 90, .snapshot_seconds = snapshot_seconds, .is_periodic = true};
+    facts = (cairn_time_limit_facts){
+        .grace = 90, .snapshot_seconds = snapshot_seconds, .is_estimated = snapshot_seconds <= 0, .is_periodic = true};
     end = allocation_end;
     queries = 0;
 }
@@ -94,6 +96,45 @@ static void an_unknown_speed_is_measured_once(void)
     CU_ASSERT(acts(CAIRN_TIME_LIMIT_WAIT, 4000));
 }
 
+static void the_default_grace_follows_the_cost(void)
+{
+    begin(HUGE_VAL, 0.2);
+    facts.is_default = true;
+    facts.grace = 30;
+    CU_ASSERT_EQUAL(grace(), 30);
+    facts.snapshot_seconds = 200;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_WAIT, 5000) && grace() == 630);
+    facts.is_estimated = true;
+    CU_ASSERT_EQUAL(grace(), 1830);
+    facts.is_default = false;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_WAIT, 6000) && grace() == 30);
+}
+
+static void an_estimate_stops_the_job_in_time(void)
+{
+    begin(3601, 200);
+    facts.is_default = facts.is_estimated = true;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_MEASURE, 1801) && acts(CAIRN_TIME_LIMIT_STOP, 2961) && grace() == 630);
+}
+
+static void a_launch_learns_from_the_earlier_ones(void)
+{
+    cairn_run_event of[] = {{.kind = RUN_EVENT_COMPUTING, .time = 1000},
+                            {.kind = RUN_EVENT_SNAPSHOT, .count = 2, .duration = 14},
+                            {.kind = RUN_EVENT_SNAPSHOT, .count = 1, .duration = 600}, /* a stall */
+                            {.kind = RUN_EVENT_SNAPSHOT, .count = 1, .duration = 1, .level = RUN_LEVEL_LOCAL},
+                            {.kind = RUN_EVENT_SNAPSHOT, .count = 1}, /* it was not published */
+                            {.kind = RUN_EVENT_FAILURE, .time = 1500},
+                            {.kind = RUN_EVENT_COMPUTING, .time = 1600},
+                            {.kind = RUN_EVENT_FAILURE, .time = 1605}, /* too early to count */
+                            {.kind = RUN_EVENT_END, .time = 1700},
+                            {.kind = RUN_EVENT_COMPUTING, .time = 9000},
+                            {.kind = RUN_EVENT_END, .time = 9100}};
+    const cairn_interval_facts past = cairn_experience_of(&(cairn_run_events){.of = of, .count = 11});
+
+    CU_ASSERT(lround(past.cost) == 7 && lround(past.seconds) == 605 && lround(past.failures) == 1);
+}
+
 static void only_recent_snapshots_in_dir_count(void)
 {
     cairn_run_event of[] = {{.kind = RUN_EVENT_SNAPSHOT, .count = 1, .duration = 500},
@@ -122,4 +163,7 @@ UNIT_MAIN("run_time_limit", {"fast_snapshots_wait_for_the_signal", fast_snapshot
           {"a_short_allocation_makes_progress", a_short_allocation_makes_progress},
           {"without_a_limit_it_only_warns", without_a_limit_it_only_warns},
           {"an_unknown_speed_is_measured_once", an_unknown_speed_is_measured_once},
+          {"the_default_grace_follows_the_cost", the_default_grace_follows_the_cost},
+          {"an_estimate_stops_the_job_in_time", an_estimate_stops_the_job_in_time},
+          {"a_launch_learns_from_the_earlier_ones", a_launch_learns_from_the_earlier_ones},
           {"only_recent_snapshots_in_dir_count", only_recent_snapshots_in_dir_count}, {"slurms_times", slurms_times})

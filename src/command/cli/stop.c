@@ -11,25 +11,29 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <float.h>
 #include <inttypes.h>
+#include <math.h>
 #include <signal.h>
 #include <string.h>
 
-#define TIMEOUT_SECONDS 120
+#define TIMEOUT_SECONDS 120 /* the default is at least this */
+#define MARGIN_SECONDS  90
 #define POLL_SECONDS    0.1
 
 typedef struct stop_settings {
-    double timeout;
+    double timeout; /* < 0: the default */
     bool withdraw, strict;
     const char *url;
 } stop_settings;
 
 static const cairn_usage_row rows[] = {
     USAGE_TIME("timeout", 't', stop_settings, timeout, 0, DBL_MAX,
-               "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
+               "wait this long for the run to end (default: its grace period and " USAGE_NUMBER(
+                   MARGIN_SECONDS) " s); 0: do not wait"),
     USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
     USAGE_BOOL("strict", 0, stop_settings, strict, "exit with status 73 if the run ends without a last snapshot"),
     USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
@@ -114,6 +118,36 @@ static int report_end(const char *dir, double seconds, bool is_strict)
     return is_strict && has_lost_work ? CAIRN_EXIT_CANNOT_WRITE : CAIRN_EXIT_OK;
 }
 
+/* As the supervisor in `dir` has announced it; 0: it has not. */
+static double grace_in(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    cairn_run_events events = {0};
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        (void)cairn_run_events_read(dir, record->run, &events, NULL);
+    }
+    const cairn_run_event *const stop = cairn_run_events_last(&events, RUN_EVENT_STOP);
+    const double seconds = stop != NULL ? stop->duration : 0;
+
+    cairn_run_events_free(&events);
+    cairn_run_record_free(record);
+    return seconds;
+}
+
+/* Each step of a script has a grace period of its own. */
+static double default_timeout(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    double grace = grace_in(dir);
+
+    for (uint64_t i = cairn_step_count(dir); i > 0; i--) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, i, NULL);
+        grace = fmax(grace, grace_in(step));
+    }
+    return fmax(grace + MARGIN_SECONDS, TIMEOUT_SECONDS);
+}
+
 static int await_end(const char *dir, double timeout, bool is_strict)
 {
     const double started = cairn_monotonic();
@@ -121,7 +155,10 @@ static int await_end(const char *dir, double timeout, bool is_strict)
     cairn_error error;
 
     while (cairn_rundir_is_held(dir, true, &holder)) {
-        if (cairn_monotonic() - started > timeout) {
+        if (timeout < 0 && cairn_monotonic() - started > TIMEOUT_SECONDS) {
+            timeout = default_timeout(dir);
+        }
+        if (timeout >= 0 && cairn_monotonic() - started > timeout) {
             fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request remains\n", dir, timeout,
                     holder.text);
             return CAIRN_EXIT_AGAIN;
@@ -166,7 +203,7 @@ static int stop(const char *dir, double timeout, bool is_strict)
     if (holder.is_local && cairn_rundir_has(dir, RUNDIR_PAUSED)) {
         (void)kill(holder.pid, SIGCONT);
     }
-    if (timeout > 0) {
+    if (islessgreater(timeout, 0.0)) {
         return await_end(dir, timeout, is_strict);
     }
     printf("%s: stop requested (%s)\n", dir, holder.text);
@@ -188,17 +225,17 @@ static int withdraw(const char *dir)
 
 int cairn_cli_stop(int argc, char **argv)
 {
-    stop_settings settings = {.timeout = TIMEOUT_SECONDS};
+    stop_settings settings = {.timeout = -1};
     const int status = cairn_cli_parse(&cairn_stop_usage, argc, argv, &settings);
 
     if (status >= 0) {
         return status;
     }
-    if (settings.strict && (settings.url != NULL || settings.withdraw || settings.timeout <= 0)) {
+    if (settings.strict && (settings.url != NULL || settings.withdraw || !islessgreater(settings.timeout, 0.0))) {
         return cairn_cli_usage_error("stop", "--strict waits for a run in DIR: omit --url, --withdraw and --timeout 0");
     }
     if (settings.url != NULL && argc == optind && !settings.withdraw) {
-        return cairn_cli_stop_remote(settings.url, settings.timeout);
+        return cairn_cli_stop_remote(settings.url, settings.timeout < 0 ? TIMEOUT_SECONDS : settings.timeout);
     }
     if (settings.url != NULL || argc - optind > 1) {
         return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");

@@ -44,18 +44,22 @@ double cairn_interval_floor(double cost, double share)
     return cost * (1.0 - share) / share;
 }
 
-double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits *limits)
+cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts)
 {
-    double interval = cairn_interval_daly(cost, mtbf);
-    double floor_seconds = cairn_interval_floor(cost, limits->share);
+    const bool is_given = facts->mtbf > 0.0;
+    const double most = is_given ? facts->mtbf : CAIRN_MTBF_MAX;
+    const double observed = sane(facts->seconds) / fmax(facts->failures, 1.0);
+    const bool is_observed = facts->failures >= 2.0 && observed < most;
+    const double mtbf = is_given && !is_observed ? most : fmin(observed, most);
+    const double optimum = fmin(cairn_interval_daly(facts->cost, mtbf), CAIRN_MTBF_MAX);
+    const double shortest = fmin(CAIRN_INTERVAL_SHORTEST, most);
+    const double affordable = is_given || is_observed ? 0.0 : cairn_interval_floor(facts->cost, CAIRN_INTERVAL_SHARE);
 
-    if (interval > limits->longest) {
-        interval = limits->longest;
+    if (affordable > fmax(optimum, shortest)) {
+        return (cairn_interval_choice){affordable, mtbf, CAIRN_INTERVAL_BY_SHARE};
     }
-    if (interval < limits->shortest) {
-        interval = limits->shortest;
-    }
-    return interval < floor_seconds ? floor_seconds : interval;
+    return optimum > shortest ? (cairn_interval_choice){optimum, mtbf, CAIRN_INTERVAL_BY_OPTIMUM}
+                              : (cairn_interval_choice){shortest, mtbf, CAIRN_INTERVAL_BY_SHORTEST};
 }
 
 /* ---------------------------------------------------------------- as text */
@@ -68,7 +72,7 @@ static bool take_seconds(const char **at, double *seconds)
 static bool take_shared(const char **at, cairn_intervals *out)
 {
     out->shared_auto = cairn_take_text(at, "auto");
-    out->shared = out->shared_auto ? 0.0 : -1.0;
+    out->shared = out->shared_auto ? CAIRN_INTERVAL_SHORTEST : -1.0;
     return out->shared_auto || cairn_take_text(at, "off") || take_seconds(at, &out->shared);
 }
 
@@ -76,7 +80,7 @@ bool cairn_intervals_parse(const char *text, cairn_intervals *out)
 {
     bool shared = false;
 
-    *out = (cairn_intervals){.shared = 30.0, .local = -1.0, .memory = -1.0, .flush = -1.0};
+    *out = (cairn_intervals){.shared = -1.0, .local = -1.0, .memory = -1.0, .flush = -1.0};
     if (strchr(text, '=') == NULL) {
         return take_shared(&text, out) && *text == '\0';
     }
@@ -97,8 +101,9 @@ bool cairn_intervals_parse(const char *text, cairn_intervals *out)
             return false;
         }
     } while (cairn_take_text(&text, ","));
-    if (out->flush >= 0.0 && !shared) {
-        out->shared = -1.0;
+    if (out->flush < 0.0 && !shared) {
+        out->shared_auto = true;
+        out->shared = CAIRN_INTERVAL_SHORTEST;
     }
     return *text == '\0' && (out->flush < 0.0 || out->local >= 0.0);
 }

@@ -4,8 +4,7 @@
  * estimate of the optimum checkpoint interval for restart dumps" (2006), equation 37. Both weigh what snapshots
  * cost against what is computed again after a failure.
  *
- * cost    seconds that one snapshot takes from the job (delta). Snapshots that are written while the job goes on cost
- *         less than their latency: the time that recording blocks, and what the writing slows the job down.
+ * cost    seconds that one snapshot takes (delta).
  * mtbf    mean time between failures of the whole job in seconds (M): of one node divided by how many nodes there are.
  * result  seconds of computing from the end of one snapshot to the begin of the next (tau); from begin to begin it is
  *         tau + cost. 0: as often as can be; INFINITY: never.
@@ -23,22 +22,44 @@ double cairn_interval_daly(double cost, double mtbf);
  * share <= 0: INFINITY (if they cost anything); share >= 1: 0. */
 double cairn_interval_floor(double cost, double share);
 
-typedef struct cairn_interval_limits {
-    double share;    /* of the time that snapshots may take at most, such as 0.05 */
-    double shortest; /* seconds, >= 0                                              */
-    double longest;  /* seconds; cuts what Daly says, never the share's floor       */
-} cairn_interval_limits;
+#define CAIRN_INTERVAL_SHORTEST 30.0    /* seconds */
+#define CAIRN_INTERVAL_SHARE    0.01    /* of the time: half of the 2 % that a whole job may lose */
+#define CAIRN_MTBF_MAX          86400.0 /* no longer one is inferred from a run's experience */
 
-/* What `--interval auto` uses: Daly's interval, at most `longest`, at least `shortest` and at least the share's floor.
- */
-double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits *limits);
+typedef struct cairn_interval_facts {
+    double cost;
+    double mtbf;     /* as the user has given it; 0: not given */
+    double seconds;  /* for which the run has computed, in all of its launches */
+    double failures; /* in that time, without those that came within the shortest interval */
+} cairn_interval_facts;
 
-/* What CAIRN_INTERVAL and --interval say: seconds, "auto" or "off" for snapshots in DIR; or a list of levels, each once,
- * parted by commas: shared=SECONDS|auto|off, local=SECONDS for those that are on the hosts of their processes, and
- * memory=SECONDS for those that are in memory only; and flush=SECONDS, with local, for how often the newest local one is sent on to
- * DIR. A level that is not named: 30 seconds for shared, none if there is a flush, none for the others. */
+typedef enum cairn_interval_bound {
+    CAIRN_INTERVAL_BY_OPTIMUM,
+    CAIRN_INTERVAL_BY_SHORTEST,
+    CAIRN_INTERVAL_BY_SHARE
+} cairn_interval_bound;
+
+typedef struct cairn_interval_choice {
+    double seconds;
+    double mtbf; /* that was assumed */
+    cairn_interval_bound bound;
+} cairn_interval_choice;
+
+/* The default interval, `auto`: Daly's optimum, but at least CAIRN_INTERVAL_SHORTEST (or a given
+ * mtbf that is shorter still).
+ *
+ * Unless it is given, the mtbf is the run's time divided by its failures. A run that has had none
+ * has shown no more than its age. The rate of failures is known once it is given, or two have been
+ * seen. Until then the optimum is a guess, and snapshots take at most CAIRN_INTERVAL_SHARE. */
+cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts);
+
+/* What CAIRN_INTERVAL and --interval say: seconds, "auto" or "off" for snapshots in DIR. Or a list
+ * of levels, each once, separated by commas: shared=SECONDS|auto|off, local=SECONDS for those on
+ * the hosts of their processes, memory=SECONDS for those in memory only, and with local,
+ * flush=SECONDS for how often the newest local one is copied to DIR. A level that is not named is
+ * off, except that shared is auto unless there is a flush. */
 typedef struct cairn_intervals {
-    double shared; /* < 0: off */
+    double shared; /* < 0: off. With auto: CAIRN_INTERVAL_SHORTEST */
     bool shared_auto;
     double local, memory, flush; /* < 0: none */
 } cairn_intervals;

@@ -16,6 +16,7 @@
  *   deadlocked.c   how this process stands in a deadlock, before `cairn run` ends the job
  *   storage/       writing, committing and flushing parts (storage/storage.h)
  *   stop.c         the messages that stop a job
+ *   pace.c         what one costs, and the interval that follows
  *   schedule.c     when the next one is due
  *   core.c         steps the core, with all results, and carries out what it says
  *   copy/wait.c    waiting while the arrays themselves are written
@@ -33,6 +34,7 @@
 #define CAIRN_PROCESS_CHECKPOINT_PARTS_H
 
 #include "foundation/os/notify.h"
+#include "protocols/snapshot/interval.h"
 #include "protocols/snapshot/store/store.h"
 #include "rank/membership/membership.h"
 #include "rank/snapshot/checkpoint.h"
@@ -193,6 +195,22 @@ typedef struct levels {
     uint64_t noted;     /* the number that was last given to DIR/last-number */
 } levels;
 
+/* pace.c. Times are those of cairn_monotonic. */
+typedef struct pace {
+    bool is_automatic;     /* the interval of snapshots in DIR follows their cost */
+    double newest;         /* seconds that the last one took; 0: unknown */
+    double measured;       /* the same, or those of the one before if that was faster */
+    size_t measured_bytes; /* this rank's state at that time */
+    uint32_t hosts;
+    double sample_at, driven_at;
+    double suspended; /* seconds, during the attempt that is under way */
+
+    /* coordinator */
+    cairn_interval_facts facts;
+    cairn_interval_choice choice;
+    double since, due; /* the interval that is running; since is 0 after a failed attempt */
+} pace;
+
 /* A local snapshot on its way to DIR. */
 typedef struct flushing {
     double interval, next; /* seconds; interval < 0: none is */
@@ -275,16 +293,15 @@ typedef struct checkpoint {
     deadlocked deadlocked;
     char local[3072]; /* "": there are no local snapshots */
 
-    double interval; /* seconds; < 0: off */
-    bool interval_auto;
-    double mtbf, next_snapshot, attempt_began;
+    double interval; /* seconds; < 0: off. If it is automatic: the shortest */
+    pace pace;
+    double next_snapshot, attempt_began;
     double recorded_at;       /* cairn_monotonic() of the newest recording           */
     double not_before;        /* after a failed write: no snapshot by itself before */
     uint32_t failures;        /* attempts in a row that could not be written   */
     uint32_t retries;         /* attempts in a row that a rank has refused for the moment */
     bool retry_due;           /* ... and the last one is to be repeated, on level.wanted */
     char why_unsaved[160];    /* a rank has refused the last snapshot; "": none has */
-    double cost;              /* seconds that the last snapshot took from the job, measured */
     bool stop_requested;      /* SIGUSR2 */
     double stop_requested_at; /* what is recorded later is the last snapshot */
     double stop_heard_at;     /* this process learned that a last snapshot is under way; 0: it has not */
@@ -293,8 +310,9 @@ typedef struct checkpoint {
     struct plan *plan;           /* NULL: this is no rehearsal */
     struct tentative *tentative; /* NULL without CAIRN_FINAL_SNAPSHOT */
     double term_grace;           /* seconds from SIGTERM to the end */
-    double term_at;              /* SIGTERM came; 0: it did not     */
-    bool restore_missed;         /* said that without cairn_restore there are no snapshots */
+    double term_ticked_at;
+    double term_at;      /* SIGTERM came; 0: it did not     */
+    bool restore_missed; /* said that without cairn_restore there are no snapshots */
 } checkpoint;
 
 /* --- protect.c --- */
@@ -463,6 +481,18 @@ cairn_status cairn_stop_start(cairn_process *p, cairn_error *error);
 void cairn_stop_drive(cairn_process *p);
 /* The coordinator stops the job. */
 void cairn_stop_all(cairn_process *p);
+
+/* --- pace.c --- */
+cairn_status cairn_pace_start(cairn_process *p, cairn_error *error);
+/* The job computes, after its start or after a recovery. */
+void cairn_pace_begin(cairn_process *p);
+void cairn_pace_drive(cairn_process *p, double now);
+/* Returns the seconds that the snapshot has taken. */
+double cairn_pace_committed(cairn_process *p, const cut *c);
+/* These begin an automatic interval, and return when it ends. The second is for an attempt that
+ * was not committed: the wait is in proportion to the seconds that it `took`. */
+double cairn_pace_next(cairn_process *p, double now);
+double cairn_pace_retry(cairn_process *p, double now, double took);
 
 /* --- schedule.c --- */
 cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error);

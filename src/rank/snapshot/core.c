@@ -139,7 +139,7 @@ static void note_committed(cairn_process *p, uint64_t attempt)
     cairn_set_newest(p, attempt);
     cairn_note(p, TRACE_COMMIT, 0, 0, attempt);
     if (own->cut != NULL && own->cut->head.number == attempt) {
-        own->stats.latency = cairn_monotonic() - own->cut->recorded_at;
+        own->stats.latency = cairn_pace_committed(p, own->cut);
         tell_supervisor(p, own->cut);
         if (p->recover && !own->cut->writing && !own->cut->dead) {
             cairn_cut_keep_current(p);
@@ -197,7 +197,6 @@ static void begin_commit(cairn_process *p, uint64_t attempt, uint64_t cut_step)
                      attempt);
     }
     if (level == CAIRN_LEVEL_SHARED) {
-        p->checkpoint->cost = p->checkpoint->parts.totals.cost;
         cairn_commit_begin(p, attempt, cut_step);
         return;
     }

@@ -82,6 +82,40 @@ static double next_due(const cairn_process *p)
     return due > own->not_before ? due : own->not_before;
 }
 
+static beat_reason reason_for(const checkpoint *own, double due)
+{
+    static const beat_reason of_bound[] = {[CAIRN_INTERVAL_BY_OPTIMUM] = BEAT_REASON_OPTIMUM,
+                                           [CAIRN_INTERVAL_BY_SHORTEST] = BEAT_REASON_SHORTEST,
+                                           [CAIRN_INTERVAL_BY_SHARE] = BEAT_REASON_SHARE};
+
+    if (due <= 0.0) {
+        return BEAT_REASON_OFF;
+    }
+    if (own->failures > 0 || own->retry_due) {
+        return BEAT_REASON_RETRY;
+    }
+    if (due <= own->not_before) {
+        return BEAT_REASON_REST;
+    }
+    if (!own->pace.is_automatic || due < own->next_snapshot) {
+        return BEAT_REASON_GIVEN;
+    }
+    return own->pace.since > 0.0 ? of_bound[own->pace.choice.bound] : BEAT_REASON_RETRY;
+}
+
+/* The supervisor shows it, and takes the grace period of a stop from the cost. */
+static void publish_schedule(const cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+    const double due = next_due(p);
+
+    cairn_launch_history_planned((beat_schedule){.due_at = due,
+                                                 .cost = own->pace.facts.cost,
+                                                 .mtbf = own->pace.choice.mtbf,
+                                                 .reason = reason_for(own, due),
+                                                 .is_estimated = own->pace.facts.cost >= 2.0 * own->pace.measured});
+}
+
 /* A rank warns that it is late when it has a marker (absence.c), but no channel to it may be open.
  * So a rank that has waited long for the barrier opens those to its neighbours in the tree. One
  * that waits with its state lent opens all that it has used, since their peers may wait for it. */
@@ -117,6 +151,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
     cairn_absence_drive(p, now);
     cairn_stop_drive(p);
     cairn_tentative_drive(p, now);
+    cairn_pace_drive(p, now);
     cairn_supply_drive(p, now, next_due(p));
     if (own->captured == NULL && p->is_active) {
         announce_recording(p, now);
@@ -130,6 +165,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
         cairn_launch_history_scheduled(own->level.on && own->flush.interval >= 0.0
                                            ? own->flush.interval + fmax(own->level.interval[CAIRN_LEVEL_LOCAL], 0.0)
                                            : cairn_snapshot_period(p));
+        publish_schedule(p);
     }
     why = own->stop_requested && !p->stopped && !p->finishing ? why_no_last(p, now) : NULL;
     if (why != NULL) {

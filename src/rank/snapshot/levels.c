@@ -38,13 +38,13 @@ cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
     const char *local = cairn_config_text(CONFIG_LOCAL);
     cairn_intervals intervals;
 
-    if (!cairn_intervals_parse(text == NULL ? "30" : text, &intervals)) {
+    if (!cairn_intervals_parse(text == NULL ? "auto" : text, &intervals)) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "%s: seconds, auto, off, or shared=...,local=SECONDS,memory=SECONDS,flush=SECONDS, not %s",
                           cairn_config_name(CONFIG_INTERVAL), text);
     }
     own->interval = intervals.shared;
-    own->interval_auto = intervals.shared_auto;
+    own->pace.is_automatic = intervals.shared_auto;
     own->level.interval[CAIRN_LEVEL_LOCAL] = intervals.local;
     own->level.interval[CAIRN_LEVEL_MEMORY] = intervals.memory;
     own->flush.interval = intervals.flush;

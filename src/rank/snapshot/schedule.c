@@ -5,33 +5,28 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
-#include "protocols/snapshot/interval.h"
 #include "rank/membership/launch_history.h"
 #include "rank/snapshot/requests/requested.h"
 
 #include <inttypes.h>
+#include <math.h>
 
 #define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
 #define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
 #define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
-#define AUTO_FIRST_SECONDS   1.0  /* the first snapshot of a run measures what one costs */
 
 double cairn_snapshot_period(const cairn_process *p)
 {
-    checkpoint *own = p->checkpoint;
-    static const cairn_interval_limits limits = {.share = 0.1, .shortest = 0.5, .longest = 86400.0};
+    const checkpoint *own = p->checkpoint;
 
-    if (!own->interval_auto) {
-        return own->interval;
-    }
-    return own->cost <= 0.0 ? AUTO_FIRST_SECONDS : own->cost + cairn_interval_auto(own->cost, own->mtbf, &limits);
+    return own->pace.is_automatic ? own->pace.facts.cost + own->pace.choice.seconds : own->interval;
 }
 
-/* When the first snapshot would be due, from the begin of the job; < 0: never. */
+/* When the first snapshot would be due at the earliest, from the begin of the job; < 0: never. */
 static double first_due(const cairn_process *p)
 {
     checkpoint *own = p->checkpoint;
-    double first = own->interval_auto ? AUTO_FIRST_SECONDS : own->interval;
+    double first = own->interval;
 
     for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
         double seconds = own->level.interval[i];
@@ -122,6 +117,18 @@ static void note_partial(cairn_process *p, uint64_t attempt, double now)
     }
 }
 
+/* An attempt that another rank has begun is known here from its recording on. */
+static double next_in_dir(cairn_process *p, bool is_committed, double now)
+{
+    const checkpoint *own = p->checkpoint;
+
+    if (!own->pace.is_automatic) {
+        return own->attempt_began + own->interval;
+    }
+    return is_committed ? cairn_pace_next(p, now)
+                        : cairn_pace_retry(p, now, now - fmax(own->attempt_began, own->recorded_at));
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -145,7 +152,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
         cairn_requested_refused(p, attempt, refused.rank);
     }
     cairn_requested_ended(p, attempt, shared, committed, failed);
-    own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
+    own->next_snapshot = shared ? next_in_dir(p, committed, now) : own->next_snapshot;
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
     if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {
@@ -181,7 +188,8 @@ void cairn_schedule_begin(cairn_process *p)
 
     own->can_snapshot = p->consensus != NULL;
     own->attempt_began = cairn_monotonic();
-    own->next_snapshot = own->attempt_began + (own->interval_auto ? AUTO_FIRST_SECONDS : own->interval);
+    cairn_pace_begin(p);
+    own->next_snapshot = next_in_dir(p, true, own->attempt_began);
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);
     if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */
@@ -220,10 +228,9 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
         (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
         return;
     }
-    if (own->interval_auto) {
-        (void)snprintf(cost, sizeof cost,
-                       "; the last one cost the job %.3g s, so with %g s between failures the interval is %.3g s",
-                       own->cost, own->mtbf, cairn_snapshot_period(p));
+    if (own->pace.is_automatic && own->stats.committed > 0 && own->pace.measured > 0.0) {
+        (void)snprintf(cost, sizeof cost, "; one takes %.3g s, so the interval is %.0f s", own->pace.measured,
+                       own->pace.choice.seconds);
     }
     cairn_notify(CAIRN_NOTE, "snapshots: %llu attempt%s, %llu committed, %llu abandoned%s",
                  (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
@@ -242,9 +249,7 @@ cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error)
     checkpoint *own = p->checkpoint;
     double keep = CAIRN_KEEP_DEFAULT;
 
-    own->mtbf = 86400.0;
-    if (cairn_config_read(CONFIG_MTBF, &own->mtbf, error) != CAIRN_OK ||
-        cairn_config_read(CONFIG_KEEP, &keep, error) != CAIRN_OK) {
+    if (cairn_pace_start(p, error) != CAIRN_OK || cairn_config_read(CONFIG_KEEP, &keep, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
     own->keep = (uint32_t)keep;

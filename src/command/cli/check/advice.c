@@ -8,14 +8,9 @@
 
 #include <math.h>
 
-#define MTBF_DEFAULT 86400.0
-/* A stop completes the snapshot that is under way, and then takes the last one. A third is for
- * times when others use the file system. */
+#define SHARE_MAX          0.1     /* of the time, for the recommended interval */
 #define REQUEUE_SECONDS    30      /* for the ranks to exit, and the script to requeue the job */
 #define SIGNAL_SECONDS_MAX 65535.0 /* Slurm's limit */
-
-/* Those of --interval auto, but never less than the default interval. */
-static const cairn_interval_limits limits = {.share = 0.1, .shortest = 30, .longest = 86400};
 
 static double number(const json_t *object, const char *name)
 {
@@ -32,7 +27,7 @@ static double round_up(double seconds)
 void check_advise(check *c)
 {
     const cairn_run_options *const options = &c->settings->run.run;
-    const double mtbf = options->mtbf > 0 ? options->mtbf : cairn_config_number(CONFIG_MTBF, MTBF_DEFAULT);
+    const double mtbf = options->mtbf > 0 ? options->mtbf : cairn_config_number(CONFIG_MTBF, CAIRN_MTBF_MAX);
     double cost = 0, memory = 0, speed = 0; /* of the host that takes longest */
     double written = 0, longest = 0;
     const char *name;
@@ -59,10 +54,12 @@ void check_advise(check *c)
         return;
     }
     const double grace = round_up(cairn_time_limit_advice(cost));
+    const double optimum = cairn_interval_choose(&(cairn_interval_facts){.cost = cost, .mtbf = mtbf}).seconds;
+    const double interval = fmax(optimum, CAIRN_INTERVAL_SHORTEST);
+    const double affordable = cairn_interval_floor(cost, SHARE_MAX);
     /* The memory limit is only an upper bound of what a job saves, so it decides no verdict. */
-    const bool is_slow = c->settings->memory > 0 && (cairn_interval_floor(cost, limits.share) >
-                                                         fmax(cairn_interval_daly(cost, mtbf), limits.shortest) ||
-                                                     grace + REQUEUE_SECONDS > SIGNAL_SECONDS_MAX);
+    const bool is_slow =
+        c->settings->memory > 0 && (affordable > interval || grace + REQUEUE_SECONDS > SIGNAL_SECONDS_MAX);
     const cairn_probe_result result = {"speed", is_slow ? SITE_WEAKER : SITE_OK,
                                        "choose a faster DIR, or use --incremental or --local", 0};
     char sizes[2][CAIRN_SIZE_TEXT_BYTES];
@@ -72,11 +69,10 @@ void check_advise(check *c)
                     json_object_size(c->hosts) > 1 ? " by all hosts together" : "",
                     cairn_format_bytes(sizes[1], (uint64_t)written),
                     is_slow ? "; too slow to take snapshots of this size as often as failures require" : "");
-    c->advice =
-        json_pack("{s:I, s:b, s:I, s:f, s:f, s:I, s:I, s:I}", "memory", (json_int_t)memory, "memory_is_limit",
-                  c->settings->memory == 0, "bytes_per_second", (json_int_t)speed, "snapshot_seconds", cost, "mtbf",
-                  mtbf, "interval", (json_int_t)round_up(cairn_interval_auto(cost, mtbf, &limits)), "grace",
-                  (json_int_t)grace, "signal", (json_int_t)fmin(grace + REQUEUE_SECONDS, SIGNAL_SECONDS_MAX));
+    c->advice = json_pack("{s:I, s:b, s:I, s:f, s:f, s:I, s:I, s:I}", "memory", (json_int_t)memory, "memory_is_limit",
+                          c->settings->memory == 0, "bytes_per_second", (json_int_t)speed, "snapshot_seconds", cost,
+                          "mtbf", mtbf, "interval", (json_int_t)round_up(fmax(interval, affordable)), "grace",
+                          (json_int_t)grace, "signal", (json_int_t)fmin(grace + REQUEUE_SECONDS, SIGNAL_SECONDS_MAX));
 }
 
 void check_print_advice(const json_t *advice)
@@ -85,7 +81,9 @@ void check_print_advice(const json_t *advice)
     char speed[CAIRN_SIZE_TEXT_BYTES];
     char cost[CAIRN_DURATION_BYTES];
     char mtbf[CAIRN_DURATION_BYTES];
+    char usual[CAIRN_DURATION_BYTES];
     char option[3][40];
+    const cairn_interval_facts facts = {.cost = number(advice, "snapshot_seconds")};
 
     (void)cairn_format_bytes(memory, (uint64_t)number(advice, "memory"));
     (void)cairn_format_bytes(speed, (uint64_t)number(advice, "bytes_per_second"));
@@ -100,4 +98,6 @@ void check_print_advice(const json_t *advice)
     printf("  %-21s  for cairn run, or CAIRN_GRACE in the batch scripts: %d snapshots + %d s\n", option[1],
            CAIRN_GRACE_SNAPSHOTS, CAIRN_GRACE_STEP_SECONDS);
     printf("  %-21s  for sbatch: the grace + %d s\n", option[2], REQUEUE_SECONDS);
+    printf("Without options, the interval begins at %s and the grace follows the cost.\n",
+           cairn_format_duration(usual, cairn_interval_choose(&facts).seconds));
 }

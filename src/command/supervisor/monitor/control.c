@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #define REQUESTER_BYTES 128
+#define GROWTH_SECONDS  1.0  /* less than this leaves a measured duration valid */
 #define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
 
 void cairn_monitor_control_prepare(void)
@@ -140,9 +141,15 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
 
 static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, double now)
 {
+    const cairn_run_options *const options = control->options;
+    const double measured = cairn_snapshot_seconds(&control->console->record.events);
+    const bool has_grown = control->schedule.is_estimated != 0 && control->schedule.cost > measured + GROWTH_SECONDS;
+
     return (cairn_time_limit_facts){.now = now,
-                                    .grace = control->options->grace,
-                                    .snapshot_seconds = cairn_snapshot_seconds(&control->console->record.events)};
+                                    .grace = options->grace < 0 ? options->base_grace : options->grace,
+                                    .is_default = options->grace < 0,
+                                    .snapshot_seconds = fmax(measured, control->schedule.cost),
+                                    .is_estimated = measured <= 0 || has_grown};
 }
 
 static void request_shutdown(cairn_monitor_control *control, double now)
@@ -254,13 +261,15 @@ static void warn_of_grace(const cairn_monitor_control *control, double snapshot_
                         isfinite(control->time_limit.end) ? ". Before the time limit it will begin early enough" : "");
 }
 
-bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now)
+bool cairn_monitor_control_check_time(cairn_monitor_control *control, const launch_history *history, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
+
+    control->schedule = history->schedule;
     cairn_time_limit_facts facts = facts_at(control, now);
     char times[2][CAIRN_DURATION_BYTES];
 
-    facts.is_periodic = is_periodic;
+    facts.is_periodic = history->period > 0;
     switch (shutdown->phase == CAIRN_SHUTDOWN_NONE ? cairn_time_limit_check(&control->time_limit, &facts)
                                                    : CAIRN_TIME_LIMIT_WAIT) {
     case CAIRN_TIME_LIMIT_WAIT:
@@ -270,7 +279,7 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_pe
         break;
     case CAIRN_TIME_LIMIT_MEASURE:
         cairn_console_print(control->console, CAIRN_NOTE,
-                            "half of the allocation is over: taking a first snapshot, to measure "
+                            "half of the allocation is over: taking a snapshot, to measure "
                             "how early the last one must begin");
         control->snapshot_requested = true;
         break;
@@ -280,10 +289,10 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_pe
         if (control->options->step > 0) {
             (void)kill(getppid(), SIGUSR2);
         }
-        (void)snprintf(shutdown->requester, sizeof shutdown->requester,
-                       "the allocation ends in %s, and a snapshot has taken %s; ",
-                       cairn_format_duration(times[0], fmax(control->time_limit.end - now, 0)),
-                       cairn_format_duration(times[1], facts.snapshot_seconds));
+        (void)snprintf(
+            shutdown->requester, sizeof shutdown->requester, "the allocation ends in %s, and a snapshot %s %s; ",
+            cairn_format_duration(times[0], fmax(control->time_limit.end - now, 0)),
+            facts.is_estimated ? "may take" : "has taken", cairn_format_duration(times[1], facts.snapshot_seconds));
         return true;
     }
     return false;
@@ -306,7 +315,8 @@ const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan)
 {
     const char *const requester = control->shutdown.requester;
-    const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
+    const cairn_run_event stop = {
+        .kind = RUN_EVENT_STOP, .duration = control->shutdown.grace, .text = cairn_shutdown_cause(&control->shutdown)};
 
     cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->shutdown.grace,
                         requester[0] == '\0' ? "; a second signal kills the job" : "");

@@ -11,6 +11,7 @@
 #include "command/supervisor/options.h"
 #include "command/supervisor/steps/set.h"
 #include "foundation/os/lock.h"
+#include "protocols/heartbeat/launch_history.h"
 
 /* Files in DIR are polled at this interval. */
 #define CAIRN_TICK_SECONDS 0.2
@@ -48,6 +49,7 @@ typedef struct cairn_monitor_control {
     bool snapshot_requested;
     cairn_shutdown shutdown;
     cairn_time_limit time_limit;
+    beat_schedule schedule; /* as the ranks have last published it */
     cairn_suspension suspension;
 } cairn_monitor_control;
 
@@ -69,7 +71,7 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
 /* Checks DIR/stop. */
 bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
 /* Call it while the ranks compute. It may also print a warning, or request a snapshot. */
-bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now);
+bool cairn_monitor_control_check_time(cairn_monitor_control *control, const launch_history *history, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
 

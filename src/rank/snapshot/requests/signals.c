@@ -55,11 +55,16 @@ static void obey_requests(cairn_process *p, double now)
     }
 }
 
-/* SIGTERM ends the rank after CAIRN_TERM seconds, with a last snapshot or without. */
+/* SIGTERM ends the rank after CAIRN_TERM seconds, with a last snapshot or without. With the
+ * default grace period, the time in which a snapshot is written does not count. */
 static void obey_term(cairn_process *p, double now)
 {
     checkpoint *own = p->checkpoint;
 
+    if (own->term_at > 0.0 && own->cut != NULL && cairn_config_flag(CONFIG_TERM_WAITS)) {
+        own->term_at += now - own->term_ticked_at;
+    }
+    own->term_ticked_at = now;
     if (cairn_signal_take(SIGTERM)) {
         own->term_at = own->term_at > 0.0 ? own->term_at : now;
         cairn_stop_note_request(p);

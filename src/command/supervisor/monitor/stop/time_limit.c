@@ -4,6 +4,7 @@
 
 #define RECENT_SNAPSHOTS  32    /* incremental snapshots write every block within so many */
 #define STOP_SNAPSHOTS    2     /* one that is under way, and the last one */
+#define ESTIMATE_ERROR    3     /* a file system may be so much slower than the ranks guess */
 #define KILL_WAIT_SECONDS 30.0  /* Slurm's default, from SIGTERM at the time limit to SIGKILL */
 #define REQUEUE_SECONDS   10.0  /* for the ranks to exit, and the script to requeue the job */
 #define SHORT_JOB_SECONDS 60.0  /* so long a job runs before its end is looked up to measure */
@@ -78,8 +79,8 @@ cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const ca
     const double seconds = facts->snapshot_seconds;
 
     limit->began = limit->began > 0 ? limit->began : facts->now;
-    if (seconds <= 0) {
-        return is_time_to_measure(limit, facts) ? CAIRN_TIME_LIMIT_MEASURE : CAIRN_TIME_LIMIT_WAIT;
+    if (facts->is_estimated && is_time_to_measure(limit, facts)) {
+        return CAIRN_TIME_LIMIT_MEASURE;
     }
     if (!is_slow(facts)) {
         return CAIRN_TIME_LIMIT_WAIT;
@@ -87,7 +88,8 @@ cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const ca
     if (is_time_to_stop(limit, facts)) {
         return CAIRN_TIME_LIMIT_STOP;
     }
-    if (STOP_SNAPSHOTS * seconds > facts->grace && seconds > 2 * limit->warned_of) {
+    if (!facts->is_default && !facts->is_estimated && STOP_SNAPSHOTS * seconds > facts->grace &&
+        seconds > 2 * limit->warned_of) {
         limit->warned_of = seconds;
         return CAIRN_TIME_LIMIT_WARN;
     }
@@ -96,10 +98,10 @@ cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const ca
 
 double cairn_time_limit_grace(const cairn_time_limit *limit, const cairn_time_limit_facts *facts)
 {
-    if (!is_slow(facts) || limit->read_at <= 0 || !isfinite(limit->end)) {
-        return facts->grace;
-    }
-    const double left = floor(limit->end - REQUEUE_SECONDS - facts->now);
+    const bool has_end = limit->read_at > 0 && isfinite(limit->end);
+    const double left = has_end ? floor(limit->end - REQUEUE_SECONDS - facts->now) : HUGE_VAL;
+    const double seconds = facts->snapshot_seconds * (facts->is_estimated ? ESTIMATE_ERROR : 1);
+    const double ample = floor(CAIRN_GRACE_SNAPSHOTS * seconds) + CAIRN_GRACE_STEP_SECONDS;
 
-    return fmax(facts->grace, fmin(cairn_time_limit_advice(facts->snapshot_seconds), left));
+    return facts->is_default || (is_slow(facts) && has_end) ? fmax(facts->grace, fmin(ample, left)) : facts->grace;
 }

@@ -1,5 +1,6 @@
-/* Time for the last snapshot. From the durations of the run's snapshots, the supervisor warns when
- * --grace is too short, and stops a job early enough before its allocation ends. */
+/* Time for the last snapshot. From the durations of the run's snapshots, the supervisor chooses the
+ * grace period or warns that --grace is too short, and stops a job early enough before its
+ * allocation ends. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_TIME_LIMIT_H
 #define CAIRN_SUPERVISOR_MONITOR_TIME_LIMIT_H
 
@@ -14,7 +15,9 @@
 typedef struct cairn_time_limit_facts {
     double now;
     double grace;
-    double snapshot_seconds; /* from cairn_snapshot_seconds */
+    bool is_default;         /* the user has not chosen `grace`, which is only a minimum then */
+    double snapshot_seconds; /* from cairn_snapshot_seconds, or from the ranks if they expect more */
+    bool is_estimated;       /* it has not been measured, or comes mostly from the job's memory */
     bool is_periodic;        /* snapshots are not only taken on request */
 } cairn_time_limit_facts;
 
@@ -43,8 +46,8 @@ double cairn_time_limit_advice(double snapshot_seconds);
 
 /* Call it at each tick at which the ranks compute and no stop has been requested. */
 cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const cairn_time_limit_facts *facts);
-/* The seconds that a stop gets if it begins now. That is the grace period, or more if the snapshots
- * need it and the allocation is known to last so long. */
+/* The seconds that a stop gets if it begins now. The default is as long as the snapshots need. A
+ * given grace period is extended only if the allocation is known to last so long. */
 double cairn_time_limit_grace(const cairn_time_limit *limit, const cairn_time_limit_facts *facts);
 
 #endif
