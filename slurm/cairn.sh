@@ -176,7 +176,7 @@ cairn_call() {
         job=$(cairn_find jobs "$1") || exit 2
         cairn_arguments=(${transparent:+"$1"} "${@:2}")
         cairn_words+=("${transparent[@]}")
-        options=(${CAIRN_LAUNCHER:+--launcher "$CAIRN_LAUNCHER"} --grace "${CAIRN_GRACE:-90}")
+        options=(${CAIRN_LAUNCHER:+--launcher "$CAIRN_LAUNCHER"} --base-grace 90 ${CAIRN_GRACE:+--grace "$CAIRN_GRACE"})
         set -- -- "$job" "${@:2}"
     fi
     trap cairn_on_signal TERM USR1 HUP INT

@@ -89,7 +89,8 @@ typedef struct cairn_run_options {
     uint32_t spares;
     uint32_t restarts;
     double hang_timeout; /* 0: none; < 0: the default for this program */
-    double grace;        /* seconds for the last snapshot after a request to stop */
+    double grace;        /* seconds for the last snapshot after a request to stop; < 0: by its cost */
+    double base_grace;   /* the least that follows from the cost */
 
     /* Launching. */
     const struct cairn_launcher *launcher;

@@ -13,6 +13,7 @@
 #include "command/supervisor/output/passed.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
+#include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/policy.h"
@@ -604,6 +605,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .reason = s->failure_count > 0 ? s->failure.text : first_reason,
         .elapsed = cairn_monotonic() - s->started,
         .lock = s->lock.file,
+        .past = cairn_experience_of(&s->console.record.events),
     };
     cairn_hosts_place(&s->hosts, options->dir, options->cores, &plan->placement);
 }

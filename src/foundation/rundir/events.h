@@ -38,7 +38,7 @@ typedef enum cairn_run_event_kind {
     RUN_EVENT_PROGRESS,
     /* `text` is the cause. `launch`, `recovery`, the newest `snapshot`. */
     RUN_EVENT_FAILURE,
-    /* A stop was requested; `text` says how. */
+    /* A stop was requested; `text` says how. `duration` is its grace period. */
     RUN_EVENT_STOP,
     /* A supervisor exits. `state`, `exit_status`, `snapshot`, `count` of launches; `text`: why;
      * `warning`: a stop has lost work. */

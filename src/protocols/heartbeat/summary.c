@@ -123,6 +123,7 @@ void beat_summary_merge(beat_summary *into, const beat_summary *other)
     into->idle_ms = other->idle_ms < into->idle_ms ? other->idle_ms : into->idle_ms;
     into->least = extreme(into->least, other->least, -1);
 
+    into->gained_mib += other->gained_mib;
     into->activity += other->activity;
     into->done += other->done;
     into->messages += other->messages;

@@ -49,7 +49,7 @@ typedef struct beat_summary {
     /* Maxima. */
     uint32_t lost;
     uint32_t lacks_consensus;
-    uint32_t unused;
+    uint32_t gained_mib; /* a sum: the state that has been added since a snapshot was last timed */
     uint64_t snapshot;
     uint64_t most_steps; /* the step of a safe point plus 1; 0: there was none */
     beat_fraction most;

@@ -42,6 +42,7 @@ static struct {
     cairn_heartbeat written;
     int64_t slot;
     uint64_t done; /* at the last update; cairn_progress changes the heartbeat in between */
+    uint32_t gained_mib;
     double active_at, ticked_at, next_tick;
 
     beat_relay relay;
@@ -152,9 +153,9 @@ static bool place_relay(const cairn_process *p)
 static beat_report report_now(const cairn_process *p)
 {
     const double now = cairn_monotonic();
-    const beat_summary own =
-        beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
+    beat_summary own = beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
 
+    own.gained_mib = state.gained_mib;
     return beat_relay_report(&state.relay, &own, milliseconds(now));
 }
 
@@ -421,6 +422,16 @@ double cairn_job_began(const cairn_process *p)
 void cairn_beat_set_snapshot(cairn_process *p, uint64_t number)
 {
     p->membership->beat.attempt = number;
+}
+
+void cairn_beat_set_gain(uint32_t mib)
+{
+    state.gained_mib = mib;
+}
+
+uint32_t cairn_beat_total_gain(const cairn_process *p)
+{
+    return state.process != NULL ? report_now(p).all.gained_mib : state.gained_mib;
 }
 
 void cairn_beat_set_held(cairn_process *p, uint64_t number)

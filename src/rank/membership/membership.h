@@ -108,6 +108,9 @@ void cairn_beat_at_exit(void);
 void cairn_beat_job_begins(cairn_process *p);                    /* its time counts from here on */
 double cairn_job_began(const cairn_process *p);                  /* end of cairn_init; 0: not yet */
 void cairn_beat_set_snapshot(cairn_process *p, uint64_t number); /* the newest committed one */
+/* beat_summary.gained_mib of this rank, and its sum over this rank's subtree. */
+void cairn_beat_set_gain(uint32_t mib);
+uint32_t cairn_beat_total_gain(const cairn_process *p);
 /* The newest one of which others have this process's part in memory. */
 void cairn_beat_set_held(cairn_process *p, uint64_t number);
 

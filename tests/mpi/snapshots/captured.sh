@@ -84,7 +84,7 @@ mv "$control/unsynced" "$control/never"
 finish
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
 
-start "the memory of a rank, and the cost of a snapshot" -n 1 --interval auto --mtbf 1
+start "the memory of a rank, and the cost of a snapshot" -n 1 --mtbf 0.3
 await 1 ' began'
 rank=$(awk '{ print $5; exit }' "$log")
 peak() {
@@ -96,7 +96,7 @@ before=$(peak)
 await 4 ' captured'
 [ $(($(peak) - before)) -le $((mib * 1024 * 3 / 4 + 4096)) ] || fail "$what: it grew from $before to $(peak) KiB"
 end_job
-expect_text "$err" 'the last one cost the job 0[.]0*[1-9]' "$what"
+expect_text "$err" 'one takes [0-9.]*[1-9][0-9]* s, so the interval is' "$what"
 
 start "a stop when nothing can be saved" -n 2 --interval off
 await 2 ' began'

@@ -15,7 +15,8 @@
 run_settings run_default_settings(const cairn_usage *usage)
 {
     return (run_settings){
-        .run = {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = 30, .unless_done = -1},
+        .run =
+            {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = -1, .base_grace = 30, .unless_done = -1},
         .launcher = cairn_default_launcher()->name,
         .usage = usage};
 }

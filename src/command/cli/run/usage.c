@@ -30,8 +30,8 @@ static const cairn_usage_row rows[] = {
     FLAG("transparent", transparent,
          "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
     PATTERN("interval", interval, "TIME", "auto off",
-            "time between snapshots, as in 90, 10m or 1h30m (default 30 s); 0: back to back; auto: computed from their "
-            "measured cost and --mtbf; off: none"),
+            "time between snapshots, as in 90, 10m or 1h30m; 0: back to back; off: none; auto (default): by their "
+            "cost, at least 30 s"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     INTEGER("spares", spares, "S", 0, 1e4,
@@ -67,7 +67,9 @@ static const cairn_usage_row rows[] = {
            "background; shared is then off unless it is given"),
     STRING("local", local, "PATH", USAGE_DIRECTORY,
            "absolute path of a directory on each host, such as /dev/shm or a local disk, for --interval local=TIME"),
-    TIME("mtbf", mtbf, 1e-3, 1e12, "mean time between failures of the whole job, for --interval auto"),
+    TIME("mtbf", mtbf, 1e-3, 1e12,
+         "mean time between failures of the whole job. The default interval is then the optimum for it, even if "
+         "snapshots take more than 1 % of the time"),
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
@@ -143,7 +145,9 @@ static const cairn_usage_row rows[] = {
         "given."),
 
     USAGE_HEADING("Stopping, and batch scripts"),
-    TIME("grace", grace, 0, 1e9, "time for a last snapshot after a request to stop (default 30)"),
+    TIME("grace", grace, 0, 1e9,
+         "time for a last snapshot after a request to stop (default: 30 s and three times what a snapshot takes)"),
+    TIME("base-grace", base_grace, 0, 1e9, NULL), /* the batch scripts raise the default's minimum */
     FLAG("obey-stop", obey_stop,
          "do not start if DIR holds an earlier request from `cairn stop`. This is the default in a requeued Slurm "
          "job; any other start clears the request"),

@@ -279,7 +279,7 @@ static int read_own_options(call *c)
     cairn_strings implied = {0};
 
     if (!c->resumes) {
-        cairn_strings_add(&c->submission, "option=grace=" GRACE_DEFAULT);
+        cairn_strings_add(&c->submission, "option=base-grace=" GRACE_DEFAULT);
     }
     if (variable(CONFIG_GRACE) != NULL) {
         cairn_strings_add(&implied, "--grace=%s", variable(CONFIG_GRACE));

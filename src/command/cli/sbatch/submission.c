@@ -22,6 +22,7 @@ double submission_lead(const cairn_strings *submission)
     double grace = 0;
 
     FIELDS_EACH(option, submission, "option") {
+        (void)cairn_take_text(&option, "base-"); /* it comes first, so the user's own overrides it */
         (void)(cairn_take_text(&option, "grace=") && cairn_take_duration(&option, &grace));
     }
     return grace + REQUEUE_SECONDS;

@@ -32,7 +32,7 @@ static const cairn_usage_status statuses[] = {
 static const cairn_usage_entry environment[] = {
     {"CAIRN_DIR", "like `--cairn-dir`"},
     {"CAIRN_RUN_OPTIONS", "options of `cairn run`, quoted as in a shell"},
-    {"CAIRN_GRACE", "time for the last snapshot (default 90 s)"},
+    {"CAIRN_GRACE", "time for the last snapshot (default: by its cost, at least 90 s)"},
     {"CAIRN_GUARD", "time between the checks of the batch node, if a lost node does not end the job (default 30 s)"},
     {"CAIRN_REQUEUES", "maximum number of requeues (default: no limit)"},
     {"SBATCH_*", "as for sbatch"},

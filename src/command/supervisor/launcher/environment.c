@@ -10,9 +10,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* At most half a minute of work is lost, and a snapshot that takes 0.3 s costs 1 %. */
-#define DEFAULT_INTERVAL "30"
-
 /* An option that was not given (NULL, or 0) leaves the user's variable in effect. */
 static void pass_text(cairn_command *command, cairn_config variable, const char *value)
 {
@@ -64,7 +61,6 @@ static void pass_options(const cairn_run_options *options, cairn_command *comman
     pass_number(command, CONFIG_TRACE, options->trace);
     pass_number(command, CONFIG_TRACE_SIZE, options->trace_size);
     pass_number(command, CONFIG_QUIET, options->quiet);
-    cairn_command_default_env(command, cairn_config_name(CONFIG_INTERVAL), DEFAULT_INTERVAL);
 }
 
 /* For variables that must agree with the launch: "" removes a value that the user has set. */
@@ -75,6 +71,14 @@ static void override(cairn_command *command, cairn_config variable, const char *
     } else {
         cairn_command_unsetenv(command, cairn_config_name(variable));
     }
+}
+
+static void override_number(cairn_command *command, cairn_config variable, double value)
+{
+    char text[32];
+
+    (void)snprintf(text, sizeof text, "%g", value);
+    override(command, variable, value > 0 ? text : "");
 }
 
 /* Passes on the orders of --kill that have not been carried out, timed from this launch. */
@@ -129,6 +133,9 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_INPUT, plan->input->reference);
     override(command, CONFIG_UNDO_FILES,
              plan->options->undo_files ? cairn_path_parent(tools, plan->program->companion) : "");
+    override_number(command, CONFIG_PAST_COST, plan->past.cost);
+    override_number(command, CONFIG_PAST_SECONDS, plan->past.seconds);
+    override_number(command, CONFIG_PAST_FAILURES, plan->past.failures);
     set_kills(plan, command);
 }
 
@@ -140,7 +147,11 @@ static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
     cairn_command_setenv(command, "SLURM_EXPORT_ENV", "ALL");
     /* Slurm sends SIGTERM to the ranks too. They use the grace period for a last snapshot. */
     if (!plan->program->is_preloaded) {
-        cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g", plan->options->grace);
+        const bool is_given = plan->options->grace >= 0;
+
+        cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g",
+                             is_given ? plan->options->grace : plan->options->base_grace);
+        override(command, CONFIG_TERM_WAITS, is_given ? "" : "1");
     }
 }
 

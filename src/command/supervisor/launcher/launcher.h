@@ -7,6 +7,7 @@
 #include "command/supervisor/launcher/input.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/launcher/scratch.h"
+#include "protocols/snapshot/interval.h"
 
 /* What `probe` finds out about the installed launcher, once for each run. */
 typedef struct cairn_launcher_traits {
@@ -36,10 +37,11 @@ typedef struct cairn_launch_plan {
     struct cairn_output *output; /* with --transparent; otherwise NULL */
     cairn_placement placement;
     const char *run_id;
-    uint32_t number;    /* 0 for the first launch of a run */
-    const char *reason; /* why this is a relaunch, or "" */
-    double elapsed;     /* seconds since the supervisor started */
-    int lock;           /* the descriptor that holds DIR/lock */
+    uint32_t number;           /* 0 for the first launch of a run */
+    const char *reason;        /* why this is a relaunch, or "" */
+    double elapsed;            /* seconds since the supervisor started */
+    int lock;                  /* the descriptor that holds DIR/lock */
+    cairn_interval_facts past; /* what the earlier launches have shown */
 } cairn_launch_plan;
 
 typedef struct cairn_launcher {

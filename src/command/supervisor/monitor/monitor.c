@@ -356,7 +356,7 @@ static void warn_if_unwatched(cairn_monitor *m, bool is_due)
 static bool is_out_of_time(cairn_monitor *m, double now)
 {
     return m->history.is_computing &&
-           cairn_monitor_control_check_time(m->control, m->evidence.ranks.published.history.period > 0, now);
+           cairn_monitor_control_check_time(m->control, &m->evidence.ranks.published.history, now);
 }
 
 /* Ranks that compute end the step themselves, and sync its files. */
