@@ -2,6 +2,7 @@
  *
  *   mpi_memory copy MIB         measures one copy of it, by memcpy and by process_vm_readv
  *   mpi_memory write MIB FILE   measures a write of it to a new file, with fsync
+ *   mpi_memory sweep MIB COUNT  changes all of it COUNT times, and measures that
  *   mpi_memory run MIB          runs until it is stopped, and writes "pause RANK PID END SECONDS"
  *                               to standard error after each pause; its first line has 0 seconds
  *
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #define PAUSE_MIN_SECONDS 0.008
+#define REPEATS           8 /* so that two such jobs do not compete for the memory bus */
 
 static double time_of_day(void)
 {
@@ -60,6 +62,28 @@ static void measure_write(const double *numbers, size_t bytes, const char *path)
     mpi_took("write", time_of_day() - begun);
 }
 
+/* The logistic map keeps the numbers noisy, and between 0 and 1. */
+static void sweep(double *numbers, size_t bytes, unsigned long count)
+{
+    const size_t length = bytes / sizeof *numbers;
+
+    for (size_t i = 0; i < length; i++) {
+        numbers[i] = 1 / (2 + numbers[i]);
+    }
+    const double begun = time_of_day();
+
+    for (unsigned long done = 0; done < count; done++) {
+        for (size_t i = 0; i < length; i++) {
+            for (int repeat = 0; repeat < REPEATS; repeat++) {
+                numbers[i] *= 3.99 * (1 - numbers[i]);
+            }
+        }
+        MPI_Barrier(MPI_COMM_WORLD);
+    }
+    mpi_took("sweep", time_of_day() - begun);
+    mpi_must(numbers[length / 2] > 0 && numbers[length / 2] < 1, "sweep");
+}
+
 static void report_pauses(const double *numbers)
 {
     double last = time_of_day();
@@ -82,12 +106,14 @@ static void report_pauses(const double *numbers)
 int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
-    mpi_must(argc > 2 && argc == (strcmp(argv[1], "write") == 0 ? 4 : 3), "arguments");
+    mpi_must(argc > 2 && argc == (strcmp(argv[1], "write") == 0 || strcmp(argv[1], "sweep") == 0 ? 4 : 3), "arguments");
     const size_t bytes = (size_t)strtoul(argv[2], NULL, 10) << 20;
     double *numbers = touched_memory(bytes);
 
     if (strcmp(argv[1], "copy") == 0) {
         measure_copy(numbers, bytes);
+    } else if (strcmp(argv[1], "sweep") == 0) {
+        sweep(numbers, bytes, strtoul(argv[3], NULL, 10));
     } else if (argc == 4) {
         measure_write(numbers, bytes, argv[3]);
     } else {

@@ -1,12 +1,12 @@
 # shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
 # Snapshots of a program that fills its host. The functions for a job are those of transparent.sh.
 
-# Prints a new memory control group with this limit, in MiB.
+# new_memory_group MIB [SUFFIX]: prints a new memory control group with this limit.
 new_memory_group() {
     local own group file=memory.limit_in_bytes
     own=$(sed -n 's/^[0-9]*:memory:/\/memory/p' /proc/self/cgroup)
     [ -n "$own" ] || own=$(sed -n 's/^0:://p' /proc/self/cgroup) file=memory.max
-    group=/sys/fs/cgroup$own/cairn-bench-$$
+    group=/sys/fs/cgroup$own/cairn-bench-$$${2-}
     mkdir "$group" || return
     echo "$1M" >"$group/$file" || ! rmdir "$group" || return
     echo "$group"
