@@ -1,6 +1,7 @@
 #include "command/cli/status.h"
 
 #include "command/client/run_steps.h"
+#include "command/client/run_transfer.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
@@ -170,6 +171,34 @@ static void print_snapshots(const cairn_run_status *s, cairn_pack *out)
     cairn_pack_printf(out, "\n");
 }
 
+static void print_label(const char *label, bool is_step, cairn_pack *out)
+{
+    cairn_pack_printf(out, is_step ? STEP_INDENT "%-13s " : LABEL, label);
+}
+
+static void print_outlook(const cairn_run_status *s, bool is_step, cairn_pack *out)
+{
+    char transfer[CAIRN_TRANSFER_TEXT_BYTES];
+
+    if (s->transfer.kind != RUN_TRANSFER_NONE) {
+        print_label("under way", is_step, out);
+        cairn_pack_printf(out, "%s\n", cairn_run_transfer_text(transfer, &s->transfer));
+    }
+    if (s->next.why != NULL) {
+        print_label("next snapshot", is_step, out);
+        if (s->next.time > s->now) {
+            cairn_pack_printf(out, "in %s: %s\n", duration(TEXT, s->next.time - s->now), s->next.why);
+        } else {
+            cairn_pack_printf(out, "%s: %s\n", s->next.time > 0 ? "is due" : "is not scheduled", s->next.why);
+        }
+    }
+    if (s->account.at_risk >= 0) {
+        print_label("at risk", is_step, out);
+        cairn_pack_printf(out, "%s of work%s\n", duration(TEXT, s->account.at_risk),
+                          s->script.total > 0 ? " of the script itself" : "");
+    }
+}
+
 static void print_origin(const cairn_run_status *s, cairn_pack *out)
 {
     const cairn_run_event *const branched = cairn_run_events_last(&s->events, RUN_EVENT_BRANCHED);
@@ -263,6 +292,7 @@ static void print_step(const cairn_run_step *step, bool is_full, cairn_pack *out
         print_snapshot(&s->snapshot, s->now, out);
         cairn_pack_printf(out, "\n");
     }
+    print_outlook(s, true, out);
     if (failures > 0) {
         const char *const cause = s->account.failures[failures - 1].event->text;
 
@@ -297,6 +327,7 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
     }
     print_progress(status, out);
     print_snapshots(status, out);
+    print_outlook(status, false, out);
     print_command(status, out);
     print_ranks(status, out);
     if (status->events.count > 0) {

@@ -210,6 +210,7 @@ bool cairn_run_account_of(const cairn_run_events *events, double now, uint64_t n
     if (l.is_supervised) {
         advance(&l, now);
     }
+    account->at_risk = l.is_computing ? fmax(l.work - work_in(&l, newest), 0) : CAIRN_RUN_UNKNOWN;
     settle(&l, newest);
     account->computing = fmax(account->computing, 0);
     account->overhead = fmax(account->total - account->computing - account->paused - account->lost, 0);

@@ -27,6 +27,7 @@ typedef struct cairn_run_account {
     double overhead;     /* starting, restarting and stopping */
     double availability; /* computing / total */
     double writing;      /* from recording to commit, mostly while the job computes */
+    double at_risk;      /* the work that a failure would undo now; unknown unless the ranks compute */
     uint64_t snapshots;
     cairn_run_failure *failures; /* oldest first; they borrow from the events */
     size_t failure_count, failure_capacity;

@@ -278,6 +278,21 @@ static void find_warning(cairn_run_status *s)
     }
 }
 
+/* The last heartbeat tells what the ranks do and plan, unless their launch has ended since. */
+static void find_outlook(cairn_run_status *s)
+{
+    const cairn_run_event *const last = s->events.count > 0 ? &s->events.of[s->events.count - 1] : NULL;
+
+    if (s->state != RUN_RUNNING || s->phase == RUN_PHASE_SILENT) {
+        s->account.at_risk = CAIRN_RUN_UNKNOWN;
+    } else if (s->phase != RUN_PHASE_PAUSED && last != NULL && last->kind == RUN_EVENT_PROGRESS) {
+        s->transfer = last->transfer;
+        if (s->phase == RUN_PHASE_COMPUTING) {
+            s->next = (cairn_run_schedule){last->text, last->next, last->duration, last->cost};
+        }
+    }
+}
+
 /* ---------------------------------------------------------------- the whole */
 
 static cairn_status read_record(cairn_run_status *s, cairn_error *error)
@@ -373,6 +388,7 @@ cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_st
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", dir);
     }
     find_warning(status);
+    find_outlook(status);
     return CAIRN_OK;
 }
 

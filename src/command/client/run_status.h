@@ -18,13 +18,18 @@
  *   snapshot?      the newest: {number, step?, level, time?, age?};
  *                  level: "shared", "local" or "memory"
  *   shared_snapshot?  the same for the newest in DIR
+ *   next_snapshot? {time?, seconds?, why, interval?, cost?}; without a time none is due
+ *   seconds_at_risk?  the work that a failure would undo now
+ *   transfer?      {kind, snapshot, bytes_done, bytes_total, seconds_left?};
+ *                  kind: "saving", "checking" or "restoring"
  *   snapshots      {count, seconds_paused, seconds_writing}
  *   failures[]     {time, cause, launch, recovery, snapshot?, seconds_lost?, seconds_down?};
  *                  recovery: "relaunch", "in_place", "survived" or "none"
  *   seconds        {total?, idle?, computing?, paused?, lost?, overhead?}, as in run_account.h
  *   availability?  from 0 to 1
  *   steps          of a job script: {total, ended, listed[]}. A listed one is {number, command[],
- *                  state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?, failures[]}
+ *                  state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?,
+ *                  next_snapshot?, seconds_at_risk?, transfer?, failures[]}
  *   resume?        the command that resumes it */
 #ifndef CAIRN_CLIENT_RUN_STATUS_H
 #define CAIRN_CLIENT_RUN_STATUS_H
@@ -52,6 +57,13 @@ typedef struct cairn_run_snapshot {
     cairn_run_level level;
     double time; /* of its commit; 0: unknown */
 } cairn_run_snapshot;
+
+typedef struct cairn_run_schedule {
+    const char *why; /* NULL: nothing is known */
+    double time;     /* 0: none is due */
+    double interval; /* between two snapshots in DIR */
+    double cost;
+} cairn_run_schedule;
 
 /* Those of a job script; run_steps.h reads them. */
 typedef struct cairn_run_steps {
@@ -84,6 +96,8 @@ typedef struct cairn_run_status {
     uint64_t ranks, spares, hosts;
     const char *host_names; /* the first few */
     cairn_run_snapshot snapshot, shared_snapshot;
+    cairn_run_schedule next;
+    cairn_run_transfer transfer;
     bool is_resumable;
     cairn_run_steps script;
 } cairn_run_status;

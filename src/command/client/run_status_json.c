@@ -89,6 +89,27 @@ static json_t *snapshot_json(const cairn_run_snapshot *snapshot, double now)
                      real_if(snapshot->time > 0, fmax(now - snapshot->time, 0)));
 }
 
+static json_t *next_json(const cairn_run_schedule *next, double now)
+{
+    if (next->why == NULL) {
+        return json_null();
+    }
+    return json_pack("{s:o, s:o, s:o, s:o, s:o}", "time", cairn_run_time_json(next->time), "seconds",
+                     real_if(next->time > 0, fmax(next->time - now, 0)), "why", string_of(next->why), "interval",
+                     real_if(next->interval > 0, next->interval), "cost", real_if(next->cost > 0, next->cost));
+}
+
+static json_t *transfer_json(const cairn_run_transfer *transfer)
+{
+    if (transfer->kind == RUN_TRANSFER_NONE) {
+        return json_null();
+    }
+    return json_pack("{s:s, s:o, s:o, s:o, s:o}", "kind", cairn_run_transfer_names[transfer->kind], "snapshot",
+                     integer_if(true, transfer->snapshot), "bytes_done", integer_if(true, transfer->done),
+                     "bytes_total", integer_if(true, transfer->total), "seconds_left",
+                     real_if(transfer->left > 0, transfer->left));
+}
+
 static json_t *failures_json(const cairn_run_account *account)
 {
     json_t *const array = json_array();
@@ -127,13 +148,15 @@ static json_t *step_json(const cairn_run_step *step)
     for (size_t i = 0; i < step->command.count; i++) {
         (void)json_array_append_new(command, string_of(step->command.items[i]));
     }
-    return json_pack(
-        "{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "number", positive(step->number), "command", command,
-        "state", cairn_run_state_names[s->state], "phase", optional_text(cairn_run_phase_names[s->phase]),
-        "exit_status", integer_if(s->exit_status >= 0, (uint64_t)s->exit_status), "started",
-        cairn_run_time_json(s->started), "seconds", real_if(s->events.count > 0, s->account.total), "ranks",
-        positive(s->ranks), "snapshot", s->exit_status < 0 ? snapshot_json(&s->snapshot, s->now) : json_null(),
-        "failures", failures_json(&s->account));
+    return json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "number",
+                     positive(step->number), "command", command, "state", cairn_run_state_names[s->state], "phase",
+                     optional_text(cairn_run_phase_names[s->phase]), "exit_status",
+                     integer_if(s->exit_status >= 0, (uint64_t)s->exit_status), "started",
+                     cairn_run_time_json(s->started), "seconds", real_if(s->events.count > 0, s->account.total),
+                     "ranks", positive(s->ranks), "snapshot",
+                     s->exit_status < 0 ? snapshot_json(&s->snapshot, s->now) : json_null(), "next_snapshot",
+                     next_json(&s->next, s->now), "seconds_at_risk", real_if(true, s->account.at_risk), "transfer",
+                     transfer_json(&s->transfer), "failures", failures_json(&s->account));
 }
 
 static json_t *steps_json(const cairn_run_steps *steps)
@@ -178,6 +201,9 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"host_names", optional_text(status->host_names)},
         {"snapshot", snapshot_json(&status->snapshot, status->now)},
         {"shared_snapshot", snapshot_json(&status->shared_snapshot, status->now)},
+        {"next_snapshot", next_json(&status->next, status->now)},
+        {"seconds_at_risk", real_if(true, account->at_risk)},
+        {"transfer", transfer_json(&status->transfer)},
         {"snapshots", json_pack("{s:o, s:o, s:o}", "count", integer_if(true, account->snapshots), "seconds_paused",
                                 real_if(true, account->paused), "seconds_writing", real_if(true, account->writing))},
         {"failures", failures_json(account)},

@@ -40,6 +40,11 @@ static void settle_state(cairn_run_status *step, const cairn_run_status *script,
         step->state = RUN_STOPPED;
         step->phase = RUN_PHASE_NONE;
     }
+    if (step->state != RUN_RUNNING || step->events.count == 0) {
+        step->account.at_risk = CAIRN_RUN_UNKNOWN;
+        step->next = (cairn_run_schedule){0};
+        step->transfer = (cairn_run_transfer){0};
+    }
     step->ended = result >= 0 ? step->ended : 0;
 }
 

@@ -142,9 +142,16 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     console->err_mid_line = data[bytes - 1] != '\n';
 }
 
+/* What goes into a pipe may reach the same terminal or file. */
+bool cairn_console_is_mid_line(const cairn_console *console)
+{
+    return console->err_mid_line ||
+           (console->out_mid_line && !(console->is_terminal && cairn_output_fd_is_file(console->out)));
+}
+
 static void end_open_line(cairn_console *console)
 {
-    if (console->out_mid_line || console->err_mid_line) {
+    if (cairn_console_is_mid_line(console)) {
         write_err(console, "\n", 1);
         console->out_mid_line = false;
     }

@@ -15,16 +15,20 @@
  * of the level "note" go only to the log, unless they explain why the run cannot continue. */
 typedef struct cairn_diversion {
     bool is_on;
-    uint32_t step;   /* 0: it is the script's */
-    int user;        /* a step's descriptor for the exceptions */
-    char held[4096]; /* the latest other lines */
+    uint32_t step;     /* 0: it is the script's */
+    int user;          /* a step's descriptor for the exceptions */
+    bool has_sent_bar; /* a step's, to the script's supervisor (display/bar.h) */
+    char held[4096];   /* the latest other lines */
 } cairn_diversion;
 
 typedef struct cairn_console {
-    int out, err;    /* descriptors */
-    FILE *log;       /* DIR/log/mpirun.log; NULL until it is open */
-    bool timestamps; /* in a batch job, Cairn's lines on standard error begin with the time */
+    int out, err;     /* descriptors */
+    FILE *log;        /* DIR/log/mpirun.log; NULL until it is open */
+    bool timestamps;  /* in a batch job, Cairn's lines on standard error begin with the time */
+    bool is_terminal; /* standard error is one */
     bool shows_bar;
+    uint32_t bar_step; /* whose bar is shown; 0: this supervisor's */
+    double bar_step_at;
     bool out_mid_line, err_mid_line; /* the job's last line on this stream is incomplete */
     uint64_t out_bytes, err_bytes;   /* that have passed through here, without the bar */
     bool notes_first_output;         /* in RUNDIR_PASSED_FILE (output/passed.h) */
@@ -64,6 +68,8 @@ void cairn_console_release(cairn_console *console);
 /* Drops them, since they explain nothing that follows. */
 void cairn_console_forget(cairn_console *console);
 
+/* Whether a line on standard error would now begin in the middle of one of the job's. */
+bool cairn_console_is_mid_line(const cairn_console *console);
 /* Shows `text` in place of the previous bar. All other output erases the bar first. */
 void cairn_console_show_bar(cairn_console *console, const char *text);
 void cairn_console_erase_bar(cairn_console *console);

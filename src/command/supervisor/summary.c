@@ -2,6 +2,7 @@
 
 #include "command/client/run_account.h"
 #include "command/supervisor/companion.h"
+#include "command/supervisor/display/price.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -111,6 +112,8 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts)
 {
     const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
+    const bool has_price = run->options->step == 0; /* that of a script includes its steps */
+    char price[CAIRN_PRICE_TEXT_BYTES];
     char snapshot[64] = "";
 
     if (run->options->kill_count > 0 && evidence->ranks.joined == 0) {
@@ -129,8 +132,9 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     if (run->options->quiet) {
         cairn_event_log_add(&run->console->record, &end);
     } else {
-        cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s", seconds, restarts,
-                            cairn_plural(restarts), snapshot);
+        cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s%s%s", seconds, restarts,
+                            cairn_plural(restarts), snapshot, has_price ? "; " : "",
+                            has_price ? cairn_price_text(price, run, seconds) : "");
     }
 }
 

@@ -1,4 +1,6 @@
 #include "command/supervisor/monitor/progress.h"
+#include "command/client/run_transfer.h"
+#include "command/supervisor/display/bar.h"
 
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
@@ -7,9 +9,7 @@
 #include "protocols/snapshot/interval.h"
 
 #include <math.h>
-#include <sys/ioctl.h>
 
-#define BAR_WIDTH           24
 #define MEASURE_SECONDS     120.0 /* a job of weeks takes hours for half a percent */
 #define FIRST_SECONDS       10.0
 #define JOIN_SECONDS        3.0  /* for a script to start a job of Cairn's */
@@ -85,23 +85,6 @@ static bool describe(const cairn_run_event *progress, char *text, size_t capacit
         (void)cairn_text_append(text, capacity, ", %.0f s left", left);
     }
     return true;
-}
-
-/* The bar must fit the terminal: a line that wraps cannot be erased. */
-static void show_bar(const cairn_progress_display *display, const char *text)
-{
-    const int filled = (int)(fmax(display->fraction, 0) * BAR_WIDTH);
-    char line[sizeof display->last_line + BAR_WIDTH + 3];
-    char bar[BAR_WIDTH + 1] = "";
-    struct winsize size;
-    const int columns = ioctl(display->console->err, TIOCGWINSZ, &size) == 0 && size.ws_col > 1 ? size.ws_col : 80;
-
-    memset(bar, '.', BAR_WIDTH);
-    memset(bar, '#', (size_t)filled);
-    if (snprintf(line, sizeof line, "[%s] %s", bar, text) >= columns) {
-        (void)snprintf(line, sizeof line, "%.*s", columns - 1, text);
-    }
-    cairn_console_show_bar(display->console, line);
 }
 
 static bool is_due(cairn_backoff *backoff, double started, double now, double max_interval)
@@ -194,6 +177,9 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
     const char *const idleness = has_ended ? NULL : find_idleness(evidence, now);
     char *const text = display->warning;
 
+    if (!has_ended) {
+        cairn_snapshot_display_announce(&display->snapshots, evidence->plan->options, display->console);
+    }
     read_obstacle(display, evidence->plan, has_ended, now);
     (void)snprintf(text, sizeof display->warning, "%s", idleness != NULL ? idleness : "");
     if (program->static_cure != NULL && !has_ended) {
@@ -221,6 +207,7 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
 
 void cairn_progress_record(cairn_progress_display *display, const cairn_ranks *ranks, double now)
 {
+    cairn_bar_show(display->console, 0, "");
     measure(display, ranks, now);
     if (display->latest.total > 0 || display->latest.steps > 0 || display->latest.warning != NULL ||
         display->shortage_at > 0) {
@@ -229,24 +216,42 @@ void cairn_progress_record(cairn_progress_display *display, const cairn_ranks *r
     }
 }
 
+/* The steps of a script show their transfers, but not their progress. */
+static void show_bar(const cairn_progress_display *display, const char *progress)
+{
+    const cairn_run_transfer *const transfer = &display->latest.transfer;
+    char text[CAIRN_TRANSFER_TEXT_BYTES];
+
+    if (transfer->kind != RUN_TRANSFER_NONE) {
+        cairn_bar_show(display->console, (double)transfer->done / (double)transfer->total,
+                       cairn_run_transfer_text(text, transfer));
+    } else {
+        cairn_bar_show(display->console, display->fraction, display->console->diversion.step > 0 ? "" : progress);
+    }
+}
+
 void cairn_progress_display_update(cairn_progress_display *display, const cairn_ranks *ranks, double now)
 {
     char items[sizeof display->last_line] = "";
-    const char *const text = items + strlen(", ");
 
     measure(display, ranks, now);
+    cairn_snapshot_display_measure(&display->snapshots, &ranks->summary.transfer, &ranks->published.history, now,
+                                   &display->latest);
     cairn_event_log_pulse(&display->console->record, &display->latest);
-    if (display->is_quiet || display->console->out_mid_line || display->console->err_mid_line ||
-        !describe(&display->latest, items, sizeof items)) {
+    if (display->is_quiet) {
+        return;
+    }
+    const char *const text = describe(&display->latest, items, sizeof items) ? items + strlen(", ") : "";
+
+    show_bar(display, text);
+    if (text[0] == '\0' || cairn_console_is_mid_line(display->console)) {
         return;
     }
     if (display->publish != NULL && is_due(&display->published, display->started, now, PUBLISH_SECONDS_MAX)) {
         display->publish(text);
     }
-    if (display->is_terminal) {
-        show_bar(display, text);
-    } else if (strcmp(text, display->last_line) != 0 &&
-               is_due(&display->printed, display->started, now, PRINT_SECONDS_MAX)) {
+    if (!display->console->is_terminal && strcmp(text, display->last_line) != 0 &&
+        is_due(&display->printed, display->started, now, PRINT_SECONDS_MAX)) {
         (void)snprintf(display->last_line, sizeof display->last_line, "%s", text);
         cairn_console_print_unlogged(display->console, "%s", text);
     }

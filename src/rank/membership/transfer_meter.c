@@ -1,0 +1,76 @@
+#include "rank/membership/transfer_meter.h"
+
+#include "foundation/base/meter.h"
+#include "foundation/os/time.h"
+
+/* Like the heartbeat, it belongs to the one process that a program carries. */
+static struct {
+    beat_transfer_kind kind;
+    uint64_t snapshot, total;
+    double began, moving_since;
+    uint64_t before[CAIRN_METERS];
+} state;
+
+static void begin(beat_transfer_kind kind, uint64_t snapshot, uint64_t total)
+{
+    state.kind = kind;
+    state.snapshot = snapshot;
+    state.total = total;
+    state.moving_since = cairn_monotonic();
+    for (cairn_meter meter = 0; meter < CAIRN_METERS; meter++) {
+        state.before[meter] = cairn_meter_get(meter);
+    }
+}
+
+static uint64_t counted(cairn_meter meter)
+{
+    return cairn_meter_get(meter) - state.before[meter];
+}
+
+void cairn_transfer_saves(uint64_t snapshot, uint64_t bytes, double recorded_at)
+{
+    begin(BEAT_SAVING, snapshot, bytes);
+    state.began = recorded_at > 0 ? recorded_at : state.moving_since;
+}
+
+void cairn_transfer_checks(uint64_t snapshot)
+{
+    begin(BEAT_CHECKING, snapshot, 0);
+    state.began = state.moving_since;
+}
+
+void cairn_transfer_restores(uint64_t snapshot, uint64_t bytes)
+{
+    const bool follows_check = state.kind == BEAT_CHECKING;
+
+    begin(BEAT_RESTORING, snapshot, bytes);
+    state.began = follows_check ? state.began : state.moving_since;
+}
+
+void cairn_transfer_end_saving(void)
+{
+    state.kind = state.kind == BEAT_SAVING ? BEAT_NO_TRANSFER : state.kind;
+}
+
+void cairn_transfer_end_restoring(void)
+{
+    state.kind = state.kind == BEAT_SAVING ? BEAT_SAVING : BEAT_NO_TRANSFER;
+}
+
+/* Some bytes are counted twice, such as unchanged blocks that are written after all. */
+beat_transfer cairn_transfer_now(void)
+{
+    if (state.kind == BEAT_NO_TRANSFER) {
+        return (beat_transfer){0};
+    }
+    const double now = cairn_monotonic();
+    const uint64_t done = counted(state.kind == BEAT_SAVING ? CAIRN_METER_SAVED : CAIRN_METER_READ);
+    const uint64_t total = state.kind == BEAT_CHECKING ? counted(CAIRN_METER_TO_CHECK) : state.total;
+
+    return (beat_transfer){.snapshot = state.snapshot,
+                           .kind = state.kind,
+                           .done = done < total ? done : total,
+                           .total = total,
+                           .age_ms = (uint64_t)((now - state.began) * 1000),
+                           .moving_ms = (uint64_t)((now - state.moving_since) * 1000)};
+}
