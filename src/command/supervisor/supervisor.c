@@ -710,6 +710,7 @@ int cairn_supervise(const cairn_run_options *options)
         .started = cairn_monotonic(),
         .console = {.out = STDOUT_FILENO,
                     .err = STDERR_FILENO,
+                    .is_terminal = is_terminal,
                     .timestamps = in_allocation && !is_terminal && !is_step,
                     .diversion = {.is_on = is_step || (options->script && !is_terminal),
                                   .step = options->step,
@@ -719,7 +720,6 @@ int cairn_supervise(const cairn_run_options *options)
     };
 
     s.progress = (cairn_progress_display){.console = &s.console,
-                                          .is_terminal = is_terminal,
                                           .is_quiet = options->quiet,
                                           .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};

@@ -1,5 +1,6 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 
 #include <errno.h>
@@ -76,6 +77,7 @@ static cairn_status digest_pieces(int fd, uint64_t offset, uint64_t limit, XXH3_
         }
         (void)XXH3_128bits_update(state, piece, (size_t)got);
         *bytes += (uint64_t)got;
+        cairn_meter_add(CAIRN_METER_READ, (uint64_t)got);
     }
 }
 

@@ -180,6 +180,7 @@ static void merge_snapshots(cairn_run_events *events)
             event.count += before->count;
             event.duration += before->duration;
             event.pause += before->pause;
+            event.bytes += before->bytes;
             events->stored -= i < stored;
             count--;
         }

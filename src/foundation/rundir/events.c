@@ -21,6 +21,7 @@ const char *const cairn_run_event_names[] = {"start", "launch", "computing", "sn
 const char *const cairn_run_state_names[] = {"running", "stopped", "failed", "finished"};
 const char *const cairn_run_recovery_names[] = {"none", "relaunch", "in_place", "survived"};
 const char *const cairn_run_level_names[] = {"shared", "local", "memory"};
+const char *const cairn_run_transfer_names[] = {"none", "saving", "checking", "restoring"};
 
 typedef struct member {
     const char *name;
@@ -30,9 +31,13 @@ typedef struct member {
 /* clang-format off */
 #define MEMBER(name) {#name, offsetof(cairn_run_event, name)}
 /* clang-format on */
-static const member reals[] = {MEMBER(time), MEMBER(duration), MEMBER(pause), MEMBER(left)};
-static const member integers[] = {MEMBER(launch), MEMBER(ranks), MEMBER(spares), MEMBER(hosts),       MEMBER(snapshot),
-                                  MEMBER(count),  MEMBER(done),  MEMBER(total),  MEMBER(exit_status), MEMBER(job)};
+static const member reals[] = {MEMBER(time), MEMBER(duration), MEMBER(pause),        MEMBER(left),
+                               MEMBER(next), MEMBER(cost),     MEMBER(transfer.left)};
+static const member integers[] = {MEMBER(launch),        MEMBER(ranks),         MEMBER(spares),
+                                  MEMBER(hosts),         MEMBER(snapshot),      MEMBER(count),
+                                  MEMBER(done),          MEMBER(total),         MEMBER(exit_status),
+                                  MEMBER(job),           MEMBER(bytes),         MEMBER(transfer.snapshot),
+                                  MEMBER(transfer.done), MEMBER(transfer.total)};
 
 /* ---------------------------------------------------------------- lists */
 
@@ -159,6 +164,8 @@ json_t *cairn_run_event_json(const cairn_run_event *event)
     put_text(object, "state", event->kind == RUN_EVENT_END, cairn_run_state_names[event->state]);
     put_text(object, "recovery", event->kind == RUN_EVENT_FAILURE, cairn_run_recovery_names[event->recovery]);
     put_text(object, "level", event->level != RUN_LEVEL_SHARED, cairn_run_level_names[event->level]);
+    put_text(object, "transfer", event->transfer.kind != RUN_TRANSFER_NONE,
+             cairn_run_transfer_names[event->transfer.kind]);
     put_text(object, "text", event->text != NULL, event->text);
     put_text(object, "warning", event->warning != NULL, event->warning);
     put_text(object, "message", event->message != NULL, event->message);
@@ -189,6 +196,8 @@ static bool take_event(const json_t *object, cairn_run_event *event)
         .state = take_choice(object, "state", cairn_run_state_names, RUN_STATES, RUN_RUNNING),
         .recovery = take_choice(object, "recovery", cairn_run_recovery_names, RUN_RECOVERIES, RUN_RECOVERY_NONE),
         .level = take_choice(object, "level", cairn_run_level_names, RUN_LEVELS, RUN_LEVEL_SHARED),
+        .transfer.kind =
+            take_choice(object, "transfer", cairn_run_transfer_names, RUN_TRANSFER_KINDS, RUN_TRANSFER_NONE),
         .steps = json_is_integer(step) && json_integer_value(step) >= 0 ? (uint64_t)json_integer_value(step) + 1 : 0,
         .text = json_string_value(json_object_get(object, "text")),
         .warning = json_string_value(json_object_get(object, "warning")),

@@ -31,10 +31,12 @@ typedef enum cairn_run_event_kind {
     RUN_EVENT_LAUNCH,
     /* The ranks have loaded `snapshot` (0: none), also after a recovery. `hosts`, `text`. */
     RUN_EVENT_COMPUTING,
-    /* `count` commits, the last being `snapshot` at `steps` on `level`; `duration`, `pause`. */
+    /* `count` commits, the last being `snapshot` at `steps` on `level`; `duration`, `pause`,
+     * and the `bytes` that were written. */
     RUN_EVENT_SNAPSHOT,
     /* `done` of `total`, `steps`, `snapshot`, `left`; the `ranks` that are at work; `warning`. A
-     * snapshot in DIR is due every `duration` seconds. */
+     * snapshot in DIR is due every `duration` seconds. The `next` one, its `cost`, and as `text` why
+     * it comes then; the `transfer` that is under way. */
     RUN_EVENT_PROGRESS,
     /* `text` is the cause. `launch`, `recovery`, the newest `snapshot`. */
     RUN_EVENT_FAILURE,
@@ -69,6 +71,24 @@ extern const char *const cairn_run_event_names[RUN_EVENT_KINDS], *const cairn_ru
                                                                      *const cairn_run_recovery_names[RUN_RECOVERIES],
                                                                          *const cairn_run_level_names[RUN_LEVELS];
 
+typedef enum cairn_run_transfer_kind {
+    RUN_TRANSFER_NONE,
+    RUN_TRANSFER_SAVING,
+    RUN_TRANSFER_CHECKING,
+    RUN_TRANSFER_RESTORING,
+    RUN_TRANSFER_KINDS
+} cairn_run_transfer_kind;
+
+extern const char *const cairn_run_transfer_names[RUN_TRANSFER_KINDS];
+
+/* A snapshot or restore that has lasted for more than a second. */
+typedef struct cairn_run_transfer {
+    cairn_run_transfer_kind kind;
+    uint64_t snapshot;
+    uint64_t done, total; /* bytes */
+    double left;          /* seconds; 0: unknown */
+} cairn_run_transfer;
+
 /* Zero and NULL stand for "none" or "not known". */
 typedef struct cairn_run_event {
     cairn_run_event_kind kind;
@@ -79,11 +99,15 @@ typedef struct cairn_run_event {
     double duration; /* seconds from recording to commit, summed over `count` snapshots */
     double pause;    /* seconds for which they have held the job up */
     double left;     /* seconds of computing until the job is done */
+    double next;     /* a time */
+    double cost;     /* seconds */
     uint64_t launch; /* 0 is a run's first */
     uint64_t ranks, spares, hosts;
     uint64_t snapshot, count;
     uint64_t steps; /* the step of a safe point plus 1 */
     uint64_t done, total;
+    uint64_t bytes;
+    cairn_run_transfer transfer;
     uint64_t exit_status; /* 0 with RUN_FAILED: the supervisor was killed */
     uint64_t job;         /* Slurm's id */
     const char *text;

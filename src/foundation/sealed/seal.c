@@ -1,5 +1,6 @@
 #include "foundation/sealed/seal.h"
 #include "foundation/base/format.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
@@ -222,6 +223,7 @@ cairn_status cairn_seal_check_format(int fd, const char *path, cairn_sealed_kind
     if (!whole || *format == CAIRN_FORMAT_INDEXED) {
         return CAIRN_OK;
     }
+    cairn_meter_add(CAIRN_METER_TO_CHECK, seal->bytes - CAIRN_SEAL_BYTES);
     status = cairn_digest_fd(fd, CAIRN_SEAL_BYTES, &digest, &bytes, path, error);
     if (status == CAIRN_OK && (bytes != seal->bytes - CAIRN_SEAL_BYTES || !cairn_digest_equal(digest, seal->digest))) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: checksum of the whole file does not match its seal", path);

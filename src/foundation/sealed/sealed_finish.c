@@ -1,6 +1,7 @@
 /* The end of writing a sealed file: HDF5's metadata, seal, fsync, rename, fsync of the folder.
  *
  * Invariant: under its final name the file is whole and durable, or it is not there. */
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/path.h"
@@ -63,6 +64,7 @@ static cairn_status pass_lasting(cairn_sealed_writer *writer, XXH3_state_t *stat
             status = cairn_sealed_write(writer, (cairn_extent){lasting->offset + at, bytes, piece}, error);
         }
         at += bytes;
+        cairn_meter_add(CAIRN_METER_SAVED, bytes);
         if (status == CAIRN_OK && own != NULL) {
             (void)XXH3_128bits_update(own, piece, bytes);
         }

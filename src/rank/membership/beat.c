@@ -15,6 +15,7 @@
 #include "rank/coord/consensus.h"
 #include "rank/membership/launch_history.h"
 #include "rank/membership/result.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/runtime/allowance.h"
 
 #include <errno.h>
@@ -152,9 +153,9 @@ static bool place_relay(const cairn_process *p)
 static beat_report report_now(const cairn_process *p)
 {
     const double now = cairn_monotonic();
-    const beat_summary own =
-        beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
+    beat_summary own = beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
 
+    own.transfer = cairn_transfer_now();
     return beat_relay_report(&state.relay, &own, milliseconds(now));
 }
 

@@ -119,6 +119,9 @@ static void tell_supervisor(const cairn_process *p, const cut *c)
 
     if (p->self == COORDINATOR) {
         cairn_launch_history_paused(own->parts.totals.blocked);
+        if (cairn_level_of(p, c->head.number) != CAIRN_LEVEL_MEMORY) {
+            cairn_launch_history_wrote(own->parts.totals.bytes);
+        }
         cairn_launch_history_committed((beat_commits){.duration = own->stats.latency,
                                                       .number = c->head.number,
                                                       .steps = c->head.step + 1,

@@ -5,6 +5,7 @@
  * writer still has are given back before the next one is recorded. */
 #include "protocols/snapshot/store/cut.h"
 #include "foundation/base/array.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/runtime/tracing.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
@@ -180,6 +181,7 @@ void cairn_cut_keep_current(cairn_process *p)
     cut *c = own->cut;
 
     own->cut = NULL;
+    cairn_transfer_end_saving();
     cairn_cut_keep(p, c->is_partial ? NULL : c);
     if (c->is_partial) {
         cairn_cut_recycle(p, c);
@@ -192,6 +194,7 @@ void cairn_cut_forget(cairn_process *p)
     cut *c = own->cut;
 
     own->cut = NULL;
+    cairn_transfer_end_saving();
     if (c == NULL) {
         return;
     }

@@ -96,11 +96,15 @@ static void take_start(cairn_launch_events_watch *watch, const cairn_launch_plan
     add_computing(watch, plan, start->at + watch->offset, start->snapshot);
 }
 
-static void take_commits(cairn_launch_events_watch *watch, const beat_commits *commits)
+static void take_commits(cairn_launch_events_watch *watch, const launch_history *history)
 {
+    const beat_commits *const commits = &history->commits;
     const beat_commits *const before = &watch->seen.commits;
 
     if (commits->count > before->count) {
+        const uint64_t written =
+            history->written_bytes > watch->seen.written_bytes ? history->written_bytes - watch->seen.written_bytes : 0;
+
         cairn_event_log_add(watch->log, &(cairn_run_event){.kind = RUN_EVENT_SNAPSHOT,
                                                            .time = commits->at + watch->offset,
                                                            .snapshot = commits->number,
@@ -108,7 +112,8 @@ static void take_commits(cairn_launch_events_watch *watch, const beat_commits *c
                                                            .level = (cairn_run_level)(commits->level % RUN_LEVELS),
                                                            .count = commits->count - before->count,
                                                            .duration = commits->duration - before->duration,
-                                                           .pause = commits->pause - before->pause});
+                                                           .pause = commits->pause - before->pause,
+                                                           .bytes = written});
         watch->snapshot = commits->number;
         watch->seen.commits = *commits;
     }
@@ -139,10 +144,10 @@ static void take_history(cairn_launch_events_watch *watch, const cairn_launch_pl
     watch->offset = ((double)cairn_wall_ms() / 1000) - history->now;
     take_start(watch, plan, &history->first);
     if (history->commits.at < history->latest.at) {
-        take_commits(watch, &history->commits);
+        take_commits(watch, history);
     }
     take_start(watch, plan, &history->latest);
-    take_commits(watch, &history->commits);
+    take_commits(watch, history);
     if (history->survived > watch->survived) {
         add_loss(watch, (cairn_run_event){.launch = plan->number, .recovery = RUN_RECOVERY_SURVIVED},
                  history->last_survived, history->survived - watch->survived);

@@ -1,6 +1,7 @@
 /* The supervisors of the steps: their start, signals to them, and what follows from their end. */
 #include "command/supervisor/steps/parts.h"
 
+#include "command/supervisor/display/bar.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
@@ -83,8 +84,7 @@ void cairn_steps_pass_notices(const cairn_steps *steps)
     char data[1 << 16];
 
     for (ssize_t bytes; (bytes = read(steps->notices[0], data, sizeof data)) > 0;) {
-        cairn_console_log(steps->console, data, (size_t)bytes);
-        cairn_console_tell_user(steps->console, data, (size_t)bytes);
+        cairn_bar_take_notices(steps->console, data, (size_t)bytes);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "protocols/snapshot/part/blocks.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 
 #define PAGE_BYTES       4096 /* of images; and the block of a short array */
@@ -59,6 +60,7 @@ static void take_over(cairn_block *block, const cairn_block *old, const cairn_bl
 {
     *block = *old;
     block->older = old->older != 0 ? old->older : base->number;
+    cairn_meter_add(CAIRN_METER_SAVED, block->bytes);
 }
 
 /* One state on its way into blocks. After the first error, `status` stays. */

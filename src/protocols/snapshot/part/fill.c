@@ -1,4 +1,5 @@
 /* A process writes its range of a part file (stored.h). */
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
@@ -109,6 +110,7 @@ static cairn_status put_run(filler *fill, cairn_pieces *pieces, const cairn_bloc
         if (status == CAIRN_OK) {
             block->digest = cairn_digest_of(piece, block->bytes);
             status = put(fill, piece, block->bytes);
+            cairn_meter_add(CAIRN_METER_SAVED, block->bytes);
         }
         status =
             status == CAIRN_OK ? cairn_pieces_release(pieces, (i * block_bytes) + block->bytes, fill->error) : status;
@@ -187,6 +189,7 @@ static cairn_status put_frame(filler *fill, framer *frames, const cairn_pieces *
     block->stored_bytes = (uint32_t)make_frame(frames, block->bytes, &fill->compression);
     block->offset = fill->at;
     block->frame_check = XXH3_64bits(frames->frame, block->stored_bytes);
+    cairn_meter_add(CAIRN_METER_SAVED, block->bytes);
     return put(fill, frames->frame, block->stored_bytes);
 }
 

@@ -1,5 +1,6 @@
 /* Captured state on its way back to its owner, which reads it in pieces from where it lies: in a
  * part's file, or in the cut that this rank has kept. */
+#include "rank/membership/transfer_meter.h"
 #include "rank/snapshot/captured/parts.h"
 
 #include "foundation/os/notify.h"
@@ -39,6 +40,7 @@ void cairn_captured_unload(cairn_process *process)
         }
         own->restarted[0] = '\0';
         cairn_captured_release(process);
+        cairn_transfer_end_restoring();
     }
     cairn_exit_call(process);
 }

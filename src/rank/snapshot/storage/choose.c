@@ -8,6 +8,7 @@
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/store/aside.h"
 #include "rank/coord/keys.h"
+#include "rank/membership/transfer_meter.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -168,6 +169,8 @@ static void say_restarted(const cairn_process *p, const opened *o)
 static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *local, bool *final)
 {
     opened o = {0};
+
+    cairn_transfer_checks(number);
     cairn_status status = local != NULL ? cairn_snapshot_open_local(p, local, &o) : CAIRN_OK;
     cairn_status agreed = local != NULL ? CAIRN_OK : cairn_snapshot_open_together(p, number, false, &o, &status);
     uint64_t worst = (uint64_t)status;
@@ -342,6 +345,7 @@ cairn_status cairn_layouts_of_newest(cairn_process *p)
     const opened *o = &p->checkpoint->storage->chosen;
     const cairn_status status = p->dir[0] != '\0' ? choose(p) : CAIRN_OK;
 
+    cairn_reading_done(p);
     if (status != CAIRN_OK || o->part_count == 0) {
         return status != CAIRN_OK ? status : cairn_layouts_note(p, NULL, 0, 0);
     }
@@ -369,6 +373,7 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
         }
     }
     cairn_restore_forget_choice(p);
+    cairn_reading_done(p);
     if (status != CAIRN_OK) {
         return status;
     }

@@ -152,7 +152,7 @@ static cairn_status open_file(cairn_process *p, const char *path, identity commi
     free(info.processes);
     own->location.seal = info.seal;
     if (committed.is_incarnation || info.seal.digest.low == committed.value) {
-        cairn_reading_begin(p, o);
+        cairn_reading_begin(p);
         status = cairn_part_open_of(&own->part, path, p->self, &info.seal, CAIRN_PART_FILE, &error);
         status = cairn_reading_end(p, o, status, &error);
         if (status != CAIRN_OK || !committed.is_incarnation ||

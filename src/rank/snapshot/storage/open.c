@@ -39,7 +39,7 @@ static cairn_status open_part(cairn_process *p, const opened *o, const needed_pa
 
     cairn_store_located_path(path, cairn_store_snapshot_path(path, p->dir, s->number), needed->process,
                              needed->location.host);
-    cairn_reading_begin(p, o);
+    cairn_reading_begin(p);
     cairn_status status = cairn_part_open_of(part, path, needed->process, &needed->location.seal, depth, &error);
 
     status = cairn_reading_end(p, o, status, &error);

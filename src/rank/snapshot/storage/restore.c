@@ -5,6 +5,7 @@
 
 #include "foundation/os/memory/populate.h"
 #include "protocols/snapshot/part/read/sparse.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/runtime/allowance.h"
 
 #include <inttypes.h>
@@ -62,7 +63,7 @@ static cairn_status load_whole(cairn_process *p, cairn_region *r, const opened *
     cairn_populate *pages = is_sparse ? NULL : cairn_populate_begin(r->data, (size_t)s->bytes);
     cairn_error error;
 
-    cairn_reading_begin(p, o);
+    cairn_reading_begin(p);
     status = is_sparse ? cairn_part_read_sparsely(part, s, r->data, &error) : cairn_part_read(part, s, r->data, &error);
     cairn_populate_end(pages);
     return cairn_reading_end(p, o, status, &error);
@@ -90,7 +91,11 @@ static cairn_status load_slab(cairn_process *p, cairn_region *r, opened *o)
             memcmp(s->global_shape, r->state.global_shape, s->rank * sizeof s->shape[0]) != 0) {
             return cairn_misfit(p, r, s, "is no slab of the same global array in the snapshot");
         }
-        status = cairn_part_read_slab(part, s, r->state.offset, r->state.shape, r->data, &got, &p->error);
+        cairn_error error;
+
+        cairn_reading_begin(p);
+        status = cairn_part_read_slab(part, s, r->state.offset, r->state.shape, r->data, &got, &error);
+        status = cairn_reading_end(p, o, status, &error);
         elements += got;
         r->is_loaded = true;
     }
@@ -236,6 +241,25 @@ static void note_restored_step(cairn_process *p, uint64_t step)
     p->checkpoint->restored_step = step == CAIRN_NO_STEP ? 0 : step;
 }
 
+static uint64_t bytes_to_load(const cairn_process *p, const opened *o)
+{
+    const cairn_part *part = o->parts[0].part;
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < cairn_part_state_count(part); i++) {
+        bytes += cairn_part_state(part, i)->bytes;
+    }
+    return o->summary.count == p->count ? bytes : cairn_array_bytes(p);
+}
+
+/* Captured state is read later, by its owner. */
+void cairn_reading_done(const cairn_process *p)
+{
+    if (!cairn_captured_is_loading(p)) {
+        cairn_transfer_end_restoring();
+    }
+}
+
 cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *out)
 {
     const snapshot_summary *summary = &o->summary;
@@ -244,6 +268,7 @@ cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *o
     const cairn_part_head *h = cairn_part_get_head(part);
     cairn_status status = check_states(p, o);
 
+    cairn_transfer_restores(summary->number, bytes_to_load(p, o));
     status = status == CAIRN_OK && p->checkpoint->files != NULL ? p->checkpoint->files->load(p, part) : status;
     for (cairn_region *r = p->checkpoint->regions; status == CAIRN_OK && r != NULL; r = r->next) {
         status = same ? load_whole(p, r, o) : load_divided(p, r, o);
@@ -287,12 +312,15 @@ static cairn_status restore_opened(cairn_process *p, opened *o, cairn_restored *
 cairn_status cairn_restore_part(cairn_process *p, uint64_t number, cairn_restored *out)
 {
     opened o = {.is_rollback = true};
+
+    cairn_transfer_checks(number);
     cairn_status status = cairn_snapshot_open_own(p, number, &o);
 
     if (status == CAIRN_OK) {
         status = restore_opened(p, &o, out);
     }
     cairn_snapshot_close(&o);
+    cairn_reading_done(p);
     return status;
 }
 
@@ -300,6 +328,8 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
 {
     opened o = {.is_rollback = true};
     char *value = cairn_local_value(p);
+
+    cairn_transfer_checks(number);
     cairn_status status = value == NULL ? CAIRN_E_NOT_FOUND : cairn_snapshot_open_local(p, value, &o);
 
     if (status == CAIRN_OK && o.summary.number != number) {
@@ -313,6 +343,7 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
                      p->error.text);
     }
     cairn_snapshot_close(&o);
+    cairn_reading_done(p);
     free(value);
     return status;
 }

@@ -75,20 +75,16 @@ const char *cairn_storage_directory(const cairn_process *p, cairn_level level, u
                                       : cairn_store_snapshot_path(path, p->dir, number);
 }
 
-void cairn_reading_begin(cairn_process *p, const opened *o)
+void cairn_reading_begin(cairn_process *p)
 {
-    if (o->is_rollback) {
-        cairn_exit_call(p);
-    }
+    cairn_exit_call(p);
 }
 
 cairn_status cairn_reading_end(cairn_process *p, const opened *o, cairn_status status, const cairn_error *error)
 {
-    if (o->is_rollback) {
-        cairn_enter(p);
-        if (p->fatal != CAIRN_OK) {
-            return p->fatal;
-        }
+    cairn_enter(p);
+    if (o->is_rollback && p->fatal != CAIRN_OK) {
+        return p->fatal;
     }
     return status == CAIRN_OK ? status : cairn_fail(&p->error, status, "%s", error->text);
 }

@@ -110,12 +110,14 @@ void cairn_storage_forget_attempt(cairn_process *p);
 const char *cairn_storage_directory(const cairn_process *p, cairn_level level, uint64_t number,
                                     char path[CAIRN_PATH_BYTES]);
 
-/* Around the reading of a part, which may take minutes. In a rollback the gate is open meanwhile,
- * or the others would take this rank for lost. So the reader has an error of its own, which the
- * second function passes on, unless it returns the runtime's fatal status: there may be another
- * view. */
-void cairn_reading_begin(cairn_process *p, const opened *o);
+/* Around the reading of a part, which may take minutes. The gate is open meanwhile, so that the
+ * rank reports its progress, and in a rollback is not taken for lost. So the reader has an error of
+ * its own, which the second function passes on. In a rollback the runtime's fatal status comes
+ * first: there may be another view. */
+void cairn_reading_begin(cairn_process *p);
 cairn_status cairn_reading_end(cairn_process *p, const opened *o, cairn_status status, const cairn_error *error);
+/* restore.c: a restore is over, and its progress is not reported any more. */
+void cairn_reading_done(const cairn_process *p);
 
 /* --- local.c --- */
 /* Opens and checks this rank's part of the snapshot of that value, as the first of `o`.

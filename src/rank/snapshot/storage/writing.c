@@ -1,5 +1,6 @@
 /* What each way of writing this rank's part begins and ends with. */
 #include "foundation/os/notify.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/storage/storage.h"
 
@@ -23,16 +24,21 @@ static bool is_last(const cairn_process *p)
     return p->checkpoint->stop_heard_at > 0.0;
 }
 
-/* After the last snapshot before a stop, the state in memory can no longer repair a block. So that
- * one reads all back, but only as much as takes no time to speak of: a time limit may be near. */
-static uint32_t scrub_shares(const cairn_process *p, const cut *c)
+static uint64_t state_bytes(const cut *c)
 {
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < c->state_count; i++) {
         bytes += c->states[i].bytes;
     }
-    return is_last(p) ? (uint32_t)(bytes / LAST_SCRUB_BYTES) + 1 : SCRUB_SHARES;
+    return bytes;
+}
+
+/* After the last snapshot before a stop, the state in memory can no longer repair a block. So that
+ * one reads all back, but only as much as takes no time to speak of: a time limit may be near. */
+static uint32_t scrub_shares(const cairn_process *p, const cut *c)
+{
+    return is_last(p) ? (uint32_t)(state_bytes(c) / LAST_SCRUB_BYTES) + 1 : SCRUB_SHARES;
 }
 
 static cairn_write_goal goal_of(const cairn_process *p)
@@ -85,6 +91,7 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
         w->writer_seconds = own->storage->space.seconds;
         path_of(p, &w->part, w->path);
         w->contents.base = choose_base(p, w) ? w->base : NULL;
+        cairn_transfer_saves(c->head.number, state_bytes(c), c->recorded_at);
     }
     c->writing = true;
 }

@@ -1,4 +1,5 @@
 /* Reading elements of an open part: a whole state, or where a slab and a wanted box of the global array overlap. */
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/memory/populate.h"
 #include "protocols/snapshot/part/read/captured_source.h"
@@ -36,6 +37,7 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
 
         status = cairn_read_at(part->reader.fd, piece, bytes, input->offset + at, part->path, error);
         (void)XXH3_128bits_update(hashing, piece, bytes);
+        cairn_meter_add(CAIRN_METER_READ, bytes);
         if (status == CAIRN_OK && buffer != NULL) {
             cairn_copy_sparsely(data + at, buffer, bytes);
         }
@@ -99,9 +101,14 @@ typedef struct window {
 static cairn_status read_bytes(const cairn_part *part, const cairn_state *state, window *seen, uint64_t at,
                                size_t bytes, char *to, cairn_error *error)
 {
-    return cairn_part_is_indexed(part)
-               ? cairn_block_read(&seen->blocks, state, at, bytes, to, error)
-               : cairn_read_at(part->reader.fd, to, bytes, input_of(part, state)->offset + at, part->path, error);
+    if (cairn_part_is_indexed(part)) {
+        return cairn_block_read(&seen->blocks, state, at, bytes, to, error);
+    }
+    const cairn_status status =
+        cairn_read_at(part->reader.fd, to, bytes, input_of(part, state)->offset + at, part->path, error);
+
+    cairn_meter_add(CAIRN_METER_READ, bytes);
+    return status;
 }
 
 static cairn_status read_run(const cairn_part *part, const cairn_state *state, window *seen, uint64_t at, size_t bytes,

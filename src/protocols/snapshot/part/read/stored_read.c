@@ -1,6 +1,7 @@
 /* Reading and checking the bytes of a part of format 3. HDF5 is never called. */
 #include "protocols/snapshot/part/stored.h"
 
+#include "foundation/base/meter.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/sealed/writeback.h"
@@ -136,6 +137,7 @@ static cairn_status read_blocks(cairn_block_reader *reader, const cairn_state *s
                 frame += block->stored_bytes;
             }
             to = to != NULL ? to + block->bytes : NULL;
+            cairn_meter_add(CAIRN_METER_READ, block->bytes);
         }
         count -= taken;
     }
@@ -340,6 +342,9 @@ cairn_status cairn_stored_check(const cairn_stored_part *part, unsigned checks, 
     cairn_block_reader reader = cairn_block_reader_begin(part);
     cairn_status status = CAIRN_OK;
 
+    for (size_t i = 0; i < part->manifest.state_count; i++) {
+        cairn_meter_add(CAIRN_METER_TO_CHECK, part->manifest.states[i].bytes);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < part->manifest.state_count; i++) {
         const cairn_blocks *blocks = &part->blocks[i];
 
