@@ -400,16 +400,21 @@ static void free_records(cairn_run_status *status)
     status->record = NULL;
 }
 
-void cairn_run_status_free(cairn_run_status *status)
+void cairn_run_steps_free(cairn_run_steps *steps)
 {
-    for (size_t i = 0; i < status->script.count; i++) {
-        cairn_run_step *const step = &status->script.of[i];
+    for (size_t i = 0; i < steps->count; i++) {
+        cairn_run_step *const step = &steps->of[i];
 
         free_records(&step->status);
         cairn_strings_free(&step->command);
         free(step->dir);
     }
-    free(status->script.of);
-    status->script = (cairn_run_steps){0};
+    free(steps->of);
+    *steps = (cairn_run_steps){0};
+}
+
+void cairn_run_status_free(cairn_run_status *status)
+{
+    cairn_run_steps_free(&status->script);
     free_records(status);
 }

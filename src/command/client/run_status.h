@@ -27,9 +27,9 @@
  *                  recovery: "relaunch", "in_place", "survived" or "none"
  *   seconds        {total?, idle?, computing?, paused?, lost?, overhead?}, as in run_account.h
  *   availability?  from 0 to 1
- *   steps          of a job script: {total, ended, listed[]}. A listed one is {number, command[],
- *                  state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?,
- *                  next_snapshot?, seconds_at_risk?, transfer?, failures[]}
+ *   steps          of a job script: {total, ended, failed, listed[]}. A listed one is {number,
+ *                  command[], state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?,
+ *                  next_snapshot?, seconds_at_risk?, transfer?, snapshots, failures[]}
  *   resume?        the command that resumes it */
 #ifndef CAIRN_CLIENT_RUN_STATUS_H
 #define CAIRN_CLIENT_RUN_STATUS_H
@@ -70,6 +70,7 @@ typedef struct cairn_run_steps {
     struct cairn_run_step *of; /* the listed ones, oldest first */
     size_t count;
     size_t total, ended;
+    size_t failed; /* of those that have ended: with another status than 0 */
 } cairn_run_steps;
 
 /* Zero, NULL and "" stand for "none" or "not known". */
@@ -121,6 +122,7 @@ enum {
  * After a failure there is nothing to free. */
 cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_status *status, cairn_error *error);
 void cairn_run_status_free(cairn_run_status *status);
+void cairn_run_steps_free(cairn_run_steps *steps);
 
 /* These return NULL if there is no memory. */
 json_t *cairn_run_status_json(const cairn_run_status *status);

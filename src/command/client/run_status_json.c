@@ -110,6 +110,12 @@ static json_t *transfer_json(const cairn_run_transfer *transfer)
                      real_if(transfer->left > 0, transfer->left));
 }
 
+static json_t *snapshots_json(const cairn_run_account *account)
+{
+    return json_pack("{s:o, s:o, s:o}", "count", integer_if(true, account->snapshots), "seconds_paused",
+                     real_if(true, account->paused), "seconds_writing", real_if(true, account->writing));
+}
+
 static json_t *failures_json(const cairn_run_account *account)
 {
     json_t *const array = json_array();
@@ -148,15 +154,15 @@ static json_t *step_json(const cairn_run_step *step)
     for (size_t i = 0; i < step->command.count; i++) {
         (void)json_array_append_new(command, string_of(step->command.items[i]));
     }
-    return json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "number",
-                     positive(step->number), "command", command, "state", cairn_run_state_names[s->state], "phase",
-                     optional_text(cairn_run_phase_names[s->phase]), "exit_status",
-                     integer_if(s->exit_status >= 0, (uint64_t)s->exit_status), "started",
-                     cairn_run_time_json(s->started), "seconds", real_if(s->events.count > 0, s->account.total),
-                     "ranks", positive(s->ranks), "snapshot",
-                     s->exit_status < 0 ? snapshot_json(&s->snapshot, s->now) : json_null(), "next_snapshot",
-                     next_json(&s->next, s->now), "seconds_at_risk", real_if(true, s->account.at_risk), "transfer",
-                     transfer_json(&s->transfer), "failures", failures_json(&s->account));
+    return json_pack(
+        "{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "number", positive(step->number),
+        "command", command, "state", cairn_run_state_names[s->state], "phase",
+        optional_text(cairn_run_phase_names[s->phase]), "exit_status",
+        integer_if(s->exit_status >= 0, (uint64_t)s->exit_status), "started", cairn_run_time_json(s->started),
+        "seconds", real_if(s->events.count > 0, s->account.total), "ranks", positive(s->ranks), "snapshot",
+        s->exit_status < 0 ? snapshot_json(&s->snapshot, s->now) : json_null(), "next_snapshot",
+        next_json(&s->next, s->now), "seconds_at_risk", real_if(true, s->account.at_risk), "transfer",
+        transfer_json(&s->transfer), "snapshots", snapshots_json(&s->account), "failures", failures_json(&s->account));
 }
 
 static json_t *steps_json(const cairn_run_steps *steps)
@@ -166,8 +172,8 @@ static json_t *steps_json(const cairn_run_steps *steps)
     for (size_t i = 0; i < steps->count; i++) {
         (void)json_array_append_new(listed, step_json(&steps->of[i]));
     }
-    return json_pack("{s:o, s:o, s:o}", "total", integer_if(true, steps->total), "ended",
-                     integer_if(true, steps->ended), "listed", listed);
+    return json_pack("{s:o, s:o, s:o, s:o}", "total", integer_if(true, steps->total), "ended",
+                     integer_if(true, steps->ended), "failed", integer_if(true, steps->failed), "listed", listed);
 }
 
 json_t *cairn_run_status_json(const cairn_run_status *status)
@@ -204,8 +210,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"next_snapshot", next_json(&status->next, status->now)},
         {"seconds_at_risk", real_if(true, account->at_risk)},
         {"transfer", transfer_json(&status->transfer)},
-        {"snapshots", json_pack("{s:o, s:o, s:o}", "count", integer_if(true, account->snapshots), "seconds_paused",
-                                real_if(true, account->paused), "seconds_writing", real_if(true, account->writing))},
+        {"snapshots", snapshots_json(account)},
         {"failures", failures_json(account)},
         {"seconds", seconds_json(status)},
         {"availability", real_if(true, account->availability)},

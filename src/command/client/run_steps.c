@@ -120,11 +120,13 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
             continue;
         }
         steps->total++;
-        if (has_ended && steps->ended++ >= ended_max) {
-            continue;
-        }
         if (has_ended && cairn_step_result_read(path, &result, NULL) != CAIRN_OK) {
             result = -1;
+        }
+        steps->ended += has_ended;
+        steps->failed += result > 0;
+        if (has_ended && (result > 0 ? steps->failed : steps->ended) > ended_max) {
+            continue;
         }
         has_memory = CAIRN_RESERVE(steps->of, capacity, steps->count + 1);
         if (has_memory) {

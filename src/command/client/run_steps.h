@@ -6,9 +6,9 @@
 
 #define CAIRN_RUN_STEPS_LISTED 10
 
-/* Fills in status->script with the steps that have not ended, and the last `ended_max` of the
- * others. A warning of an unfinished step becomes the run's, unless that has one. `flags` are those
- * of cairn_run_status_read. A run that is no script has no steps. */
+/* Fills in status->script with the steps that have not ended, the last `ended_max` of the others,
+ * and as many that have failed. A warning of an unfinished step becomes the run's, unless that has
+ * one. `flags` are those of cairn_run_status_read. A run that is no script has no steps. */
 cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size_t ended_max, cairn_error *error);
 
 /* Those of the run and of its listed steps. */

@@ -139,8 +139,10 @@ static cairn_status read_rest(serve_job *job, bool begun, job_detail detail, cai
     const cairn_status status =
         cairn_run_status_read(job->dir, detail == CHECKED ? RUN_STATUS_CHECKS_PARTS : 0, &job->status, error);
     if (status != CAIRN_OK) {
-        job->status = (cairn_run_status){
-            .dir = job->dir, .state = RUN_STOPPED, .exit_status = -1, .account.availability = CAIRN_RUN_UNKNOWN};
+        job->status = (cairn_run_status){.dir = job->dir,
+                                         .state = RUN_STOPPED,
+                                         .exit_status = -1,
+                                         .account = {.availability = CAIRN_RUN_UNKNOWN, .at_risk = CAIRN_RUN_UNKNOWN}};
     } else { /* without memory, fewer steps are listed */
         (void)cairn_run_steps_read(&job->status, 0, CAIRN_RUN_STEPS_LISTED, NULL);
     }

@@ -99,6 +99,9 @@ static json_t *job_json(const serve_server *server, const serve_job *job)
 
         (void)json_object_set_new(value, "percent", json_integer(percent < 100.0 ? (json_int_t)percent : 100));
     }
+    if (status->script.failed > 0) {
+        (void)json_object_set_new(value, "failed_steps", json_integer((json_int_t)status->script.failed));
+    }
     if (status->ranks > 0) {
         (void)json_object_set_new(value, "ranks", json_integer((json_int_t)status->ranks));
     }

@@ -80,17 +80,50 @@ static json_t *snapshot_json(const cairn_entry *entry)
     return value;
 }
 
+static json_t *entries_json(const cairn_entry *entries, size_t count)
+{
+    json_t *snapshots = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(snapshots, snapshot_json(&entries[i]));
+    }
+    return snapshots;
+}
+
+/* A step's snapshots are removed when it ends, which may be while they are listed. */
+static json_t *steps_json(const cairn_run_steps *steps)
+{
+    json_t *listed = json_array();
+
+    for (size_t i = steps->count; i-- > 0;) {
+        const cairn_run_step *const step = &steps->of[i];
+        cairn_entry *entries = NULL;
+        size_t count = 0;
+        cairn_error error;
+
+        if (step->status.exit_status < 0 && step->status.record != NULL &&
+            cairn_store_list(step->dir, step->status.record->run, CAIRN_DEPTH_SEALS, &entries, &count, &error) ==
+                CAIRN_OK) {
+            (void)json_array_append_new(listed, json_pack("{s:I, s:o}", "script_step", (json_int_t)step->number,
+                                                          "snapshots", entries_json(entries, count)));
+            cairn_store_list_free(entries, count);
+        }
+    }
+    return listed;
+}
+
 void serve_snapshots_get(serve_request *r)
 {
-    const snapshot_list *list = list_snapshots(r, serve_requested_brief_job(r));
+    const serve_job *job = serve_requested_brief_job(r);
+
+    if (job != NULL && serve_job_has(job->dir, RUNDIR_STEPS)) {
+        job = serve_requested_job(r);
+    }
+    const snapshot_list *list = list_snapshots(r, job);
 
     if (list != NULL) {
-        json_t *snapshots = json_array();
-
-        for (size_t i = 0; i < list->count; i++) {
-            (void)json_array_append_new(snapshots, snapshot_json(&list->entries[i]));
-        }
-        serve_respond_tagged_json(r, json_pack("{s:o}", "snapshots", snapshots));
+        serve_respond_tagged_json(r, json_pack("{s:o, s:o}", "snapshots", entries_json(list->entries, list->count),
+                                               "steps", steps_json(&list->job->status.script)));
     }
 }
 

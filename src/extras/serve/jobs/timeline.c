@@ -1,5 +1,6 @@
 /* The timeline of a job, from its record of events. Snapshots are grouped and the other events are
- * limited, so that weeks take no more space than an hour; a narrower range shows more detail. */
+ * limited, so that weeks take no more space than an hour; a narrower range shows more detail.
+ * Each step of a job script has its own record and periods, and shares the two lists. */
 #include "extras/serve/jobs/handlers.h"
 #include "extras/serve/jobs/job.h"
 #include "foundation/base/array.h"
@@ -8,6 +9,7 @@
 
 #define SNAPSHOT_GROUPS 200
 #define EVENTS_MAX      1000
+#define STEPS_MAX       200 /* that have ended, and as many that have failed */
 
 typedef enum activity { IDLE, STARTING, COMPUTING } activity;
 
@@ -17,18 +19,32 @@ typedef struct period {
     double kept_until; /* a failure has undone the work after this time */
 } period;
 
+/* A snapshot, or an entry of the list of events. */
+typedef struct moment {
+    cairn_run_event event;
+    const char *kind; /* NULL: a snapshot */
+    const cairn_run_failure *failure;
+    uint64_t step; /* 0: it is the run's own */
+    size_t order;
+} moment;
+
 typedef struct timeline {
     serve_request *request;
+    double start; /* of the run */
     double from, to;
     json_t *snapshots;
+    moment *moments; /* in the range */
+    size_t moment_count, moment_capacity;
 
+    /* Of the run or step that is being walked. */
+    uint64_t step;
     period current;
     period *periods; /* that have ended, oldest first */
     size_t period_count, period_capacity;
     bool is_recovering;
 
     double group_from, group_to;
-    uint64_t group_count, group_last;
+    uint64_t group_count, group_last, group_step;
 } timeline;
 
 static json_t *seconds_json(double seconds)
@@ -67,41 +83,55 @@ static void undo_work(timeline *t, double seconds)
     }
 }
 
+static json_t *with_step(json_t *value, uint64_t step)
+{
+    if (step > 0) {
+        (void)json_object_set_new(value, "script_step", json_integer((json_int_t)step));
+    }
+    return value;
+}
+
 static void list_period(const timeline *t, json_t *list, const char *name, double from, double to)
 {
     if (to > from && to > t->from && from < t->to) {
-        (void)json_array_append_new(
-            list, json_pack("{s:o, s:o, s:s}", "from", seconds_json(from), "to", seconds_json(to), "activity", name));
+        json_t *value =
+            json_pack("{s:o, s:o, s:s}", "from", seconds_json(from), "to", seconds_json(to), "activity", name);
+
+        (void)json_array_append_new(list, with_step(value, t->step));
     }
 }
 
-static json_t *periods_json(const timeline *t)
+/* While a step does not run, the script's own period shows. */
+static void list_periods(const timeline *t, bool has_failed, json_t *list)
 {
     static const char *const names[] = {"idle", "starting", "computing"};
-    json_t *list = json_array();
 
     for (size_t i = 0; i < t->period_count; i++) {
         const period *const p = &t->periods[i];
 
-        list_period(t, list, names[p->activity], p->from, p->kept_until);
-        list_period(t, list, "lost", p->kept_until, p->to);
+        if (t->step == 0 || p->activity != IDLE) {
+            list_period(t, list, has_failed ? "failed" : names[p->activity], p->from, p->kept_until);
+            list_period(t, list, has_failed ? "failed" : "lost", p->kept_until, p->to);
+        }
     }
-    return list;
 }
 
 static void end_group(timeline *t)
 {
     if (t->group_count > 0) {
-        (void)json_array_append_new(t->snapshots,
-                                    json_pack("{s:o, s:o, s:I, s:o}", "from", seconds_json(t->group_from), "to",
-                                              seconds_json(t->group_to), "count", (json_int_t)t->group_count, "last",
-                                              serve_json_number(t->group_last)));
+        json_t *value =
+            json_pack("{s:o, s:o, s:I, s:o}", "from", seconds_json(t->group_from), "to", seconds_json(t->group_to),
+                      "count", (json_int_t)t->group_count, "last", serve_json_number(t->group_last));
+
+        (void)json_array_append_new(t->snapshots, with_step(value, t->group_step));
     }
     t->group_count = 0;
 }
 
-static void add_snapshot(timeline *t, const cairn_run_event *event)
+static void add_snapshot(timeline *t, const moment *snapshot)
 {
+    const cairn_run_event *const event = &snapshot->event;
+
     if (event->time - t->group_from > fmax(t->to - t->from, 1) / (SNAPSHOT_GROUPS - 1)) {
         end_group(t);
     }
@@ -109,6 +139,20 @@ static void add_snapshot(timeline *t, const cairn_run_event *event)
     t->group_to = event->time;
     t->group_count += event->count > 0 ? event->count : 1;
     t->group_last = event->snapshot;
+    t->group_step = snapshot->step;
+}
+
+static void add_moment(timeline *t, const cairn_run_event *event, const char *kind, const cairn_run_failure *failure)
+{
+    if (!is_in_range(t, event->time)) {
+        return;
+    }
+    moment *const added = CAIRN_APPEND(t->moments, t->moment_count, t->moment_capacity);
+    if (added == NULL) {
+        (void)serve_out_of_memory(t->request);
+        return;
+    }
+    *added = (moment){*event, kind, failure, t->step, t->moment_count};
 }
 
 /* `failure` is the event's, if it is one. */
@@ -124,8 +168,8 @@ static void follow(timeline *t, const cairn_run_event *event, const cairn_run_fa
         undo_work(t, failure->lost);
     } else if (event->kind == RUN_EVENT_END) {
         begin_period(t, IDLE, event->time);
-    } else if (event->kind == RUN_EVENT_SNAPSHOT && is_in_range(t, event->time)) {
-        add_snapshot(t, event);
+    } else if (event->kind == RUN_EVENT_SNAPSHOT) {
+        add_moment(t, event, NULL, NULL);
     }
 }
 
@@ -147,10 +191,12 @@ static const char *kind_of(timeline *t, const cairn_run_event *event)
     return is_frequent ? NULL : cairn_run_event_names[event->kind];
 }
 
-static json_t *event_json(const timeline *t, const cairn_run_event *event, const char *kind,
-                          const cairn_run_failure *failure)
+static json_t *event_json(const timeline *t, const moment *listed)
 {
-    json_t *value = json_pack("{s:o, s:s}", "time", seconds_json(event->time), "kind", kind);
+    const cairn_run_event *const event = &listed->event;
+    const cairn_run_failure *const failure = listed->failure;
+    json_t *value =
+        with_step(json_pack("{s:o, s:s}", "time", seconds_json(event->time), "kind", listed->kind), listed->step);
     char *text = event->text != NULL ? strdup(event->text) : NULL;
 
     if (text != NULL) {
@@ -166,6 +212,9 @@ static json_t *event_json(const timeline *t, const cairn_run_event *event, const
     if (event->kind == RUN_EVENT_END) {
         (void)json_object_set_new(value, "state", json_string(cairn_run_state_names[event->state]));
     }
+    if (event->kind == RUN_EVENT_END && listed->step > 0 && event->exit_status > 0) {
+        (void)json_object_set_new(value, "exit_status", json_integer((json_int_t)event->exit_status));
+    }
     if (failure != NULL) {
         (void)json_object_set_new(value, "recovery", json_string(cairn_run_recovery_names[event->recovery]));
     }
@@ -175,13 +224,16 @@ static json_t *event_json(const timeline *t, const cairn_run_event *event, const
     return value;
 }
 
-/* Returns the number of events that are left out of `events`. */
-static json_int_t walk(timeline *t, const cairn_run_status *status, json_t *events)
+/* The result that the script has got stands for the end of its step, which may have no record. */
+static void walk(timeline *t, const cairn_run_status *status, double end, json_t *periods)
 {
     const cairn_run_account *const account = &status->account;
+    const bool has_result = t->step > 0 && status->exit_status >= 0;
     size_t next_failure = 0;
-    json_int_t omitted = 0;
 
+    t->current = (period){0};
+    t->period_count = 0;
+    t->is_recovering = false;
     for (size_t i = 0; i < status->events.count; i++) {
         const cairn_run_event *const event = &status->events.of[i];
         const bool is_failure = next_failure < account->failure_count && account->failures[next_failure].event == event;
@@ -189,12 +241,64 @@ static json_int_t walk(timeline *t, const cairn_run_status *status, json_t *even
         const char *const kind = kind_of(t, event);
 
         follow(t, event, failure);
-        if (kind != NULL && is_in_range(t, event->time)) {
-            (void)json_array_insert_new(events, 0, event_json(t, event, kind, failure));
+        if (kind != NULL && !(has_result && event->kind == RUN_EVENT_END && i + 1 == status->events.count)) {
+            add_moment(t, event, kind, failure);
+        }
+    }
+    if (has_result) {
+        const cairn_run_event result = {.kind = RUN_EVENT_END,
+                                        .time = fmin(fmax(fmax(status->seen, status->started), t->start), end),
+                                        .state = status->state,
+                                        .exit_status = (uint64_t)status->exit_status};
+
+        add_moment(t, &result, cairn_run_event_names[RUN_EVENT_END], NULL);
+        end = result.time;
+    }
+    begin_period(t, IDLE, end);
+    list_periods(t, has_result && status->exit_status > 0, periods);
+}
+
+static int by_time(const void *left, const void *right)
+{
+    const moment *const a = left;
+    const moment *const b = right;
+
+    if (islessgreater(a->event.time, b->event.time)) {
+        return a->event.time < b->event.time ? -1 : 1;
+    }
+    return (a->order > b->order) - (a->order < b->order);
+}
+
+/* Returns the number of events that are left out of `events`. */
+static json_int_t list_moments(timeline *t, json_t *events)
+{
+    json_int_t omitted = 0;
+
+    if (t->moment_count > 1) {
+        qsort(t->moments, t->moment_count, sizeof *t->moments, by_time);
+    }
+    for (size_t i = 0; i < t->moment_count; i++) {
+        if (t->moments[i].kind == NULL) {
+            add_snapshot(t, &t->moments[i]);
+        } else {
+            (void)json_array_insert_new(events, 0, event_json(t, &t->moments[i]));
             omitted += json_array_remove(events, EVENTS_MAX) == 0;
         }
     }
+    end_group(t);
     return omitted;
+}
+
+/* A job lists too few of its steps. Without memory there are fewer here too. */
+static cairn_run_steps read_steps(const cairn_run_status *status)
+{
+    cairn_run_status script = *status;
+
+    script.script = (cairn_run_steps){0};
+    if (status->script.total > 0) {
+        (void)cairn_run_steps_read(&script, 0, STEPS_MAX, NULL);
+    }
+    return script.script;
 }
 
 static bool read_seconds(serve_request *r, const char *name, double *seconds)
@@ -226,17 +330,28 @@ void serve_timeline_get(serve_request *r)
     const double seen = status->events.count > 0 ? status->events.of[status->events.count - 1].time : start;
     const double end =
         start > 0 && status->state == RUN_RUNNING && status->phase != RUN_PHASE_SILENT ? fmax(status->now, seen) : seen;
+    cairn_run_steps steps = read_steps(status);
+    json_t *periods = json_array();
+    json_t *step_periods = json_array();
     json_t *events = json_array();
 
+    t.start = start;
     t.to = fmax(fmin(t.to, end), start);
     t.from = fmin(fmax(fmax(t.from, t.to - last), start), t.to);
     t.snapshots = json_array();
-    const json_int_t omitted = walk(&t, status, events);
-    begin_period(&t, IDLE, end);
-    end_group(&t);
-    serve_respond_tagged_json(r, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:I}", "start", seconds_json(start),
-                                           "end", seconds_json(end), "from", seconds_json(t.from), "to",
-                                           seconds_json(t.to), "periods", periods_json(&t), "snapshots", t.snapshots,
-                                           "events", events, "omitted", omitted));
+    walk(&t, status, end, periods);
+    for (size_t i = 0; i < steps.count; i++) {
+        t.step = steps.of[i].number;
+        walk(&t, &steps.of[i].status, end, step_periods);
+    }
+    const json_int_t omitted = list_moments(&t, events);
+
+    serve_respond_tagged_json(r, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:I}", "start",
+                                           seconds_json(start), "end", seconds_json(end), "from", seconds_json(t.from),
+                                           "to", seconds_json(t.to), "periods", periods, "step_periods", step_periods,
+                                           "snapshots", t.snapshots, "events", events, "omitted", omitted,
+                                           "omitted_steps", (json_int_t)(steps.total - steps.count)));
+    cairn_run_steps_free(&steps);
+    free(t.moments);
     free(t.periods);
 }

@@ -47,8 +47,17 @@ export function makeSvg(tag, attributes, ...children) {
 /** @param {string} state */
 export const badge = (state) => make('span', { class: `badge ${state}` }, state);
 
-/** A job that runs shows its phase. @param {{state: string, phase?: string}} job */
-export const jobBadge = ({ state, phase }) => badge(phase === 'computing' ? 'running' : (phase ?? state));
+/**
+ * A job that runs shows its phase. A script is red once a step has failed, even if it goes on.
+ *
+ * @param {{state: string, phase?: string, failed_steps?: number}} job
+ */
+export function jobBadge({ state, phase, failed_steps: failed }) {
+    const name = phase === 'computing' ? 'running' : (phase ?? state);
+    return failed
+        ? make('span', { class: 'badge failed' }, `${name}, ${failed} failed step${failed === 1 ? '' : 's'}`)
+        : badge(name);
+}
 
 /** @param {number} percent @param {string} name */
 export const progressBar = (percent, name) =>

@@ -1,22 +1,31 @@
-// The snapshots of a job.
+// The snapshots of a job, and before them those of a job script's steps that have not ended.
 import { badge, make, size, time } from './make.js';
 import { table } from './table.js';
 
 /** @type {import('./main.js').Viewer} */
-export const show = (value) => [
-    make('h3', {}, 'Snapshots'),
-    value.snapshots.length === 0
-        ? make('p', { class: 'faint' }, 'None yet.')
-        : table('Newest first', ['Number#', 'Usable', 'Committed', 'Step#~', 'Ranks#~', 'Size#'], {
-              items: /** @type {any[]} */ (value.snapshots),
-              key: (one) => one.number,
-              cells: (one) => [
-                  one.number,
-                  make('span', { title: one.why }, badge(one.usable)),
-                  one.committed ? time(new Date(one.committed)) : '',
-                  one.step ?? '',
-                  one.processes ?? '',
-                  size(one.bytes),
-              ],
-          }),
-];
+export function show({ snapshots, steps }) {
+    const hasSteps = steps.length > 0;
+    /** @type {any[]} */
+    const items = [...steps, { snapshots }].flatMap(({ script_step: step, snapshots: own }) =>
+        own.map((/** @type {any} */ one) => ({ ...one, owner: step ? `step ${step}` : 'the script' })),
+    );
+    const heads = ['Number#', 'Usable', 'Committed', 'Step#~', 'Ranks#~', 'Size#'];
+    return [
+        make('h3', {}, 'Snapshots'),
+        items.length === 0
+            ? make('p', { class: 'faint' }, 'None yet.')
+            : table('Newest first', hasSteps ? ['Of', ...heads] : heads, {
+                  items,
+                  key: (one) => `${one.owner} ${one.number}`,
+                  cells: (one) => [
+                      ...(hasSteps ? [one.owner] : []),
+                      one.number,
+                      make('span', { title: one.why }, badge(one.usable)),
+                      one.committed ? time(new Date(one.committed)) : '',
+                      one.step ?? '',
+                      one.processes ?? '',
+                      size(one.bytes),
+                  ],
+              }),
+    ];
+}

@@ -1,5 +1,5 @@
 // How a job is doing: the facts of `cairn status`.
-import { duration, make, progressBar, time } from './make.js';
+import { duration, make, progressBar, size, time } from './make.js';
 import { stepTable } from './steps.js';
 
 /** @typedef {import('./make.js').Child} Child */
@@ -12,6 +12,8 @@ const fact = (name, value, detail) =>
 
 /** @param {number} count @param {string} noun */
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+const ownerOf = (/** @type {any} */ part) => (part.number ? ` of step ${part.number}` : '');
 
 /** @param {any} summary */
 function timeLeft({ state, progress, ended }) {
@@ -28,20 +30,37 @@ function timeLeft({ state, progress, ended }) {
         : fact('Time left', duration(left), state === 'running' ? `until ${end}` : 'once it is resumed');
 }
 
-/** @param {any} snapshot */
-function newestSnapshot(snapshot) {
-    if (!snapshot) {
+/** Of the run or of one of its steps. @param {any[]} parts */
+function newestSnapshot(parts) {
+    const [part] = parts.filter((one) => one.snapshot).sort((a, b) => a.snapshot.age - b.snapshot.age);
+    if (!part) {
         return fact('Newest snapshot', 'none');
     }
+    const { snapshot } = part;
     const step = snapshot.step === null ? '' : `, step ${snapshot.step}`;
-    const name = `number ${snapshot.number}${step}${LEVELS[snapshot.level] ?? ''}`;
+    const name = `number ${snapshot.number}${ownerOf(part)}${step}${LEVELS[snapshot.level] ?? ''}`;
     return fact('Newest snapshot', snapshot.age === null ? null : `${duration(snapshot.age)} ago`, name);
+}
+
+/** @param {any} part */
+function transferOf(part) {
+    const { kind, snapshot, bytes_done: done, bytes_total: total, seconds_left: left } = part.transfer;
+    const name = `${kind} snapshot ${snapshot}${ownerOf(part)}`;
+    return make(
+        'p',
+        { 'data-key': `transfer ${part.number}` },
+        progressBar(Math.floor((100 * done) / total), name),
+        ` · ${name}: ${size(done)} of ${size(total)}${left === null ? '' : `, ${duration(left)} left`}`,
+    );
 }
 
 /** @type {import('./main.js').Viewer} */
 export function show(summary) {
-    const { progress, seconds, availability, snapshots, hosts, steps } = summary;
-    const failures = [summary, ...steps.listed].flatMap((part) => part.failures);
+    const { progress, seconds, availability, hosts, steps } = summary;
+    const parts = [summary, ...steps.listed];
+    const snapshots = parts.reduce((sum, part) => sum + part.snapshots.count, 0);
+    const paused = parts.reduce((sum, part) => sum + part.snapshots.seconds_paused, 0);
+    const failures = parts.flatMap((part) => part.failures);
     const lost = steps.total > 0 ? failures.reduce((sum, one) => sum + one.seconds_lost, 0) : seconds.lost;
     const hasTimes = seconds.total !== null;
     const reason = summary.reason && `${summary.state === 'failed' ? 'Failed' : 'Stopped'}: ${summary.reason}`;
@@ -64,12 +83,8 @@ export function show(summary) {
                 availability === null ? null : `${(100 * availability).toFixed(1)} %`,
                 hasTimes && `of ${duration(seconds.total)}`,
             ),
-            newestSnapshot(summary.snapshot),
-            fact(
-                'Snapshots',
-                hasTimes ? snapshots.count : null,
-                hasTimes && `paused the job ${duration(snapshots.seconds_paused)}`,
-            ),
+            newestSnapshot(parts),
+            fact('Snapshots', hasTimes ? snapshots : null, hasTimes && `paused the job ${duration(paused)}`),
             fact('Failures', hasTimes ? failures.length : null, lost > 0 && `${duration(lost)} of work lost`),
             fact(
                 steps.total > 0 ? 'Steps' : 'Ranks',
@@ -82,6 +97,7 @@ export function show(summary) {
                     .join(', '),
             ),
         ),
+        ...parts.filter((part) => part.transfer).map(transferOf),
         steps.total > 0 && stepTable(steps),
         summary.note && make('p', { class: 'remark', 'data-key': 'note' }, `Note: ${summary.note}`),
         summary.resume &&

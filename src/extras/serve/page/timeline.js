@@ -13,7 +13,11 @@ import { table } from './table.js';
  * @property {string} [state] at an end
  * @property {string} [recovery] of a failure
  * @property {number} [seconds_lost]
+ * @property {number} [script_step]
+ * @property {number} [exit_status] at the end of a step
  */
+
+/** @typedef {{from: number, to: number, activity: keyof typeof ACTIVITIES, script_step?: number}} Period */
 
 /**
  * @typedef {object} Timeline All times are seconds since 1970.
@@ -21,15 +25,24 @@ import { table } from './table.js';
  * @property {number} end of the run, or now
  * @property {number} from of the range that is shown
  * @property {number} to
- * @property {{from: number, to: number, activity: keyof typeof ACTIVITIES}[]} periods
- * @property {{from: number, to: number, count: number, last: string}[]} snapshots
+ * @property {Period[]} periods
+ * @property {Period[]} step_periods
+ * @property {{from: number, to: number, count: number, last: string, script_step?: number}[]} snapshots
  * @property {RunEvent[]} events newest first
  * @property {number} omitted older events of the range
+ * @property {number} omitted_steps
  */
 
 /** @typedef {import('./main.js').Tools} Tools */
 
-const ACTIVITIES = { computing: 'computing', lost: 'lost work', starting: 'starting', idle: 'not running' };
+// Where steps overlap, a later activity covers an earlier one.
+const ACTIVITIES = {
+    idle: 'not running',
+    computing: 'computing',
+    starting: 'starting',
+    lost: 'lost work',
+    failed: 'failed step',
+};
 const [MINUTE, HOUR, DAY] = [60, 3600, 86400];
 const RANGES = { 'Last week': 7 * DAY, 'Last day': DAY, 'Last hour': HOUR };
 const STEPS = [
@@ -48,10 +61,14 @@ const textOf = (/** @type {number} */ seconds) => time(dateOf(seconds)).textCont
 const shareOf = ({ from, to }, seconds) => Math.min(Math.max((seconds - from) / (to - from || 1), 0), 1);
 const percent = (/** @type {number} */ share) => `${(100 * share).toFixed(3)}%`;
 
+/** @param {{script_step?: number}} owner */
+const stepOf = ({ script_step: step }) => (step ? `Step ${step}: ` : '');
+
 /** @param {RunEvent} event */
-function describe({ kind, text, snapshot, slurm_job: job, state, recovery, seconds_lost: lost }) {
+function describe(event) {
+    const { kind, text, snapshot, slurm_job: job, state, recovery, seconds_lost: lost, exit_status: status } = event;
     const point = snapshot ? `snapshot ${snapshot}` : 'the beginning';
-    const detail = text ? `: ${text}` : '';
+    const detail = text ? `: ${text}` : status ? ` with exit status ${status}` : '';
     const cost =
         recovery === 'survived' ? '; the other ranks continue' : lost ? `; ${duration(lost)} of work lost` : '';
     /** @type {Record<string, string>} */
@@ -65,7 +82,7 @@ function describe({ kind, text, snapshot, slurm_job: job, state, recovery, secon
         went_back: `Went back to ${point}`,
         branched: `Began with ${point} of ${text}`,
     };
-    return sentences[kind] ?? `${kind}${detail}`;
+    return stepOf(event) + (sentences[kind] ?? `${kind}${detail}`);
 }
 
 /** Ticks at round values of the local time. @param {Timeline} timeline */
@@ -96,12 +113,15 @@ function axis(timeline) {
 
 /** @param {Timeline} timeline */
 function periods(timeline) {
-    const bars = timeline.periods.map(({ from, to, activity }) => {
+    const rank = (/** @type {Period} */ one) => Object.keys(ACTIVITIES).indexOf(one.activity);
+    const ofSteps = [...timeline.step_periods].sort((a, b) => rank(a) - rank(b));
+    const bars = [...timeline.periods, ...ofSteps].map((one) => {
+        const { from, to, activity } = one;
         const [left, right] = [shareOf(timeline, from), shareOf(timeline, to)];
         return makeSvg(
             'rect',
             { class: activity, x: percent(left), width: percent(right - left), y: 24, height: 24 },
-            makeSvg('title', {}, `${ACTIVITIES[activity]}: ${textOf(from)} to ${textOf(to)}`),
+            makeSvg('title', {}, `${stepOf(one)}${ACTIVITIES[activity]}: ${textOf(from)} to ${textOf(to)}`),
         );
     });
     return makeSvg('g', {}, ...bars);
@@ -109,13 +129,13 @@ function periods(timeline) {
 
 /** @param {Timeline} timeline */
 function snapshots(timeline) {
-    const ticks = timeline.snapshots.map(({ from, to, count, last }) => {
+    const ticks = timeline.snapshots.map(({ from, to, count, last, script_step: step }) => {
         const [left, right] = [shareOf(timeline, from), shareOf(timeline, to)];
         const name = count === 1 ? `snapshot ${last}` : `${count} snapshots, up to number ${last}`;
         return makeSvg(
             'rect',
             { class: 'snapshot', x: percent(left), width: percent(Math.max(right - left, 1e-5)), y: 54, height: 14 },
-            makeSvg('title', {}, `${name}: ${textOf(to)}`),
+            makeSvg('title', {}, `${name}${step ? ` of step ${step}` : ''}: ${textOf(to)}`),
         );
     });
     return makeSvg('g', {}, ...ticks);
@@ -190,11 +210,13 @@ function ranges({ start, end }, tools) {
     );
 }
 
-function legend() {
+/** @param {Timeline} timeline */
+function legend(timeline) {
     const entry = (/** @type {string} */ kind, /** @type {string} */ label) =>
         make('span', {}, make('i', { class: MARKS[kind] ? `mark ${kind}` : `swatch ${kind}` }, MARKS[kind]), label);
     const kinds = Object.entries({ ...ACTIVITIES, snapshot: 'snapshot', failure: 'failure', recovery: 'recovery' });
-    return make('p', { class: 'legend' }, ...kinds.map(([kind, label]) => entry(kind, label)));
+    const shown = kinds.filter(([kind]) => kind !== 'failed' || timeline.step_periods.length > 0);
+    return make('p', { class: 'legend' }, ...shown.map(([kind, label]) => entry(kind, label)));
 }
 
 /** @param {Timeline} timeline @param {Tools} tools */
@@ -236,7 +258,9 @@ export function show(timeline, tools) {
             marks(timeline),
             makeSvg('rect', { class: 'selection', x: 0, width: 0, y: 0, height: 74 }),
         ),
-        legend(),
+        legend(timeline),
+        timeline.omitted_steps > 0 &&
+            make('p', { class: 'faint' }, `Earlier steps that are not shown: ${timeline.omitted_steps}.`),
         timeline.events.length > 0 && list(timeline, tools),
     ];
 }
