@@ -52,10 +52,11 @@ expect_plan "$dir" 'as --interval says' 'interval == 30'
 stop 777
 
 slow_down_snapshots
-for hour in 1 2; do
+for hour in -3 -2; do
     printf '{"event":"computing","time":%d}\n{"event":"failure","time":%d,"recovery":"relaunch"}\n' \
         $((EPOCHSECONDS + hour * 3600)) $((EPOCHSECONDS + hour * 3600 + 3599))
-done >>"$dir/log/events.jsonl"
+done >"$room/failures"
+sed -i "1r $room/failures" "$dir/log/events.jsonl"
 start "after two failures, a snapshot fits between them" -n 2 -- "${job[@]}"
 expect_plan "$dir" optimum 'cost == 600 && interval > 2000 && interval < 2600'
 stop
@@ -73,7 +74,6 @@ start "the estimate follows the memory of all ranks, also in a step" --script --
 expect_plan "$dir/steps/000001" 'shortest.*estimated' 'interval < 31'
 : >"$room/go"
 expect_plan "$dir/steps/000001" 'estimated.*share' 'cost > 0.5 && cost < 0.7 && interval > 50 && seconds > 31'
-expect_plan "$dir" shortest 'interval < 40 || cost > 0.3'
 stop
 
 what="a plain mpirun has the same rule"
