@@ -6,6 +6,9 @@
 #include "foundation/usage/usage.h"
 
 int cairn_cli_run(int argc, char **argv);
+/* `cairn [OPTIONS] COMMAND`, with all of the program's arguments. `commands` are the names of
+ * Cairn's own, and end with NULL. */
+int cairn_cli_front(int argc, char **argv, const char *const *commands);
 int cairn_cli_run_step(int argc, char **argv); /* not in the help */
 int cairn_cli_resume(int argc, char **argv);
 int cairn_cli_sbatch(int argc, char **argv);

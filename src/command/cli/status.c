@@ -8,6 +8,7 @@
 #include "command/client/run_steps.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/paths.h"
 
 #include <unistd.h>
 
@@ -69,7 +70,7 @@ const cairn_usage cairn_status_usage = {
     .about = "Show whether the run in DIR is running, how far it is, its newest snapshot, its failures and what they "
              "have cost, and how to resume it. DIR is read from any host that sees it; only --stacks writes to it. "
              "Several runs are listed "
-             "in a table. Without DIR, it is CAIRN_DIR, or else every run in ./cairn-*.",
+             "in a table. Without DIR, it is CAIRN_DIR, or else every run in ./cairn-* or ./.cairn.",
     .rows = rows,
     .notes = "Availability is the share of time spent on work that no failure has undone. Time between two jobs, such "
              "as in a batch queue, does not count.",
@@ -240,7 +241,9 @@ int cairn_cli_status(int argc, char **argv)
         return show_named(argv + optind, &settings);
     }
     cairn_names dirs = cairn_cli_default_dirs();
-    if (dirs.count > 0) {
+    if (dirs.count == 1 && cairn_rundir_has(dirs.names[0], RUNDIR_SBATCH)) { /* it may be queued */
+        exit_status = show_named((char *[]){dirs.names[0], NULL}, &settings);
+    } else if (dirs.count > 0) {
         exit_status = show_all(dirs.names, dirs.count, &settings);
     } else {
         exit_status = cairn_cli_default_dir("status", dir) ? show_all((char *[]){dir}, 1, &settings) : CAIRN_EXIT_USAGE;

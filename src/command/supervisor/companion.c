@@ -51,11 +51,11 @@ cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error)
     return CAIRN_OK;
 }
 
-const char *cairn_companion_hint(void)
+const char *cairn_companion_hint(const cairn_run_options *options)
 {
     char path[CAIRN_PATH_BYTES];
 
-    return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
+    return options->hint != NULL && cairn_companion_find(path, NULL) == CAIRN_OK ? options->hint : "";
 }
 
 /* Refuses what the chooser would refuse (src/transparent/chooser), and else inspects the program

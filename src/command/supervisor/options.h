@@ -42,6 +42,8 @@ typedef struct cairn_run_options {
     const char *const *job;              /* the program and its arguments; ends with NULL */
     const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
     const char *resume_command;          /* the command line that resumes this run, for messages */
+    const char *repeat_command;          /* the line that the user has typed, if that is better advice; or NULL */
+    const char *hint;                    /* ends a message about a program that is not saved; or NULL */
     const char *program;                 /* its path, instead of a search for job[0] */
     cairn_invocation *invocation;        /* is completed, and stored in DIR */
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
@@ -56,6 +58,7 @@ typedef struct cairn_run_options {
     /* Job scripts, which are transparent (foundation/rundir/steps/step.h). */
     bool script;           /* the job is one: a single rank on this host, whose launchers become steps */
     bool is_guess;         /* nothing has shown that (foundation/rundir/steps/guess.h) */
+    bool is_one_step;      /* it is `cairn mpirun ...`, or the like */
     bool has_changed_mode; /* this process has started the job before, as a script or as ranks */
     uint32_t step;         /* the job is the step with this number, and `dir` its directory; 0: it is none */
     const struct cairn_layout *layout; /* of a step's ranks (launcher/step/layout.h); otherwise NULL */
@@ -72,6 +75,8 @@ typedef struct cairn_run_options {
     uint64_t back_to;    /* --from N: the run in DIR goes back to this snapshot; 0: it does not */
     double take_over;    /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
     double unless_done;  /* do nothing if the run finished at this Unix time or later; < 0: unset */
+    /* Is called when the run has finished, while DIR is still held; or NULL. */
+    void (*free_finished)(const char *dir);
 
     /* Passed on to the ranks. A number is 0 if its option was not given. */
     const char *interval, *local, *files, *clock, *copies, *watch;
@@ -103,6 +108,12 @@ typedef struct cairn_run_options {
     cairn_stream_options streams;
     bool quiet, costs, json;
 } cairn_run_options;
+
+/* For a message that says how to resume the run, and appends no option. */
+static inline const char *cairn_run_repeat_command(const cairn_run_options *options)
+{
+    return options->repeat_command != NULL ? options->repeat_command : options->resume_command;
+}
 
 /* Whether a launch continues after one of its ranks has failed. The launcher's exit status then
  * means nothing, and the launcher may never exit by itself. */

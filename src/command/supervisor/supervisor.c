@@ -758,6 +758,9 @@ int cairn_supervise(const cairn_run_options *options)
     if (s.lock.lease != NULL && !is_step) {
         cairn_input_remove_earlier(options->dir);
     }
+    if (options->free_finished != NULL && exit_status == CAIRN_EXIT_OK && s.has_launched) {
+        options->free_finished(options->dir);
+    }
     cairn_monitor_control_close(options->dir, s.lock.lease);
     if (is_step && exit_status == CAIRN_EXIT_OK) {
         cairn_step_discard_state(options->dir);

@@ -276,7 +276,9 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
     const bool has_nothing_to_resume = !point.may_exist && run->record->local == NULL;
 
     cairn_output_allow_repeats(output, has_nothing_to_resume);
-    if (point.snapshot > 0 && !run->options->quiet) {
+    if (run->options->is_one_step && !run->options->quiet) {
+        cairn_console_print(run->console, CAIRN_NOTE, "the launcher has ended, so the same line starts a new run");
+    } else if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "to resume from snapshot %llu: %s (--start-over begins a new run)",
                             (unsigned long long)point.snapshot, run->options->resume_command);

@@ -8,20 +8,11 @@
 #define MEMBER(type, field) CAIRN_MEMBER(cairn_invocation, type, field)
 
 static const cairn_member members[] = {
-    MEMBER(LIST, job),
-    MEMBER(LIST, options),
-    MEMBER(LIST, environment),
-    MEMBER(TEXT, workdir),
-    MEMBER(TEXT, dir),
-    MEMBER(TEXT, program),
-    MEMBER(TEXT, input),
-    MEMBER(TEXT, carrier),
-    MEMBER(NUMBER, input_offset),
-    MEMBER(NUMBER, ranks),
-    MEMBER(TEXT, slurm_job),
-    MEMBER(TEXT, slurm_nodes),
-    MEMBER(NUMBER, slurm_tasks),
-    MEMBER(NUMBER, slurm_cpus_per_task),
+    MEMBER(LIST, job),         MEMBER(LIST, options),       MEMBER(LIST, environment),
+    MEMBER(TEXT, workdir),     MEMBER(TEXT, dir),           MEMBER(TEXT, program),
+    MEMBER(TEXT, input),       MEMBER(TEXT, carrier),       MEMBER(NUMBER, input_offset),
+    MEMBER(NUMBER, ranks),     MEMBER(NUMBER, in_front),    MEMBER(TEXT, slurm_job),
+    MEMBER(TEXT, slurm_nodes), MEMBER(NUMBER, slurm_tasks), MEMBER(NUMBER, slurm_cpus_per_task),
 };
 static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 

@@ -20,6 +20,7 @@ typedef struct cairn_invocation {
     char *carrier;             /* the family of Cairn's own MPI; NULL: Open MPI */
     uint64_t input_offset;
     uint64_t ranks;
+    uint64_t in_front; /* 1: the line was `cairn COMMAND`, and not `cairn run` */
 
     /* The Slurm allocation. */
     char *slurm_job, *slurm_nodes;

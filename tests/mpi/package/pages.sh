@@ -89,6 +89,12 @@ completes 'cairn _' \
 scan data kv lab trace scale serve help version"
 completes 'cairn help ve' 'verify version'
 completes 'cairn --ver' '--version'
+completes 'cairn ./f' './file ./folder'
+completes 'cairn mpirun -n 4 ./solver fi' 'file'
+completes 'cairn --interv' '--interval'
+completes 'cairn --dir f' 'folder'
+completes 'cairn -n 2 --qu' '--quiet'
+completes 'cairn --quiet ./fi' './file'
 completes 'cairn run --sp' '--spares'
 completes 'cairn run --tran' '--transparent'
 completes 'cairn run --clock _' 'lamport vector'

@@ -21,7 +21,14 @@ expect_code 0 version
 expect_text "$out" '^cairn [0-9]+\.[0-9]+' version
 says 2 'lsit: no such command; did you mean '"$cairn list?" lsit
 says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
-says 2 "to run it as a job: $cairn run -- /bin/true" /bin/true
+says 2 'stat: no such command; did you mean '"$cairn status?" stat
+says 2 'kill: no such command; did you mean '"$cairn stop?" help kill
+says 2 'true: no such command (' help true
+says 2 'status: this command of Cairn goes before its options' --dir x status
+says 2 'the command is missing' -n 2 A=1
+says 2 'CAIRN_INTERVAL=5: Cairn'"'s own variables go before" CAIRN_INTERVAL=5 true
+says 2 'module: this is a command of your shell' module load x
+says 2 '--intervl: no such option; did you mean --interval?' --intervl 3 true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
 says 2 '--s: ambiguous; it could be --spares, --script, --start-over, --survive, --srun-args' run --s -- true

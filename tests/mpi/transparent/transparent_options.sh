@@ -50,7 +50,7 @@ echo "- without the option, one message names it"
 fresh
 run "${as_user[@]}" "$cairn" run -n 1 --dir "$dir" -- "$program"
 expect_code 0 "without the option"
-expect_text "$err" '^cairn: run: plain_streams runs unmodified: .*; add --transparent' "without the option"
+expect_text "$err" '^cairn: run: plain_streams runs unmodified: .*; to checkpoint it' "without the option"
 [ "$(grep -cv '^cairn: run: done' "$err")" -eq 1 ] || fail "without the option: there is more than one message"
 
 echo "- a run is the user's program, with this option and this number of ranks"

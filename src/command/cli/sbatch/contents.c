@@ -88,19 +88,38 @@ static void remove_entries(const char *dir, const cairn_rundir_entry *entries, s
     }
 }
 
-void contents_remove_bulk(const char *dir)
+static void remove_bulk(const char *dir, bool keeps_output)
 {
-    static const cairn_rundir_entry of_run[] = {RUNDIR_SNAPSHOTS, RUNDIR_ASIDE, RUNDIR_TRANSPARENT, RUNDIR_CONSENSUS};
+    static const cairn_rundir_entry of_run[] = {RUNDIR_SNAPSHOTS, RUNDIR_ASIDE, RUNDIR_CONSENSUS, RUNDIR_TRANSPARENT};
     static const cairn_rundir_entry of_step[] = {RUNDIR_STEP_INPUT, RUNDIR_STEP_OUTPUT, RUNDIR_STEP_ERRORS};
-    char step[CAIRN_PATH_BYTES];
+    static const cairn_rundir_entry beside_output[] = {RUNDIR_MAPPED, RUNDIR_INPUT_NOTES};
+    const cairn_run_record record = summary_of(dir);
+    char path[CAIRN_PATH_BYTES];
 
-    if (cairn_store_has_kept(dir, summary_of(dir).run)) {
+    if (cairn_store_has_kept(dir, record.run)) {
         return;
     }
-    remove_entries(dir, of_run, CAIRN_COUNT_OF(of_run));
-    for (uint64_t number = 1; find_step(step, dir, number); number++) {
-        remove_entries(step, of_run, CAIRN_COUNT_OF(of_run));
-        remove_entries(step, of_step, CAIRN_COUNT_OF(of_step));
+    remove_entries(dir, of_run, CAIRN_COUNT_OF(of_run) - keeps_output);
+    for (size_t i = 0; keeps_output && i < CAIRN_COUNT_OF(beside_output); i++) {
+        if (cairn_rundir_of_run(path, dir, record.run, beside_output[i], NULL) == CAIRN_OK) {
+            (void)cairn_rundir_remove(path, beside_output[i], NULL);
+        }
+    }
+    for (uint64_t number = 1; find_step(path, dir, number); number++) {
+        remove_entries(path, of_run, CAIRN_COUNT_OF(of_run));
+        remove_entries(path, of_step, CAIRN_COUNT_OF(of_step));
+    }
+}
+
+void contents_remove_bulk(const char *dir)
+{
+    remove_bulk(dir, false);
+}
+
+void contents_remove_snapshots(const char *dir)
+{
+    if (contents_is_finished(dir)) {
+        remove_bulk(dir, true);
     }
 }
 

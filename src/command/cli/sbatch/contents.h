@@ -12,6 +12,9 @@ void contents_progress(const char *dir, cairn_pack *text);
 /* Removes what Cairn has written for a finished run and `cairn status` does not need, unless a
  * snapshot is to be kept. */
 void contents_remove_bulk(const char *dir);
+/* The same, but the exact output stays. It may have gone to a terminal or a pipe, where nothing can
+ * be corrected, and a warning may have named its files. */
+void contents_remove_snapshots(const char *dir);
 /* Checks that DIR is not another user's, and has no other files under Cairn's names. The directory
  * of an array holds no run itself. */
 cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *error);

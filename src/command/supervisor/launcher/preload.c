@@ -115,7 +115,7 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
 
     cairn_console_print(console, CAIRN_NOTE,
                         "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure%s",
-                        cairn_path_base(name), recovery, cairn_companion_hint());
+                        cairn_path_base(name), recovery, cairn_companion_hint(options));
 }
 
 /* The guard (src/transparent/guard) refuses another MPI where the executable does not show one. It

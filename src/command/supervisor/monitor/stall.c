@@ -76,7 +76,7 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
     }
     cairn_console_print(console, CAIRN_NOTE,
                         "%s does not use Cairn: it has no snapshots, and a hang will not be detected%s", program->name,
-                        cairn_companion_hint());
+                        cairn_companion_hint(evidence->plan->options));
     return true;
 }
 
