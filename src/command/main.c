@@ -1,7 +1,10 @@
-/* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
+/* The `cairn` command: finds the subcommand, each of which is in a file of its own. Any other line
+ * is a command to run (cli/run/front.c). */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/suggest.h"
 #include "command/supervisor/launcher/openmpi/no_sigterm.h"
+#include "command/supervisor/launcher/program.h"
 #include "command/supervisor/modules.h"
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/array.h"
@@ -15,7 +18,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define COMMANDS_MAX 32
+#define COMMANDS_MAX  32
+#define NOT_A_COMMAND (-1)
 
 /* The core's commands, followed by those of the optional parts. */
 static cairn_subcommand commands[COMMANDS_MAX] = {
@@ -28,6 +32,7 @@ static cairn_subcommand commands[COMMANDS_MAX] = {
     {&cairn_check_usage, cairn_cli_check},
 };
 static size_t core_count, command_count;
+static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};
 
 static void list_commands(void)
 {
@@ -40,6 +45,9 @@ static void list_commands(void)
             commands[command_count] = (*module)->commands[i];
             command_count += commands[command_count].usage != NULL ? 1 : 0;
         }
+    }
+    for (size_t i = 0; i < command_count; i++) {
+        names[2 + i] = commands[i].usage->name;
     }
 }
 
@@ -57,13 +65,16 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "success"},
     {CAIRN_EXIT_FAILURE, "failure"},
     {CAIRN_EXIT_USAGE, "usage error"},
-    {-1, "each command's help lists its other codes"},
+    {CAIRN_EXIT_STOPPED, "stopped on request"},
+    {-1, "or the program's own; each command's help lists its other codes"},
     {0, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn run -n 4 --interval 60 -- ./solver input.dat",
-     "Run a program that names its state, with a checkpoint every minute:"},
+    {"cairn mpirun -n 64 ./solver input.dat\ncairn python3 train.py\ncairn ./job.sh\ncairn sbatch job.sh",
+     "Run with checkpoints:"},
+    {"cairn --interval 10m --dir /scratch/case1 mpirun -n 64 ./solver", "The same with options:"},
+    {"cairn run -n 4 -- ./solver input.dat", "Run a program that links Cairn, and names its state:"},
     {NULL, NULL},
 };
 
@@ -85,11 +96,16 @@ static int help(const char *form)
     memcpy(rows + count, last_rows, sizeof last_rows);
     const cairn_usage all = {
         .summary = "checkpoint/restart for MPI",
-        .synopsis = "cairn COMMAND [OPTIONS] ...",
-        .about = "Checkpoint/restart for MPI: run jobs that resume after a failure, and inspect their snapshots.\n"
-                 "Example: cairn run --transparent -n 4 -- ./solver input.dat",
+        .synopsis = "cairn [OPTIONS] [--] PROGRAM [ARGS]\ncairn COMMAND [OPTIONS] ...",
+        .about = "Checkpoint/restart for MPI. Put `cairn` before the command that you already type: a launcher, a "
+                 "program or a script. It is saved as it runs, and continues after a failure. Ctrl-C stops it after a "
+                 "last snapshot, and the same line or `cairn resume` resumes it.\n"
+                 "Example: cairn mpirun -n 64 ./solver input.dat",
         .rows = rows,
-        .notes = "Results go to stdout, progress and errors to stderr.",
+        .notes = "PROGRAM runs once, unless -n is given, and takes the OPTIONS of `cairn run`. Its snapshots are in "
+                 "./cairn-NAME, and are removed after exit status 0. Put -- before a program that has the name of a "
+                 "command, or one such as kill, rm or ls. With one run in the directory, no command needs its DIR.\n"
+                 "Results go to stdout, progress and errors to stderr.",
         .statuses = statuses,
         .operands = USAGE_NOTHING,
         .examples = examples,
@@ -101,32 +117,6 @@ static int help(const char *form)
         code = commands[i].usage->rows == NULL ? code : cairn_usage_help(commands[i].usage, form);
     }
     return code;
-}
-
-/* A program where a command is to stand is a job that somebody wants to run. */
-static void say_unknown(const char *name)
-{
-    const char *names[2 + COMMANDS_MAX] = {"help", "version"};
-
-    for (const char *const *left_out = cairn_left_out_commands; *left_out != NULL; left_out += 2) {
-        if (strcmp(name, left_out[0]) == 0) {
-            fprintf(stderr, "cairn: %s: this command was left out of the build; it needs %s\n", name, left_out[1]);
-            return;
-        }
-    }
-    for (size_t i = 0; i < command_count; i++) {
-        names[2 + i] = commands[i].usage->name;
-    }
-    const char *near = cairn_usage_nearest(name, names, 2 + command_count);
-    if (near != NULL) {
-        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_program_name(),
-                near, cairn_program_name());
-    } else if (strchr(name, '/') != NULL && access(name, X_OK) == 0) {
-        fprintf(stderr, "cairn: %s: no such command; to run it as a job: %s run -- %s\n", name, cairn_program_name(),
-                name);
-    } else {
-        fprintf(stderr, "cairn: %s: no such command (see %s --help)\n", name, cairn_program_name());
-    }
 }
 
 /* What was printed has arrived, or it is said that it has not: the disk may be full. */
@@ -146,8 +136,23 @@ static int run_command(const char *name, int argc, char **argv)
             return finish(name, commands[i].run(argc, argv));
         }
     }
-    say_unknown(name);
-    return CAIRN_EXIT_USAGE;
+    return NOT_A_COMMAND;
+}
+
+/* `cairn help NAME` never runs a program. The help on running one is that of `cairn` itself. */
+static int help_with(char *name)
+{
+    char option[] = "--help";
+    char *argv[] = {name, option, NULL};
+    const int code = run_command(name, 2, argv);
+
+    if (code != NOT_A_COMMAND) {
+        return code;
+    }
+    if (cairn_is_launcher_name(name) || strcmp(name, "help") == 0 || strcmp(name, "version") == 0) {
+        return help(NULL);
+    }
+    return cairn_cli_refuse_reserved(name, names) ? CAIRN_EXIT_USAGE : cairn_cli_no_such_command(name, names);
 }
 
 /* A closed standard stream would become the next file that is opened, such as DIR/lock. This takes
@@ -166,7 +171,7 @@ int main(int argc, char **argv)
     reserve_standard_streams();
     list_commands();
     if (argc < 2) {
-        fprintf(stderr, "cairn: no command: expected one of ");
+        fprintf(stderr, "cairn: no command: expected one to run, as in `cairn mpirun -n 4 ./solver`, or one of ");
         for (size_t i = 0; i < command_count; i++) {
             fprintf(stderr, "%s%s", i > 0 ? ", " : "", commands[i].usage->name);
         }
@@ -193,14 +198,9 @@ int main(int argc, char **argv)
         return help(argv[1] + 7);
     }
     if (strcmp(argv[1], "help") == 0) {
-        char option[] = "--help";
-        char *help_argv[] = {argv[2], option, NULL};
+        return help_with(argv[2]);
+    }
+    const int code = run_command(argv[1], argc - 1, argv + 1);
 
-        return run_command(argv[2], 2, help_argv);
-    }
-    if (argv[1][0] == '-') {
-        fprintf(stderr, "cairn: %s: no such option (see %s --help)\n", argv[1], cairn_program_name());
-        return CAIRN_EXIT_USAGE;
-    }
-    return run_command(argv[1], argc - 1, argv + 1);
+    return code != NOT_A_COMMAND ? code : finish("run", cairn_cli_front(argc, argv, names));
 }

@@ -64,6 +64,28 @@ static bool is_default_dir(const char *name)
            !run_is_of_other_task(name);
 }
 
+/* The default DIRs of `cairn sbatch`. Links are left out: they are the later jobs of a run, or lead
+ * to a DIR that the user has chosen. */
+static cairn_names list_submitted(void)
+{
+    char place[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    const char *const parent = cairn_path_base(index_parent(place, ".", false));
+    cairn_names ids = {0};
+    cairn_strings dirs = {0};
+    struct stat file;
+
+    (void)cairn_dir_list(parent, slurm_is_id, &ids, NULL);
+    for (size_t i = 0; i < ids.count; i++) {
+        if (lstat(cairn_path_join(path, parent, ids.names[i]), &file) == 0 && S_ISDIR(file.st_mode) &&
+            cairn_rundir_has(path, RUNDIR_SBATCH) && !chain_list_tasks(path, &dirs)) {
+            cairn_strings_add(&dirs, "%s", path);
+        }
+    }
+    cairn_names_free(&ids);
+    return (cairn_names){.names = dirs.items, .count = dirs.count};
+}
+
 cairn_names cairn_cli_default_dirs(void)
 {
     const char *const variable = cairn_config_text(CONFIG_DIR);
@@ -71,6 +93,10 @@ cairn_names cairn_cli_default_dirs(void)
 
     if (variable == NULL || variable[0] == '\0') {
         (void)cairn_dir_list(".", is_default_dir, &dirs, NULL);
+        if (dirs.count == 0) {
+            cairn_names_free(&dirs);
+            dirs = list_submitted();
+        }
     } else if ((dirs.names = (char **)calloc(1, sizeof *dirs.names)) != NULL) {
         dirs.names[0] = strdup(variable);
         dirs.count = dirs.names[0] != NULL;
@@ -110,8 +136,8 @@ bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
     if (count == 1) {
         (void)cairn_path_format(dir, NULL, "%s", dirs.names[0]);
     } else if (count == 0) {
-        (void)cairn_cli_usage_error(command,
-                                    "no DIR was given, CAIRN_DIR is not set, and there is no run in ./cairn-*");
+        (void)cairn_cli_usage_error(
+            command, "no DIR was given, CAIRN_DIR is not set, and there is no run in ./cairn-* or ./.cairn");
     } else {
         (void)cairn_cli_usage_error(command, "no DIR was given, and there are several runs here: %s",
                                     cairn_pack_string(&names) != NULL ? (const char *)names.data : "...");
@@ -274,9 +300,10 @@ int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, cli_snapsho
     if (argc - optind > 2) {
         return cairn_cli_usage_error(usage->name, "expected a DIR, a snapshot's directory, or a DIR and a number");
     }
-    /* A number alone is a snapshot of the default DIR. If there is none, it may be a job's id. */
+    /* A number alone is a snapshot of the default DIR. If there is none, or that is a Slurm job's, it
+     * may be a job's id. */
     cairn_names defaults = cairn_cli_default_dirs();
-    if (argc - optind == 1 && defaults.count != 1) {
+    if (argc - optind == 1 && (defaults.count != 1 || cairn_starts_with(defaults.names[0], ".cairn"))) {
         argv[optind] = cairn_cli_job_dir(argv[optind]);
     }
     cairn_names_free(&defaults);

@@ -22,9 +22,9 @@ json_t *cairn_cli_json_step(uint64_t step);
 int cairn_cli_print_json(const char *command, json_t *value);
 
 /* The directories that a command without a DIR may mean: CAIRN_DIR if that is set, or else each
- * ./cairn-* that holds a run. Free them with cairn_names_free. */
+ * ./cairn-* that holds a run, or else those of `cairn sbatch` in ./.cairn. Free them with cairn_names_free. */
 cairn_names cairn_cli_default_dirs(void);
-#define CLI_DEFAULT_DIR_HELP "Without DIR, it is CAIRN_DIR, or else the only run in ./cairn-*."
+#define CLI_DEFAULT_DIR_HELP "Without DIR, it is CAIRN_DIR, or else the only run in ./cairn-* or ./.cairn."
 /* The only one of them. If there is none or several, reports that and returns false; the command
  * then exits with CAIRN_EXIT_USAGE. */
 bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES]);

@@ -1,5 +1,8 @@
 #include "command/cli/suggest.h"
 #include "command/cli/common.h"
+#include "command/supervisor/launcher/program.h"
+#include "command/supervisor/modules.h"
+#include "foundation/base/array.h"
 #include "foundation/os/shell.h"
 
 #include <stdarg.h>
@@ -56,4 +59,97 @@ int cairn_cli_option_error(const char *command, const struct option *options, in
         }
     }
     return cairn_cli_usage_error(command, "%s: no such option", letter);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* `list` has a space before and after each word. */
+static bool is_listed(const char *word, const char *list)
+{
+    char padded[40];
+
+    return strchr(word, ' ') == NULL && snprintf(padded, sizeof padded, " %s ", word) < (int)sizeof padded &&
+           strstr(list, padded) != NULL;
+}
+
+/* The command that somebody wants who types this word, or NULL. */
+static const char *find_meant(const char *word)
+{
+    static const struct {
+        const char *command, *words;
+    } table[] = {
+        {"stop", " kill pkill killall skill cancel scancel qdel bkill abort end quit halt shutdown poweroff pause "
+                 "suspend "},
+        {"resume", " restart restore continue recover reboot fg bg "},
+        {"status", " ps top stat info log logs jobs squeue qstat sacct watch tail wait attach du "},
+        {"list", " ls ll dir last history snapshots checkpoints "},
+        {"show", " cat inspect "},
+        {"prune", " rm rmdir remove delete del clean clear purge reset gc prun "},
+        {"snapshot", " checkpoint save snap sync "},
+        {"sbatch", " submit batch qsub bsub "},
+        {"check", " test doctor init install setup "},
+        {"run", " start launch "},
+        {"help", " man "},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(table); i++) {
+        if (is_listed(word, table[i].words)) {
+            return table[i].command;
+        }
+    }
+    return NULL;
+}
+
+bool cairn_cli_refuse_reserved(const char *word, const char *const *commands)
+{
+    const char *const cairn = cairn_program_name();
+    const char *const meant = find_meant(word);
+    char path[CAIRN_PATH_BYTES];
+
+    for (const char *const *left_out = cairn_left_out_commands; *left_out != NULL; left_out += 2) {
+        if (strcmp(word, left_out[0]) == 0) {
+            fprintf(stderr, "cairn: %s: this command was left out of the build; it needs %s\n", word, left_out[1]);
+            return true;
+        }
+    }
+    for (; *commands != NULL; commands++) {
+        if (strcmp(word, *commands) == 0) {
+            fprintf(stderr,
+                    "cairn: %s: this command of Cairn goes before its options: %s %s [OPTIONS] ... To run a program of "
+                    "that name, put -- before it\n",
+                    word, cairn, word);
+            return true;
+        }
+    }
+    if (meant != NULL) {
+        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? %s\n", word, cairn, meant,
+                cairn_find_in_path(word, path) ? "To run the program of that name, put -- before it"
+                                               : "(see cairn --help)");
+    }
+    return meant != NULL;
+}
+
+int cairn_cli_no_such_command(const char *word, const char *const *commands)
+{
+    const char *const cairn = cairn_program_name();
+    char path[CAIRN_PATH_BYTES];
+    size_t count = 0;
+
+    while (commands[count] != NULL) {
+        count++;
+    }
+    const char *const near = cairn_usage_nearest(word, commands, count);
+
+    if (is_listed(word, " time exec command cd source . export ulimit module ml ")) {
+        fprintf(stderr, "cairn: %s: this is a command of your shell: put it before the word cairn, or into a script\n",
+                word);
+    } else if (cairn_is_launcher_name(word)) {
+        fprintf(stderr, "cairn: %s: not found in PATH\n", word);
+    } else if (near != NULL) {
+        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", word, cairn, near, cairn);
+    } else {
+        fprintf(stderr, "cairn: %s: no such command (see %s --help)%s\n", word, cairn,
+                cairn_find_in_path(word, path) ? "" : ", and no such program in PATH");
+    }
+    return CAIRN_EXIT_USAGE;
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154,SC2086 # variables of the caller and of the tables; lists of words are to be split
-# Completion of `cairn`, and of its jobs behind `cairn run --`, for bash; and for zsh, after
+# Completion of `cairn`, and of the programs and jobs behind it, for bash; and for zsh, after
 # `autoload bashcompinit && bashcompinit`. The tables at the end are made of those that print
 # --help; src/foundation/usage/shell.c describes their lines.
 
@@ -62,6 +62,10 @@ _cairn() {
         word=${COMP_WORDS[at]}
         at=$((at + 1))
         value=
+        # An option or a program in the place of a command is completed as for `cairn run`.
+        if [ "$at" -eq 2 ] && _cairn_find "$table" commands; then
+            case " $found " in *" $word "*) ;; *) table=$_cairn_command_run ;; esac
+        fi
         case $word in
         --)
             [ -z "$operands" ] || operands=only
@@ -101,10 +105,15 @@ operands file
     yes-*)
         _cairn_find "$table" options && _cairn_offer "$current" $found
         ! _cairn_find "$table" "options/$operand" || _cairn_offer "$current" $found
+        if [ "$COMP_CWORD" -eq 1 ] && _cairn_find "$_cairn_command_run" options; then
+            found=${found/ --help -h/}
+            _cairn_offer "$current" $found
+        fi
         ;;
     *)
         if [ -z "$operand" ] && _cairn_find "$table" commands; then
             _cairn_offer_value "words $found" "$current"
+            [ "$COMP_CWORD" -ne 1 ] || [ "${#COMPREPLY[@]}" -gt 0 ] || _cairn_offer_value job "$current"
         elif _cairn_find "$table" operands; then
             _cairn_offer_value "$found" "$current"
         fi

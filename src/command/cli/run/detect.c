@@ -374,21 +374,70 @@ run_mode run_detect_mode(const char *const *job, bool may_guess)
     return own.links_mpi || named.links_mpi || named.knows_ranks ? RUN_AS_RANKS : RUN_AS_GUESSED_SCRIPT;
 }
 
-/* The value of a launcher's option is hardly ever an executable, and would only give DIR another
- * name. */
-const char *run_name_of(const char *const *job)
+/* ---------------------------------------------------------------- names */
+
+bool run_is_launcher(const char *const *job)
 {
-    const char *const *word = skip_prefixes(job);
+    return cairn_is_launcher_name(cairn_path_base(*skip_prefixes(job)));
+}
+
+/* The value of a launcher's option is hardly ever an executable, and would only give DIR another
+ * name. Returns NULL if the job is no launcher, or its program is not found. */
+static const char *const *find_launched(const char *const *job)
+{
     char path[CAIRN_PATH_BYTES];
     char here[CAIRN_PATH_BYTES];
 
-    if (cairn_is_launcher_name(cairn_path_base(*word))) {
-        while (*++word != NULL) {
-            if (**word != '-' &&
-                (cairn_find_in_path(*word, path) || cairn_find_in_path(cairn_path_join(here, ".", *word), path))) {
-                return cairn_path_base(*word);
-            }
+    for (const char *const *word = skip_prefixes(job) + 1; run_is_launcher(job) && *word != NULL; word++) {
+        if (**word != '-' &&
+            (cairn_find_in_path(*word, path) || cairn_find_in_path(cairn_path_join(here, ".", *word), path))) {
+            return word;
         }
     }
-    return cairn_path_base(job[0]);
+    return NULL;
+}
+
+const char *run_name_of(const char *const *job)
+{
+    const char *const *const launched = find_launched(job);
+
+    return cairn_path_base(launched != NULL ? *launched : job[0]);
+}
+
+const char *const *run_program_of(const char *const *job)
+{
+    const char *const *const launched = find_launched(job);
+
+    return skip_prefixes(launched != NULL ? launched : job);
+}
+
+/* The name must not depend on which files exist, since the job may create or remove some. */
+const char *run_script_name_of(const char *const *job)
+{
+    const char *const *const program = run_program_of(job);
+    const char *const name = cairn_path_base(*program);
+    const language kind = language_of(name);
+    const bool is_java = strcmp(name, "java") == 0;
+
+    if (kind != LANGUAGE_SHELL && kind != LANGUAGE_OTHER && !is_java &&
+        !matches(name, CAIRN_ARGV("R", "node", "lua*", "octave*", "tclsh*", "php*", "ipython*"))) {
+        return name;
+    }
+    const char *const *const with_text =
+        kind == LANGUAGE_SHELL ? CAIRN_ARGV("-c", "-[a-z]c", "-[a-z][a-z]c") : CAIRN_ARGV("-", "-[ceE]", "--eval");
+    const char *const *const with_value =
+        kind == LANGUAGE_SHELL ? CAIRN_ARGV("[-+][oO]", "-[a-z]o", "-[a-z][a-z]o", "-[a-z][a-z][a-z]o")
+        : is_java              ? CAIRN_ARGV("-cp", "-classpath", "--class-path", "-p", "--module-path", "--add-*[a-z]s")
+                               : CAIRN_ARGV("-[WX]");
+
+    for (const char *const *word = program + 1; *word != NULL && !matches(*word, with_text); word++) {
+        if (matches(*word, with_value) && word[1] != NULL) {
+            word++;
+        } else if (matches(*word, CAIRN_ARGV("-m?*")) && cairn_starts_with(name, "py")) {
+            return cairn_path_base(*word + strlen("-m"));
+        } else if (**word != '-' && !matches(*word, CAIRN_ARGV("", "[0-9]", "[0-9][0-9]", "[0-9][0-9][0-9]", "auto"))) {
+            return cairn_path_base(*word); /* and not a number of threads, as in julia -t 4 */
+        }
+    }
+    return name;
 }

@@ -128,7 +128,8 @@ static bool describe_allocation(cairn_invocation *invocation)
 
 bool run_describe(const run_settings *settings, cairn_invocation *invocation)
 {
-    *invocation = (cairn_invocation){.ranks = settings->run.ranks, .workdir = getcwd(NULL, 0)};
+    *invocation =
+        (cairn_invocation){.ranks = settings->run.ranks, .workdir = getcwd(NULL, 0), .in_front = settings->is_in_front};
     describe_options(settings, &invocation->options);
     for (size_t i = 0; i == 0 || settings->run.job[i] != NULL; i++) { /* it is never empty */
         cairn_strings_add(&invocation->job, "%s", settings->run.job[i]);

@@ -4,6 +4,7 @@
 #include "command/cli/common.h"
 #include "command/cli/run/carrier.h"
 #include "command/cli/run/context.h"
+#include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/supervisor/check/check.h"
 #include "command/supervisor/launcher/program.h"
@@ -383,6 +384,7 @@ static int merge_options(resumption *r)
     options->job = r->job != NULL ? r->job : (const char *const *)r->stored.job.items;
     options->ranks = options->ranks > 0 ? options->ranks : default_ranks(r);
     options->is_resume = true;
+    r->settings.is_in_front = r->stored.in_front != 0;
     options->keeps_finished = !begins_elsewhere(r);
     if (options->hostfile != NULL && cairn_path_absolute(r->hostfile, options->hostfile, NULL) == CAIRN_OK) {
         options->hostfile = r->hostfile;
@@ -400,16 +402,11 @@ static void announce(const resumption *r)
         cairn_shell_join(&line, CAIRN_ARGV(value_of(r->restored.items[i])));
         cairn_pack_printf(&line, " ");
     }
-    cairn_pack_printf(&line, "cairn run");
-    for (size_t i = 0; i < options->count; i++) {
-        const char *const value = value_of(options->items[i]);
-
-        cairn_pack_printf(&line, " --%.*s%s", (int)strcspn(options->items[i], "="), options->items[i],
-                          value != NULL ? " " : "");
-        cairn_shell_join(&line, CAIRN_ARGV(value));
+    if (r->settings.is_in_front) {
+        run_line_in_front(&line, "cairn", options, r->settings.run.job, true);
+    } else {
+        run_line_of_run(&line, "cairn", options, r->settings.run.job);
     }
-    cairn_pack_printf(&line, " -- ");
-    cairn_shell_join(&line, r->settings.run.job);
     (void)report(0, "in %s: %s", r->workdir, cairn_shell_text(&line));
     free(line.data);
 }

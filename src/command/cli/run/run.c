@@ -1,10 +1,13 @@
 /* `cairn run`: checks and completes the settings, and calls the supervisor. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/default_dir.h"
 #include "command/cli/run/detect.h"
+#include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
 #include "command/cli/run/task.h"
+#include "command/cli/sbatch/contents.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/script/launcher.h"
 #include "command/supervisor/restart/origin.h"
@@ -30,6 +33,7 @@ typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
     char resume_command[CAIRN_SHELL_COMMAND_BYTES];
+    char repeat_command[RUN_LINE_BYTES], hint[RUN_LINE_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_origin origin;
@@ -73,8 +77,9 @@ static int resolve_dir(command_line *line)
     const char *const given = options->dir != NULL ? options->dir : named_after_job;
     cairn_error error;
 
-    (void)cairn_path_format(named_after_job, NULL, "cairn-%s",
-                            options->transparent ? run_name_of(options->job) : cairn_path_base(options->job[0]));
+    if (options->dir == NULL) {
+        run_default_dir(named_after_job, &line->settings);
+    }
     if (options->dir == NULL && run_choose_task_dir(named_after_job, options->job) && !options->quiet &&
         !options->has_changed_mode) {
         fprintf(stderr, "cairn: run: the default DIR is another run's, so this task of the array uses %s\n", given);
@@ -110,6 +115,7 @@ static int resolve_script(command_line *line)
     options->script = options->script || line->implies_script;
     if (options->script) {
         options->ranks = 1;
+        options->is_one_step = line->settings.is_in_front && run_is_launcher(options->job);
         return CONTINUE;
     }
     if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->transparent) {
@@ -118,6 +124,21 @@ static int resolve_script(command_line *line)
     return is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))
                ? REFUSE("the job has an argument ':', which mpirun takes for the start of another program")
                : CONTINUE;
+}
+
+static int leave_failed_launcher(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (line->settings.is_in_front && !options->start_over && options->back_to == 0 && run_is_over(options->dir)) {
+        options->start_over = true;
+        if (!options->quiet) {
+            fprintf(stderr,
+                    "cairn: %s: the launcher of the run in %s has failed; a new run starts from the beginning\n",
+                    line->settings.usage->name, options->dir);
+        }
+    }
+    return CONTINUE;
 }
 
 static int resolve_from(command_line *line)
@@ -372,6 +393,9 @@ static int describe(command_line *line)
     cairn_error error;
 
     options->resume_command = cairn_shell_command(line->resume_command, "resume", options->dir);
+    options->repeat_command = run_line_to_repeat(line->repeat_command, &line->settings);
+    options->hint = run_line_hint(line->hint, &line->settings);
+    options->free_finished = line->settings.is_in_front ? contents_remove_snapshots : NULL;
     options->invocation = &line->invocation;
     if (!run_describe(&line->settings, &line->invocation)) {
         (void)cairn_fail_errno(&error, errno, "the working directory", "get its path");
@@ -390,8 +414,8 @@ static int describe(command_line *line)
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
     static int (*const steps[])(command_line *) = {
-        resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin, resolve_launcher,
-        check_snapshots, check_transparent, check_undo_files, check_others,   describe};
+        resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin,         resolve_launcher,
+        check_snapshots, check_transparent, check_undo_files, check_others,   leave_failed_launcher, describe};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = CONTINUE;
 

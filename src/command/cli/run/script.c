@@ -2,7 +2,9 @@
 
 #include "command/cli/run/detect.h"
 #include "command/supervisor/record.h"
+#include "command/supervisor/steps/end.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/guess.h"
 
@@ -36,6 +38,21 @@ run_mode run_choose_mode(const cairn_run_options *options)
     }
     cairn_run_record_free(record);
     return mode;
+}
+
+bool run_is_over(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    cairn_ending ending;
+    const bool is_over =
+        cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->script && !record->finished &&
+        record->launches > 0 && record->argument_count > 0 && run_is_launcher((const char *const *)record->arguments) &&
+        cairn_ending_read(dir, record->launches - 1, &ending) && ending.is_own && ending.status != 0 &&
+        cairn_rundir_numbered(step, dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK && cairn_step_has_ended(step);
+
+    cairn_run_record_free(record);
+    return is_over;
 }
 
 bool run_may_change_mode(const cairn_run_options *options)

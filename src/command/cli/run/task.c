@@ -146,6 +146,19 @@ bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
     return true;
 }
 
+bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual)
+{
+    uint64_t task = 0;
+    const bool is_task = find_task(&task);
+
+    (void)cairn_path_format(dir, NULL, "%s-task-%" PRIu64, usual, task);
+    if (is_task && access(dir, F_OK) == 0) {
+        return true;
+    }
+    (void)cairn_path_format(dir, NULL, "%s", usual);
+    return !is_task || (!run_is_of_other_task(dir) && !may_be_of_other(dir));
+}
+
 bool run_is_of_other_task(const char *dir)
 {
     uint64_t task = 0;

@@ -9,6 +9,9 @@
  * directory of its own. For the others "-task-N" is appended, and then the result is true. Outside
  * an array this does nothing, nor where the tasks run one at a time and `job` is unfinished. */
 bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job);
+/* Writes the DIR that this task has from an earlier start, or `usual` outside an array. Returns
+ * false if that is another task's. Nothing is created. */
+bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual);
 /* Whether this process is in a task, and DIR is the default of another one. */
 bool run_is_of_other_task(const char *dir);
 

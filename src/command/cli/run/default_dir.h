@@ -1,0 +1,13 @@
+/* The DIR of a run without --dir. */
+#ifndef CAIRN_CLI_RUN_DEFAULT_DIR_H
+#define CAIRN_CLI_RUN_DEFAULT_DIR_H
+
+#include "command/cli/run/settings.h"
+#include "foundation/os/path.h"
+
+/* `cairn run` names it after the first word of the job, and `cairn COMMAND` after the program or
+ * script that the command runs. Each takes the other's name if only that has an unfinished
+ * transparent run of this very job. A task of an array may then append its number (task.h). */
+void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings);
+
+#endif

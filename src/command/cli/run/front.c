@@ -1,0 +1,148 @@
+/* `cairn [OPTIONS] [--] COMMAND [ARGS]`: a transparent run of the command as the user would type it
+ * without Cairn. This only completes the settings, and then continues as `cairn run`. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/run/detect.h"
+#include "command/cli/run/line.h"
+#include "command/cli/run/remember.h"
+#include "command/cli/suggest.h"
+#include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/launcher/program.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/child.h"
+#include "foundation/os/shell.h"
+
+#include <ctype.h>
+#include <sys/stat.h>
+
+static bool is_assignment(const char *word)
+{
+    const size_t length = strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
+
+    return length > 0 && word[length] == '=' && !isdigit((unsigned char)word[0]);
+}
+
+/* In the order in which the supervisor looks for it. */
+static bool find_program(const char *name, char path[CAIRN_PATH_BYTES])
+{
+    char here[CAIRN_PATH_BYTES];
+
+    return cairn_find_in_path(name, path) ||
+           (strchr(name, '/') == NULL &&
+            (cairn_find_in_path(cairn_path_join(here, ".", name), path) || cairn_find_own_job(name, path)));
+}
+
+/* The first word of a command that has no "--" before it. The supervisor diagnoses a path. */
+static int check_word(const char *word, const char *const *commands)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (cairn_cli_refuse_reserved(word, commands)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    if (strchr(word, '/') != NULL || find_program(word, path)) {
+        return RUN_CONTINUE;
+    }
+    if (stat(word, &file) == 0 && S_ISREG(file.st_mode)) {
+        fprintf(stderr, "cairn: %s: is not executable (chmod +x fixes that)\n", word);
+        return CAIRN_EXIT_USAGE;
+    }
+    return cairn_cli_no_such_command(word, commands);
+}
+
+/* Variables before the command are set by env, so that they are part of the run's arguments. */
+static int read_job(cairn_strings *job, char **words, const char *const *commands)
+{
+    char **name = words;
+
+    for (; *name != NULL && is_assignment(*name); name++) {
+        if (cairn_starts_with(*name, "CAIRN_")) {
+            fprintf(stderr, "cairn: %s: Cairn's own variables go before the word cairn\n", *name);
+            return CAIRN_EXIT_USAGE;
+        }
+    }
+    if (*name == NULL) {
+        fprintf(stderr, "cairn: the command is missing: %s [OPTIONS] COMMAND [ARGS] (see %s --help)\n",
+                cairn_program_name(), cairn_program_name());
+        return CAIRN_EXIT_USAGE;
+    }
+    if (name != words) {
+        cairn_strings_add(job, "env");
+    }
+    for (char **word = words; *word != NULL; word++) {
+        cairn_strings_add(job, "%s", *word);
+    }
+    if (job->has_failed) {
+        fprintf(stderr, "cairn: no memory for the command\n");
+        return CAIRN_EXIT_FAILURE;
+    }
+    if (commands == NULL) {
+        return RUN_CONTINUE;
+    }
+    /* One of the variables may be PATH. */
+    return name == words                                ? check_word(*name, commands)
+           : cairn_cli_refuse_reserved(*name, commands) ? CAIRN_EXIT_USAGE
+                                                        : RUN_CONTINUE;
+}
+
+/* The process of a program that links Cairn cannot be saved, and need not be. */
+static int refuse_linked(run_settings *settings)
+{
+    const char *const *const job = settings->run.job;
+    const char *const *const program = run_program_of(job);
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack line = {0};
+
+    if (!find_program(*program, path) || !cairn_inspect(path, &(cairn_elf){0}).uses_cairn) {
+        return RUN_CONTINUE;
+    }
+    for (const char *const *word = job; run_is_launcher(job) && word + 1 < program; word++) {
+        if (strcmp(*word, "-n") == 0 || strcmp(*word, "-np") == 0) {
+            cairn_strings_add(&settings->given, "processes=%s", word[1]);
+        }
+    }
+    run_line_of_run(&line, cairn_program_name(), &settings->given, program);
+    fprintf(stderr, "cairn: %s is linked with Cairn, and saves its own state. Start it with: %s\n",
+            cairn_path_base(path), cairn_shell_text(&line));
+    free(line.data);
+    return CAIRN_EXIT_USAGE;
+}
+
+/* Without -n the command runs once, as a job script. A container encloses only ranks, and only a
+ * rank can be a static program, so these get one rank instead. */
+static int choose_mode(run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+    char path[CAIRN_PATH_BYTES];
+    int status = RUN_CONTINUE;
+
+    if (options->ranks == 0 && !options->script && !run_is_launcher(options->job) &&
+        (options->container != NULL ||
+         (find_program(options->job[0], path) && cairn_inspect(path, &(cairn_elf){0}).is_static))) {
+        status = run_take_option(settings, run_find_option("processes"), "1");
+    }
+    return status == RUN_CONTINUE
+               ? run_take_option(settings, run_find_option(options->ranks == 0 ? "script" : "transparent"), NULL)
+               : status;
+}
+
+int cairn_cli_front(int argc, char **argv, const char *const *commands)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    cairn_strings job = {0};
+    int status = run_read_options(&settings, argc, argv, NULL);
+
+    if (status == RUN_CONTINUE) {
+        settings.is_in_front = true;
+        settings.is_separated = strcmp(argv[optind - 1], "--") == 0;
+        status = read_job(&job, argv + optind, settings.is_separated ? NULL : commands);
+    }
+    settings.run.job = (const char *const *)job.items;
+    status = status == RUN_CONTINUE ? refuse_linked(&settings) : status;
+    status = status == RUN_CONTINUE ? choose_mode(&settings) : status;
+    status = status == RUN_CONTINUE ? run_start(&settings) : status;
+    cairn_strings_free(&job);
+    cairn_strings_free(&settings.given);
+    return status;
+}

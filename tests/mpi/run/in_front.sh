@@ -1,0 +1,168 @@
+#!/usr/bin/env bash
+# `cairn COMMAND`: what runs, how often and in which DIR; how it resumes; and what is never run.
+in_memory=yes
+. "$(dirname "$0")/../script/common.sh"
+export PATH=${cairn%/*}:$PATH
+
+# typed ARG...: `cairn ARG...` to its end.
+typed() {
+    run "${as_user[@]}" cairn "$@"
+}
+
+# on_terminal LINE: begins a line of the shell. Its screen is $out.
+on_terminal() {
+    begin "${as_user[@]}" SHELL=/bin/sh script --quiet --flush --return --command "$1" /dev/null
+    show=$out
+}
+
+# advice TEXT FILE: the command that follows this text in a message.
+advice() {
+    sed -n "s/.*$1//p" "$2" | tr -d '\r'
+}
+
+# stop_run [DIR]
+stop_run() {
+    "${as_user[@]}" cairn stop "$@" >/dev/null 2>&1 || fail "$what: cairn stop $*"
+    finish
+    expect_code 85 "$what"
+}
+
+expect_freed() {
+    local left
+    left=$(find "$dir" -name '*.h5' -o -name mapped -o -name consensus -o -name journal -o -path '*/copies/*')
+    [ -z "$left" ] || fail "$what: the finished run has left $left"
+}
+
+# Each process notes its start where nothing rolls back, and then waits for open_ranks.
+write_scripts() {
+    local name
+    fresh
+    rm -f "$room/open"
+    for name in "$@"; do
+        echo "echo \$\$ >>started-$name; $gated" >"$work/$name"
+    done
+    give "$work"
+}
+
+what="a launcher"
+echo "- $what: the message of a stop has the line, which resumes; no command needs DIR"
+write_scripts a.sh
+dir=$work/cairn-a.sh
+on_terminal "cairn --start-over --grace $patience mpirun -n 2 sh a.sh"
+await_text "$out" 'a.sh begins' 2
+for command in snapshot status list show verify; do
+    "${as_user[@]}" cairn "$command" >"$room/said" 2>&1 || show=$room/said fail "$what: cairn $command"
+done
+stop_run
+line=$(advice 'To resume: ' "$out")
+[ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
+typed mpirun -n 1 sh a.sh
+expect_code 2 "$what with other arguments"
+expect_text "$err" 'holds an unfinished run with different arguments' "$what with other arguments"
+open_ranks
+on_terminal "$line"
+finish
+expect_code 0 "$what"
+expect_no_text "$out" 'a.sh begins' "$what"
+[ "$(grep -c 'a.sh ends' "$out")" -eq 2 ] || fail "$what: two ranks were to end"
+expect_freed
+typed status
+expect_text "$out" finished "$what"
+
+what="two scripts of one interpreter"
+echo "- $what run once, each in its DIR; cairn resume; an earlier default DIR"
+write_scripts a.sh b.sh
+dir=$work/cairn-b.sh
+begin "${as_user[@]}" cairn --grace "$patience" sh b.sh
+await_text "$out" 'b.sh begins'
+stop_run
+# As `cairn run` names it, in all releases.
+begin "${as_user[@]}" cairn run --grace "$patience" --transparent -- sh a.sh
+await_text "$out" 'a.sh begins'
+stop_run cairn-sh
+typed resume
+expect_code 2 "$what"
+expect_text "$err" 'several runs here: cairn-b.sh, cairn-sh' "$what"
+open_ranks
+typed sh a.sh
+expect_code 0 "$what"
+expect_text "$err" 'resuming the unfinished run in .*/cairn-sh' "$what"
+[ ! -e "$work/cairn-a.sh" ] || fail "$what: a second DIR"
+rm -r "$work/cairn-sh"
+typed resume
+expect_code 0 "$what"
+expect_text "$err" ": cairn --grace $patience -- sh b.sh\$" "$what"
+expect_lines "$out" "$what" 'b.sh begins' 'b.sh ends'
+expect_freed
+grep -qx 'b.sh ends' "$dir"/transparent/*/output/rank-000000 || fail "$what: the exact output is gone"
+typed sh b.sh
+expect_code 0 "$what, after the end"
+[ "$(wc -l <"$work/started-a.sh") $(wc -l <"$work/started-b.sh")" = "1 2" ] || fail "$what: started too often"
+
+what="a launcher that has failed"
+echo "- $what starts anew, also with other arguments"
+fresh
+typed mpirun -n 1 sh -c 'exit 7'
+expect_code 7 "$what"
+expect_no_text "$err" 'to resume' "$what"
+typed WORD=one mpirun -n 1 sh -c 'echo "$WORD"'
+expect_code 0 "$what"
+expect_lines "$out" "$what" one
+
+what="what cairn run cannot save"
+echo "- $what is told this form, whose -n starts ranks"
+cp "$tools/plain_ring" "$work/ring"
+typed run -n 2 -- ./ring 1
+line=$(advice 'leave out `run`: ' "$err")
+[ "$line" = "cairn -n 2 ./ring 1" ] || fail "$what: the advice is '$line'"
+cp "$out" "$room/expected"
+run "${as_user[@]}" sh -c "$line"
+expect_code 0 "$what"
+cmp -s "$out" "$room/expected" || fail "$what: another answer"
+expect_text "$work/cairn-ring/run.json" '"transparent": ?2' "$what"
+dir=$work/cairn-ring expect_freed
+
+what="a program that links Cairn"
+echo "- $what is sent to cairn run"
+cp "$jobs/heat" "$work/"
+typed mpirun -np 2 ./heat --steps 10
+expect_code 2 "$what"
+run "${as_user[@]}" sh -c "$(advice 'Start it with: ' "$err")"
+expect_code 0 "$what"
+expect_text "$work/cairn-heat/invocation.json" '"ranks": ?2' "$what"
+
+what="words that look like commands"
+echo "- $what run only after --; a script needs its x bit, but no ./"
+fresh
+begin cat "/proc/$$/fd/$never"
+touch "$work/file"
+for words in "kill $pid" "rm file" "ls" "--quiet rm file" "A=1 rm file" "lsit"; do
+    # shellcheck disable=SC2086 # several words
+    run env -C "$work" cairn $words
+    expect_code 2 "cairn $words"
+    expect_text "$err" 'no such command; did you mean cairn (stop|prune|list)\?' "cairn $words"
+done
+still_lives "$pid" && [ "$(ls "$work")" = file ] || fail "$what: one has acted"
+kill "$pid"
+typed -- rm file
+expect_code 0 "$what"
+[ ! -e "$work/file" ] || fail "$what: cairn -- rm has not run"
+printf '#!/bin/sh\necho ran\n' >"$work/job.sh"
+typed job.sh
+expect_code 2 "a script"
+expect_text "$err" 'job.sh: is not executable \(chmod \+x' "a script"
+chmod +x "$work/job.sh"
+typed job.sh
+expect_lines "$out" "a script" ran
+
+what="the run of cairn sbatch"
+echo "- $what needs no DIR either"
+mkdir -p "$work/.cairn" "$work/cairn-job.sh/batch" && mv "$work/cairn-job.sh" "$work/.cairn/17"
+ln -s 17 "$work/.cairn/18" && give "$work"
+rm -r "$work/cairn-rm"
+typed status
+expect_text "$out" finished "$what"
+typed list
+expect_code 0 "$what"
+expect_none_left "the end"
+report
