@@ -18,13 +18,18 @@
  *   snapshot?      the newest: {number, step?, level, time?, age?};
  *                  level: "shared", "local" or "memory"
  *   shared_snapshot?  the same for the newest in DIR
+ *   next_snapshot? {time?, seconds?, why, interval?, cost?}; without a time none is due
+ *   seconds_at_risk?  the work that a failure would undo now
+ *   transfer?      {kind, snapshot, bytes_done, bytes_total, seconds_left?};
+ *                  kind: "saving", "checking" or "restoring"
  *   snapshots      {count, seconds_paused, seconds_writing}
  *   failures[]     {time, cause, launch, recovery, snapshot?, seconds_lost?, seconds_down?};
  *                  recovery: "relaunch", "in_place", "survived" or "none"
  *   seconds        {total?, idle?, computing?, paused?, lost?, overhead?}, as in run_account.h
  *   availability?  from 0 to 1
- *   steps          of a job script: {total, ended, listed[]}. A listed one is {number, command[],
- *                  state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?, failures[]}
+ *   steps          of a job script: {total, ended, failed, listed[]}. A listed one is {number,
+ *                  command[], state, phase?, exit_status?, started?, seconds?, ranks?, snapshot?,
+ *                  next_snapshot?, seconds_at_risk?, transfer?, snapshots, failures[]}
  *   resume?        the command that resumes it */
 #ifndef CAIRN_CLIENT_RUN_STATUS_H
 #define CAIRN_CLIENT_RUN_STATUS_H
@@ -53,11 +58,19 @@ typedef struct cairn_run_snapshot {
     double time; /* of its commit; 0: unknown */
 } cairn_run_snapshot;
 
+typedef struct cairn_run_schedule {
+    const char *why; /* NULL: nothing is known */
+    double time;     /* 0: none is due */
+    double interval; /* between two snapshots in DIR */
+    double cost;
+} cairn_run_schedule;
+
 /* Those of a job script; run_steps.h reads them. */
 typedef struct cairn_run_steps {
     struct cairn_run_step *of; /* the listed ones, oldest first */
     size_t count;
     size_t total, ended;
+    size_t failed; /* of those that have ended: with another status than 0 */
 } cairn_run_steps;
 
 /* Zero, NULL and "" stand for "none" or "not known". */
@@ -84,6 +97,8 @@ typedef struct cairn_run_status {
     uint64_t ranks, spares, hosts;
     const char *host_names; /* the first few */
     cairn_run_snapshot snapshot, shared_snapshot;
+    cairn_run_schedule next;
+    cairn_run_transfer transfer;
     bool is_resumable;
     cairn_run_steps script;
 } cairn_run_status;
@@ -107,6 +122,7 @@ enum {
  * After a failure there is nothing to free. */
 cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_status *status, cairn_error *error);
 void cairn_run_status_free(cairn_run_status *status);
+void cairn_run_steps_free(cairn_run_steps *steps);
 
 /* These return NULL if there is no memory. */
 json_t *cairn_run_status_json(const cairn_run_status *status);

@@ -2,6 +2,7 @@
 
 #include "command/client/run_account.h"
 #include "command/supervisor/companion.h"
+#include "command/supervisor/display/price.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -111,6 +112,8 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts)
 {
     const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
+    const bool has_price = run->options->step == 0; /* that of a script includes its steps */
+    char price[CAIRN_PRICE_TEXT_BYTES];
     char snapshot[64] = "";
 
     if (run->options->kill_count > 0 && evidence->ranks.joined == 0) {
@@ -129,8 +132,9 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     if (run->options->quiet) {
         cairn_event_log_add(&run->console->record, &end);
     } else {
-        cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s", seconds, restarts,
-                            cairn_plural(restarts), snapshot);
+        cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s%s%s", seconds, restarts,
+                            cairn_plural(restarts), snapshot, has_price ? "; " : "",
+                            has_price ? cairn_price_text(price, run, seconds) : "");
     }
 }
 
@@ -228,12 +232,12 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     print_account(run, snapshot);
     if (snapshot > 0) {
         cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
-                            (unsigned long long)snapshot, requeue, options->resume_command);
+                            (unsigned long long)snapshot, requeue, cairn_run_repeat_command(options));
     } else {
         cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
                                                                  : "start from the beginning",
-                            options->resume_command);
+                            cairn_run_repeat_command(options));
     }
 }
 
@@ -330,7 +334,7 @@ void cairn_summary_gave_up(const cairn_run *run, uint32_t count)
     const cairn_run_event end = end_event(run, RUN_FAILED, CAIRN_EXIT_GAVE_UP, snapshot, reason);
     (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
     cairn_console_event(run->console, &end, "the full output is in %s. To resume: %s", log,
-                        run->options->resume_command);
+                        cairn_run_repeat_command(run->options));
 }
 
 void cairn_summary_exit(const cairn_run *run, int exit_status)
