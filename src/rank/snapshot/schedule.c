@@ -99,12 +99,7 @@ static void note_lasting_refusal(cairn_process *p, refusal refused)
 
 static void print_partial(const char *which, const gather_totals *totals)
 {
-    char copied[CAIRN_SIZE_TEXT_BYTES];
-    char all[CAIRN_SIZE_TEXT_BYTES];
-
-    cairn_notify(CAIRN_NOTE, "%s: %s of %s was copied; ranks waited up to %.3g s while the rest was written", which,
-                 cairn_format_bytes(copied, totals->copied_bytes),
-                 cairn_format_bytes(all, totals->copied_bytes + totals->lent_bytes), totals->blocked);
+    cairn_notify(CAIRN_NOTE, "%s: ranks waited up to %.3g s while it was written", which, totals->blocked);
 }
 
 /* However short the interval is, the job computes for at least as long as it has waited. */

@@ -88,7 +88,7 @@ conclude() {
 some() {
     start "$some" --
     take_snapshot
-    await 'snapshot 1 had no memory for a whole copy: [0-9.]+ MiB of [0-9.]+ MiB was copied; ranks waited up to'
+    await 'snapshot 1 had no memory for a whole copy: ranks waited up to [0-9.e-]+ s while it was written$'
     hold_writer
     must_kill "$(program_pid)"
     release_writer
