@@ -1,6 +1,6 @@
-// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR [SCRIPT_ADDRESS]: a user follows a
-// run of `cairn run` in a browser, looks at a finished job script, and then at a made-up run of
-// weeks in the empty WEEKS_DIR.
+// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR [SCRIPT_ADDRESS SCRIPT_WORKDIR]: a
+// user follows a run of `cairn run` in a browser, then a job script to its end, and looks at a
+// made-up run of weeks in the empty WEEKS_DIR.
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 
@@ -9,7 +9,7 @@ import { checkResponse } from './serve_openapi.mjs';
 import { rankPid } from './serve_ranks.mjs';
 import { Browser } from '../../support/browser.mjs';
 
-const [address, dir, weeksAddress, weeksDir, scriptAddress] = process.argv.slice(2);
+const [address, dir, weeksAddress, weeksDir, scriptAddress, scriptWorkdir] = process.argv.slice(2);
 const browser = new Browser('chromium');
 const watchdog = setTimeout(
     async () => {
@@ -28,8 +28,10 @@ const button = (/** @type {string} */ label) =>
 const awaitText = (selector, pattern) => browser.until(`${pattern}.test(${one(selector)}?.innerText ?? '')`);
 
 /** @param {string} selector */
-async function isRed(selector) {
-    const [red, green] = (await browser.value(`getComputedStyle(${one(selector)}).color`)).match(/\d+/g).map(Number);
+async function isRed(selector, property = 'color') {
+    const [red, green] = (await browser.value(`getComputedStyle(${one(selector)}).${property}`))
+        .match(/\d+/g)
+        .map(Number);
     assert.ok(red > 2 * green, `${selector} is not red`);
 }
 
@@ -57,7 +59,7 @@ async function look(name) {
 /** The responses behind the page fit their schemas. @param {string} server */
 async function fitsSchemas(server) {
     const [root, key] = server.split('#token=');
-    for (const part of ['', '/summary', '/timeline', '/processes']) {
+    for (const part of ['', '/summary', '/timeline', '/snapshots', '/processes']) {
         const response = await fetch(`${root}v1/jobs/current${part}`, { headers: { Authorization: `Bearer ${key}` } });
         const { status, headers } = response;
         assert.equal(status, 200);
@@ -210,13 +212,26 @@ async function steps() {
     }
     await browser.open(scriptAddress);
     await browser.until(`${one('tbody a')}?.textContent.startsWith('sh -c')`);
+    await awaitText('tbody .badge.failed', /^running, 1 failed step$/);
     await browser.value(`${one('tbody a')}.click()`);
     await awaitText(
         '.steps',
-        /2 of 2 have ended[^]*1\s+finished\s+mpirun -n 2 --oversubscribe true\s+2\s[^]*2\s+failed status 1\s/,
+        /2 of 3 have ended[^]*1\s+finished\s+mpirun -n 2 --oversubscribe true\s+2\s[^]*2\s+failed status 1\s/,
     );
+    await awaitText('.events', /Step 3: Started[^]*Step 2: Failed with exit status 1[^]*Step 1: Finished/);
+    await isRed('h2 .badge');
+    await isRed('.timeline rect.failed', 'fill');
+    await awaitText('[aria-label=Snapshots]', /step 3\s+\d+\s+yes[^]*the script\s+\d+\s+yes/);
+    await browser.until(`/ of step 3: /.test(${one('.timeline')}.textContent)`);
+
+    process.kill(rankPid(`${scriptWorkdir}/cairn-script/steps/000003`, 0), 'SIGKILL');
+    await awaitText('.events', /Step 3: Recovered from snapshot \d+[^]*Step 3: Failure: .*rank 0 was killed/);
+    await browser.until(`${one('.timeline .lost')}?.textContent.startsWith('Step 3: lost work')`);
     await look('steps');
     await fitsSchemas(scriptAddress);
+
+    writeFileSync(`${scriptWorkdir}/done`, '');
+    await awaitText('h2 .badge.failed', /^finished, 1 failed step$/);
 }
 
 async function errors() {

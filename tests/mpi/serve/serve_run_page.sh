@@ -23,8 +23,10 @@ serve_for_browser cairn-ocean
 weeks=$address weeks_server=$server
 scripts='' scripts_server=''
 if [ -x "$build/libexec/cairn/cairn-companion" ]; then
-    run "$cairn" run --script --dir cairn-script -- sh -c 'mpirun -n 2 --oversubscribe true; mpirun -n 1 false; true'
-    expect_code 0 "a job script"
+    "$cairn" run --script --dir cairn-script --interval 0.5 -- sh -c 'mpirun -n 2 --oversubscribe true
+        mpirun -n 1 false; mpirun -n 1 sh -c "until [ -e done ]; do sleep 0.2; done"' >script.log 2>&1 &
+    started+=($!)
+    until_true 30 has_committed cairn-script/steps/000003 || show=script.log give_up "no snapshot of a step"
     serve_for_browser cairn-script
     scripts=$address scripts_server=$server
 fi
@@ -32,9 +34,10 @@ serve_for_browser "$dir"
 web=$build/web # with these tools, responses are checked against the OpenAPI document
 [ -e "$web/node_modules/openapi-fetch" ] || web=
 WEB=$web ONE=${address%/*}/v1 run node "$top/tests/mpi/serve/serve_run_page.mjs" \
-    "$address" "$dir" "$weeks" "$room/cairn-ocean" "$scripts"
+    "$address" "$dir" "$weeks" "$room/cairn-ocean" "$scripts" "$room"
 expect_code 0 "the page"
 cat "$out"
+: >"$room/done"
 end_server "$server"
 end_server "$weeks_server"
 [ -z "$scripts" ] || end_server "$scripts_server"

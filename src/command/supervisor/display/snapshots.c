@@ -108,9 +108,9 @@ void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cair
         return;
     }
     if (first->level == RUN_LEVEL_SHARED) {
-        cairn_console_print(console, CAIRN_NOTE, "the run is protected: its state is saved in %s", options->dir);
+        cairn_console_print(console, CAIRN_NOTE, "this run is protected: its state is saved in %s", options->dir);
     } else {
-        cairn_console_print(console, CAIRN_NOTE, "the run is protected: its state is saved %s",
+        cairn_console_print(console, CAIRN_NOTE, "this run is protected: its state is saved %s",
                             first->level == RUN_LEVEL_LOCAL ? "on the hosts' disks" : "in the ranks' memory");
     }
 }
