@@ -2,7 +2,7 @@
  * leapfrog method. It prints the energy, and writes the orbit of one star to a file.
  *
  *   mpicc -O2 nbody.c -o nbody -lm
- *   cairn run --transparent -n 4 -- ./nbody orbit.txt [STEPS] */
+ *   cairn mpirun -n 4 ./nbody orbit.txt [STEPS] */
 #include <mpi.h>
 
 #include <math.h>

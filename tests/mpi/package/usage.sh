@@ -23,7 +23,7 @@ says 2 'lsit: no such command; did you mean '"$cairn list?" lsit
 says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
 says 2 'stat: no such command; did you mean '"$cairn status?" stat
 says 2 'kill: no such command; did you mean '"$cairn stop?" help kill
-says 2 'true: no such command (' help true
+says 2 'basename: no such command (' help basename
 says 2 'status: this command of Cairn goes before its options' --dir x status
 says 2 'the command is missing' -n 2 A=1
 says 2 'CAIRN_INTERVAL=5: Cairn'"'s own variables go before" CAIRN_INTERVAL=5 true

@@ -163,6 +163,11 @@ install -m 600 "$top/tests/released/invocation.json" "$dir"
 run "$cairn" resume "$dir" -n 2
 launches 'in /' CAIRN_INTERVAL=600 CAIRN_TRACE=1 OMP_NUM_THREADS=3
 
+what="a stored form"
+install -m 600 "$top/tests/released/invocation-in-front.json" "$dir/invocation.json"
+run "$cairn" resume "$dir" -n 2
+expect_text "$err" ': cairn --interval 10m -n 2 -- true x$' "$what"
+
 what="a stored carrier"
 install -m 600 "$top/tests/released/invocation-carrier.json" "$dir/invocation.json"
 run "$cairn" resume "$dir" -n 2
