@@ -33,7 +33,7 @@ expect_freed() {
     [ -z "$left" ] || fail "$what: the finished run has left $left"
 }
 
-# Each process notes its start where nothing rolls back, and then waits for open_ranks.
+# Each process notes its start, and then waits for open_ranks.
 write_scripts() {
     local name
     fresh
@@ -77,7 +77,7 @@ begin "${as_user[@]}" cairn --grace "$patience" sh b.sh
 await_text "$out" 'b.sh begins'
 stop_run
 # As `cairn run` names it, in all releases.
-begin "${as_user[@]}" cairn run --grace "$patience" --transparent -- sh a.sh
+begin "${as_user[@]}" cairn run --grace "$patience" --transparent -n 1 -- sh a.sh
 await_text "$out" 'a.sh begins'
 stop_run cairn-sh
 typed resume
@@ -109,6 +109,15 @@ typed WORD=one mpirun -n 1 sh -c 'echo "$WORD"'
 expect_code 0 "$what"
 expect_lines "$out" "$what" one
 
+what="--kill without a launcher"
+echo "- $what"
+write_scripts a.sh
+begin "${as_user[@]}" cairn --kill 0@0.1 sh a.sh
+await_recoveries 1
+open_ranks
+finish
+expect_code 0 "$what"
+
 what="what cairn run cannot save"
 echo "- $what is told this form, whose -n starts ranks"
 cp "$tools/plain_ring" "$work/ring"
@@ -134,7 +143,7 @@ expect_text "$work/cairn-heat/invocation.json" '"ranks": ?2' "$what"
 what="words that look like commands"
 echo "- $what run only after --; a script needs its x bit, but no ./"
 fresh
-begin cat "/proc/$$/fd/$never"
+begin tail -f /dev/null
 touch "$work/file"
 for words in "kill $pid" "rm file" "ls" "--quiet rm file" "A=1 rm file" "lsit"; do
     # shellcheck disable=SC2086 # several words

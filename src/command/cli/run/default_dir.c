@@ -4,16 +4,26 @@
 #include "command/cli/run/task.h"
 #include "command/supervisor/identity.h"
 
+/* Returns the number of ranks of the job's unfinished transparent run in DIR, or 0. */
+static uint32_t ranks_of_unfinished(const char *dir, const char *const *job, bool *is_script)
+{
+    cairn_run_record *record = NULL;
+    uint32_t ranks = 0;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished &&
+        cairn_identity_same_arguments(&(cairn_identity){.job = job}, record)) {
+        ranks = record->transparent;
+        *is_script = record->script;
+    }
+    cairn_run_record_free(record);
+    return ranks;
+}
+
 static bool has_unfinished(const char *usual, const char *const *job)
 {
     char dir[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-    const bool has = run_find_task_dir(dir, usual) && cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
-                     !record->finished && record->transparent > 0 &&
-                     cairn_identity_same_arguments(&(cairn_identity){.job = job}, record);
 
-    cairn_run_record_free(record);
-    return has;
+    return run_find_task_dir(dir, usual) && ranks_of_unfinished(dir, job, &(bool){false}) > 0;
 }
 
 void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings)
@@ -21,7 +31,7 @@ void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings)
     const char *const *const job = settings->run.job;
     char other[CAIRN_PATH_BYTES];
 
-    if (!settings->run.transparent) {
+    if (!settings->run.transparent && !settings->is_in_front) {
         (void)cairn_path_format(dir, NULL, "cairn-%s", cairn_path_base(job[0]));
         return;
     }
@@ -30,4 +40,16 @@ void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings)
     if (!has_unfinished(dir, job) && has_unfinished(other, job)) {
         (void)cairn_path_format(dir, NULL, "%s", other);
     }
+}
+
+bool run_continues_one_rank(const run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+    char usual[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    bool is_script = false;
+
+    run_default_dir(usual, settings);
+    return !options->start_over && (options->dir != NULL || run_find_task_dir(dir, usual)) &&
+           ranks_of_unfinished(options->dir != NULL ? options->dir : dir, options->job, &is_script) == 1 && !is_script;
 }

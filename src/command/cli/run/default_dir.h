@@ -9,5 +9,7 @@
  * script that the command runs. Each takes the other's name if only that has an unfinished
  * transparent run of this very job. A task of an array may then append its number (task.h). */
 void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings);
+/* Whether the start's DIR has an unfinished run of this job on one rank, and not as a job script. */
+bool run_continues_one_rank(const run_settings *settings);
 
 #endif

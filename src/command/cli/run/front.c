@@ -2,6 +2,7 @@
  * without Cairn. This only completes the settings, and then continues as `cairn run`. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/default_dir.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
@@ -109,17 +110,28 @@ static int refuse_linked(run_settings *settings)
     return CAIRN_EXIT_USAGE;
 }
 
-/* Without -n the command runs once, as a job script. A container encloses only ranks, and only a
- * rank can be a static program, so these get one rank instead. */
-static int choose_mode(run_settings *settings)
+/* Without -n the command runs once, as a job script. One rank takes its place where a script would
+ * not do: a container encloses only ranks, --kill and --spares act only on them, and a static
+ * program can only be one. */
+static bool needs_rank(const run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
     char path[CAIRN_PATH_BYTES];
+
+    if (run_continues_one_rank(settings)) {
+        return true;
+    }
+    return (options->container != NULL || options->kill_count > 0 || options->spares != NO_SPARES ||
+            (find_program(options->job[0], path) && cairn_inspect(path, &(cairn_elf){0}).is_static)) &&
+           run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
+}
+
+static int choose_mode(run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
     int status = RUN_CONTINUE;
 
-    if (options->ranks == 0 && !options->script && !run_is_launcher(options->job) &&
-        (options->container != NULL ||
-         (find_program(options->job[0], path) && cairn_inspect(path, &(cairn_elf){0}).is_static))) {
+    if (options->ranks == 0 && !options->script && needs_rank(settings)) {
         status = run_take_option(settings, run_find_option("processes"), "1");
     }
     return status == RUN_CONTINUE

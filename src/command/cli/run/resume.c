@@ -204,10 +204,8 @@ static int check_state(resumption *r)
     }
     if (r->record->finished) {
         name_output(r);
-        return report(CAIRN_EXIT_OK,
-                      "the run in %s is finished: not started again. --from N goes back to a snapshot, --start-over "
-                      "runs it again%s",
-                      r->quoted_dir,
+        return report(CAIRN_EXIT_OK, "the run in %s is finished: not started again. %s--start-over runs it again%s",
+                      r->quoted_dir, r->stored.in_front != 0 ? "" : "--from N goes back to a snapshot, ",
                       r->record->transparent > 0 ? "" : ", and --from-finished -- PROGRAM ARGS extends it");
     }
     if (!r->is_complete && r->record->local != NULL && !is_given(r, "local")) {

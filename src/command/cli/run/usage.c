@@ -215,7 +215,9 @@ const cairn_usage cairn_run_usage = {
              "resumes it.\n"
              "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes = "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
+    .notes = "To checkpoint an unmodified program, it is simpler to leave out `run`: cairn mpirun -n 4 ./solver. That "
+             "form takes these options too, before the command.\n"
+             "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"
              "A TIME is in seconds, or has the units d, h, m and s.\n"
@@ -247,7 +249,7 @@ const cairn_usage cairn_resume_usage = {
     .name = "resume",
     .summary = "resume a run with the command and options that DIR remembers",
     .synopsis = "cairn resume [DIR] [OPTIONS] [-- JOB [ARGS]]",
-    .about = "Repeat the `cairn run` that last used DIR: its job, options, working directory, standard input, and "
+    .about = "Repeat the command that last used DIR: its job, options, working directory, standard input, and "
              "variables such as PATH, OMP_NUM_THREADS and CAIRN_*. Options given here override the remembered ones, "
              "and are remembered in turn. Those that concern one start, such as --start-over, --kill and --quiet, are "
              "not remembered. In another Slurm allocation the hosts and the number of ranks are the new ones.\n"
