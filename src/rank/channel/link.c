@@ -181,6 +181,7 @@ void cairn_link_close(cairn_link *link)
     free(link);
     if (owns_mpi) {
         link_prepare_finalize();
+        link_hasten_finalize();
         MPI_Finalize();
     }
 }

@@ -2,11 +2,16 @@
  * time. If one is missing, as all are in MPICH, the link is slower but still correct. */
 #include "rank/channel/link_parts.h"
 
+#include "foundation/base/parse.h"
 #include "foundation/os/notify.h"
+#include "foundation/os/proc.h"
 
 #include <dlfcn.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #define HEADER_BYTES 128 /* Open MPI's own count towards an eager limit */
@@ -95,6 +100,34 @@ void link_acknowledge_failures(const cairn_link *link)
     *(void **)&acknowledge = dlsym(RTLD_DEFAULT, "PMPIX_Comm_ack_failed");
     if (acknowledge != NULL) {
         (void)acknowledge(link->comm, (int)link->launched, &acknowledged);
+    }
+}
+
+static bool is_connected_to(int fd, uint64_t port)
+{
+    struct sockaddr_in peer = {0};
+
+    return getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof peer}) == 0 && peer.sin_family == AF_INET &&
+           peer.sin_addr.s_addr == htonl(INADDR_LOOPBACK) && ntohs(peer.sin_port) == port;
+}
+
+/* PMIx ends with several short messages to its server, of which only the last gets a reply. Nagle's
+ * algorithm holds that one back until the server's delayed acknowledgement of the first. */
+void link_hasten_finalize(void)
+{
+    const char *const server = getenv("PMIX_SERVER_URI21"); /* "NAME;tcp4://127.0.0.1:PORT" */
+    const char *const colon = server != NULL ? strrchr(server, ':') : NULL;
+    char path[CAIRN_PATH_BYTES];
+
+    if (colon == NULL) {
+        return;
+    }
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, getpid(), "fd")) {
+        const int fd = (int)cairn_leading_i64(entry.name, -1);
+
+        if (is_connected_to(fd, cairn_leading_u64(colon + 1, 0))) {
+            (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+        }
     }
 }
 

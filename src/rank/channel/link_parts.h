@@ -206,6 +206,8 @@ static inline cairn_bell *link_bell(const cairn_link *link)
 transport link_find_transport(void);
 /* Call it immediately before MPI_Finalize. */
 void link_prepare_finalize(void);
+/* Saves MPI_Finalize a wait of 40 ms for its launcher. */
+void link_hasten_finalize(void);
 /* With Open MPI's fault tolerance, a probe for any source fails until this is called after a failure. */
 void link_acknowledge_failures(const cairn_link *link);
 

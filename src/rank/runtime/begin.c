@@ -21,6 +21,7 @@ cairn_process *cairn_process_new(const cairn_hooks *hooks)
     own->process.started = cairn_monotonic();
     own->process.step = CAIRN_NO_STEP;
     own->process.deadline = CAIRN_WAIT_TIMEOUT_DEFAULT;
+    cairn_gate_open(&own->process);
     cairn_enter(&own->process); /* the driver thread stays out until the end of cairn_init */
     cairn_gate_catch_sigpipe(&own->process);
     return &own->process;

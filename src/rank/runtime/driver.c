@@ -6,12 +6,10 @@
 #include "rank/runtime/runtime_parts.h"
 
 #include <errno.h>
-#include <linux/membarrier.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 /* The kernel's own 50 us would make 70 of the 20 of a wait's first sleep. */
@@ -121,7 +119,6 @@ bool cairn_driver_start(cairn_process *p, cairn_error *error)
 
     /* Of the job's thread: see cairn_pause. */
     (void)prctl(PR_SET_TIMERSLACK, (unsigned long)SLEEP_SLACK_NS);
-    p->gate.fence = syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) != 0;
     own->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (own->wake_fd < 0) {
         cairn_fail(error, CAIRN_E_IO, "eventfd: %s", strerror(errno));

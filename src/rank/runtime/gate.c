@@ -14,6 +14,11 @@ enum { FREE, BORROWED, RETURNED };
 static _Thread_local bool is_borrower;
 static _Atomic(const cairn_gate *) gate_of_handler;
 
+void cairn_gate_open(cairn_process *p)
+{
+    p->gate.fence = syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) != 0;
+}
+
 /* A seccomp filter may refuse membarrier in the middle of a run. From then on the job's thread uses
  * a fence. The pause outlasts any store that it has made without one. */
 static void order_memory(cairn_gate *gate)

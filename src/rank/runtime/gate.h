@@ -6,6 +6,9 @@
 
 #include "rank/runtime/runtime.h"
 
+/* Call it before MPI starts its threads: beside another thread, the kernel takes 10 to 20 ms. */
+void cairn_gate_open(cairn_process *p);
+
 /* Never waits. false: another thread has the gate. */
 bool cairn_gate_borrow(cairn_process *p);
 void cairn_gate_return(cairn_process *p);
