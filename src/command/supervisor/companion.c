@@ -166,5 +166,5 @@ void cairn_companion_recall(cairn_program *program, const cairn_run_options *opt
     } else if (!cairn_find_in_path(name, here)) {
         name = cairn_path_join(here, ".", name);
     }
-    program->may_be_serial = !cairn_inspect(name, &(cairn_elf){0}).uses_mpi;
+    program->may_be_serial = !cairn_inspect_mpi(name).uses_mpi;
 }

@@ -149,7 +149,8 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
 }
 
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
- * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
+ * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns whether the symbols were
+ * inspected. Without `cairnmpi` it only looks for the first MPI library. */
 static bool inspect_libraries(const char *loader, const char *program, const char *const *environment,
                               const cairn_elf *cairnmpi, cairn_inspection *found)
 {
@@ -162,18 +163,18 @@ static bool inspect_libraries(const char *loader, const char *program, const cha
         const char *const path = strchr(line, '/');
         char *const address = strrchr(line, '(');
 
-        if (path != NULL && address != NULL && address > path + 1) {
+        if (path != NULL && address != NULL && address > path + 1 && (cairnmpi != NULL || !found->uses_mpi)) {
             address[-1] = '\0';
             inspect_mpi(path, found);
             cairn_pack_bytes(&paths, path, strlen(path) + 1);
         }
     }
-    for (size_t at = 0; at < paths.bytes; at += strlen((char *)paths.data + at) + 1) {
+    for (size_t at = 0; cairnmpi != NULL && at < paths.bytes; at += strlen((char *)paths.data + at) + 1) {
         inspect_library((char *)paths.data + at, cairnmpi, found);
     }
     free(paths.data);
     free(output);
-    return is_listed;
+    return is_listed && cairnmpi != NULL;
 }
 
 static cairn_inspection inspect(const char *name, const char *const *environment, const cairn_elf *cairnmpi)
@@ -198,6 +199,11 @@ static cairn_inspection inspect(const char *name, const char *const *environment
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
 {
     return inspect(name, NULL, cairnmpi);
+}
+
+cairn_inspection cairn_inspect_mpi(const char *name)
+{
+    return inspect(name, NULL, NULL);
 }
 
 /* Open MPI 3, 4 and 5 have one soname. The number after it differs, as in libmpi.so.40.30.4. */

@@ -28,6 +28,8 @@ typedef struct cairn_inspection {
 /* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library with the
  * front, or all zeros if there is none. Nothing is known about a script. */
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi);
+/* Finds only its first MPI library, without reading the symbols of all the others. */
+cairn_inspection cairn_inspect_mpi(const char *name);
 /* For a run without --transparent. CAIRN_E_INVALID: the program `name` has another MPI than Cairn.
  * `preloaded` is the path of libcairnmpi if it is going to get that, or NULL: that must not replace
  * its MPI by another release. */

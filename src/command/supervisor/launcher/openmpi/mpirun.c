@@ -1,6 +1,7 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
 #include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/launcher/openmpi/light_start.h"
 #include "command/supervisor/launcher/openmpi/no_sigterm.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
 #include "command/supervisor/launcher/step/layout.h"
@@ -64,7 +65,7 @@ static bool is_same_file(const char *path, const char *other)
 static char *find_companions_mpirun(const cairn_program *program, const char *in_path, char path[CAIRN_PATH_BYTES])
 {
     static const char *const places[] = {"../bin/mpirun", "../../bin/mpirun", "../../bin/mpirun.openmpi"};
-    const cairn_inspection found = cairn_inspect(program->companion, &(cairn_elf){0});
+    const cairn_inspection found = cairn_inspect_mpi(program->companion);
     char directory[CAIRN_PATH_BYTES];
     char place[CAIRN_PATH_BYTES];
 
@@ -293,6 +294,7 @@ static void add_one_host(const builder *b, const cairn_scratch *scratch)
         add_rank_parameter(b, "pml", "ob1");
         add_rank_parameter(b, "btl", openmpi->local_btl);
         add_rank_parameter(b, "btl_tcp_if_include", "lo"); /* reaches ranks that are spawned later */
+        cairn_openmpi_start_lightly(b->plan, b->command);
     }
     /* The default starter fails where ssh is missing, although it would not use it. */
     if (openmpi->local_plm != NULL) {

@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/script/launcher.h"
 
 #include "command/supervisor/launcher/carrier.h"
+#include "command/supervisor/launcher/openmpi/light_start.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
@@ -183,6 +184,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     const cairn_openmpi *const openmpi = plan->traits->openmpi;
 
     set_environment(plan, command);
+    cairn_openmpi_start_lightly(plan, command);
     if (geteuid() == 0) {
         cairn_command_add(command, CAIRN_ARGV("--allow-run-as-root"));
     }
