@@ -416,8 +416,10 @@ cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
     run->record->local = run->options->local == NULL ? NULL : strdup(run->options->local);
     const cairn_status status = cairn_run_record_write(run->options->dir, run->record, error);
 
-    /* DIR may be new, whoever has made it. */
-    return status == CAIRN_OK && run->record->launches == 1 ? cairn_sync_ancestors(run->options->dir, error) : status;
+    /* DIR may be new, whoever has made it. The stand-in has synced the entry of a step. */
+    return status == CAIRN_OK && run->record->launches == 1 && run->options->step == 0
+               ? cairn_sync_ancestors(run->options->dir, error)
+               : status;
 }
 
 bool cairn_run_finish(cairn_run *run)

@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
 #include <cairn/version.h>
@@ -16,6 +17,21 @@ static cairn_probe_mode mode_of(const cairn_run_options *options)
     return options->transparent ? SITE_TRANSPARENT : options->undo_files ? SITE_UNDO_FILES : SITE_NAMED;
 }
 
+/* The probes start seven processes. A step's supervisor is a child of the script's, with the same
+ * kernel and restrictions, so it inherits the result. */
+static uint32_t find_lacking(const cairn_run_options *options)
+{
+    if (options->step > 0 && cairn_config_is_set(CONFIG_HOST_LACKS)) {
+        return (uint32_t)cairn_config_number(CONFIG_HOST_LACKS, 0);
+    }
+    const uint32_t lacking = cairn_features_lacking();
+
+    if (options->script) {
+        cairn_config_set_number(CONFIG_HOST_LACKS, lacking);
+    }
+    return lacking;
+}
+
 cairn_status cairn_probe_examine(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
@@ -25,7 +41,7 @@ cairn_status cairn_probe_examine(const cairn_run_options *options, cairn_launche
     }
     json_t *const results = json_array();
 
-    traits->host_lacks = cairn_features_lacking();
+    traits->host_lacks = find_lacking(options);
     cairn_probe_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
     for (size_t i = 0; traits->is_local && status == CAIRN_OK && i < json_array_size(results); i++) {
         const json_t *const result = json_array_get(results, i);
