@@ -58,17 +58,12 @@ const char *cairn_companion_hint(void)
     return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
 }
 
-/* Refuses what the chooser would refuse (src/transparent/chooser), and else inspects the program
- * again, for what its front lacks. */
-static cairn_status check_front(const cairn_program *program, const char *executable, cairn_inspection *found,
-                                cairn_error *error)
+/* Refuses what the chooser would refuse (src/transparent/chooser). */
+static cairn_status check_front(const char *executable, const cairn_inspection *found, cairn_error *error)
 {
     const char *const name = cairn_path_base(executable);
     const char *const file = cairn_mpi_family_front(found->family);
     const char *const family = cairn_mpi_family_name(found->family);
-    char tools[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-    cairn_elf front;
 
     if (found->second_mpi[0] != '\0') {
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, and also %s: " CAIRN_TWO_MPIS_CURE, name,
@@ -78,12 +73,10 @@ static cairn_status check_front(const cairn_program *program, const char *execut
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, which is %s: " CAIRN_MPI_FAMILIES_CURE, name,
                           found->mpi_name, family);
     }
-    if (!cairn_elf_open(&front, cairn_path_join(path, cairn_path_parent(tools, program->companion), file))) {
+    if (!found->has_front) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, which is %s: " CAIRN_MPI_NO_FRONT_CURE, name,
                           found->mpi_name, family, file);
     }
-    *found = cairn_inspect(executable, &front);
-    cairn_elf_close(&front);
     return CAIRN_OK;
 }
 
@@ -104,6 +97,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
 {
     const char *const executable = cairn_program_behind_env(program, options->job);
     const char *const name = executable[0] != '\0' ? cairn_path_base(executable) : program->name;
+    char tools[CAIRN_PATH_BYTES];
     char gap[300];
 
     if (cairn_is_container_runtime(name)) { /* the companion must be in the program's namespaces */
@@ -112,7 +106,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                           "option: --container '%s ...' -- PROGRAM",
                           name, name);
     }
-    cairn_inspection found = cairn_inspect(executable, &(cairn_elf){0});
+    const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
     program->may_be_serial = !found.uses_mpi;
     if (options->script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
@@ -127,7 +121,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                           "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
                           name);
     }
-    if (found.uses_mpi && check_front(program, executable, &found, error) != CAIRN_OK) {
+    if (found.uses_mpi && check_front(executable, &found, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
     const char *const cure =

@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/inspect.h"
 
 #include "command/supervisor/launcher/program.h"
+#include "foundation/base/string_list.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/rundir/config.h"
@@ -148,39 +149,64 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
     }
 }
 
+/* What to inspect beside the program's MPI. With neither field, only its first MPI library is. */
+typedef struct depth {
+    const cairn_elf *cairnmpi;
+    const char *fronts; /* the directory with a front for each family */
+} depth;
+
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
- * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns whether the symbols were
- * inspected. Without `cairnmpi` it only looks for the first MPI library. */
-static bool inspect_libraries(const char *loader, const char *program, const char *const *environment,
-                              const cairn_elf *cairnmpi, cairn_inspection *found)
+ * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
+static bool list_libraries(const char *loader, const char *program, const char *const *environment,
+                           cairn_strings *paths)
 {
     const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program), .env = environment};
     char *output = NULL;
     const bool is_listed = cairn_child_run(&list, false, 0, &output, NULL) == 0;
-    cairn_pack paths = {0};
 
     for (char *rest = output, *line; is_listed && (line = strsep(&rest, "\n")) != NULL;) {
         const char *const path = strchr(line, '/');
-        char *const address = strrchr(line, '(');
+        const char *const address = strrchr(line, '(');
 
-        if (path != NULL && address != NULL && address > path + 1 && (cairnmpi != NULL || !found->uses_mpi)) {
-            address[-1] = '\0';
-            inspect_mpi(path, found);
-            cairn_pack_bytes(&paths, path, strlen(path) + 1);
+        if (path != NULL && address != NULL && address > path + 1) {
+            cairn_strings_add(paths, "%.*s", (int)(address - 1 - path), path);
         }
     }
-    for (size_t at = 0; cairnmpi != NULL && at < paths.bytes; at += strlen((char *)paths.data + at) + 1) {
-        inspect_library((char *)paths.data + at, cairnmpi, found);
-    }
-    free(paths.data);
     free(output);
-    return is_listed && cairnmpi != NULL;
+    return is_listed;
 }
 
-static cairn_inspection inspect(const char *name, const char *const *environment, const cairn_elf *cairnmpi)
+static void inspect_linked(const cairn_elf *program, const cairn_strings *libraries, depth wanted,
+                           cairn_inspection *found)
+{
+    const bool is_whole = wanted.cairnmpi != NULL || wanted.fronts != NULL;
+    char path[CAIRN_PATH_BYTES];
+    cairn_elf front = {0};
+
+    for (size_t i = 0; i < libraries->count && (is_whole || !found->uses_mpi); i++) {
+        inspect_mpi(libraries->items[i], found);
+    }
+    if (!is_whole) {
+        return;
+    }
+    if (wanted.fronts != NULL && cairn_mpi_family_front(found->family) != NULL) {
+        found->has_front =
+            cairn_elf_open(&front, cairn_path_join(path, wanted.fronts, cairn_mpi_family_front(found->family)));
+    }
+    const cairn_elf *const cairnmpi = wanted.cairnmpi != NULL ? wanted.cairnmpi : &front;
+
+    for (size_t i = 0; i < libraries->count; i++) {
+        inspect_library(libraries->items[i], cairnmpi, found);
+    }
+    inspect_symbols(program, cairnmpi, found);
+    cairn_elf_close(&front);
+}
+
+static cairn_inspection inspect(const char *name, const char *const *environment, depth wanted)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_inspection found = {0};
+    cairn_strings libraries = {0};
     cairn_elf program;
 
     if (cairn_find_in_path(name, path) && cairn_elf_open(&program, path)) {
@@ -188,22 +214,28 @@ static cairn_inspection inspect(const char *name, const char *const *environment
 
         found.is_static = loader == NULL;
         found.is_go = found.is_static && cairn_elf_holds(&program, ".go.buildinfo");
-        if (loader != NULL && inspect_libraries(loader, path, environment, cairnmpi, &found)) {
-            inspect_symbols(&program, cairnmpi, &found);
+        if (loader != NULL && list_libraries(loader, path, environment, &libraries)) {
+            inspect_linked(&program, &libraries, wanted, &found);
         }
         cairn_elf_close(&program);
     }
+    cairn_strings_free(&libraries);
     return found;
 }
 
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
 {
-    return inspect(name, NULL, cairnmpi);
+    return inspect(name, NULL, (depth){.cairnmpi = cairnmpi});
+}
+
+cairn_inspection cairn_inspect_with_front(const char *name, const char *fronts)
+{
+    return inspect(name, NULL, (depth){.fronts = fronts});
 }
 
 cairn_inspection cairn_inspect_mpi(const char *name)
 {
-    return inspect(name, NULL, NULL);
+    return inspect(name, NULL, (depth){0});
 }
 
 /* Open MPI 3, 4 and 5 have one soname. The number after it differs, as in libmpi.so.40.30.4. */
@@ -230,7 +262,7 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
     /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's
      * library. */
     (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
-    const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), &(cairn_elf){0});
+    const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), (depth){.cairnmpi = &(cairn_elf){0}});
     return with.second_mpi[0] == '\0' && (!with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path))
                ? CAIRN_OK
                : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE,

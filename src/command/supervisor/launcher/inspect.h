@@ -15,6 +15,7 @@ typedef struct cairn_inspection {
     bool uses_mpi;   /* of any family */
     bool uses_cairn; /* either of the two libraries */
     bool uses_cairnmpi;
+    bool has_front;                  /* cairn_inspect_with_front has found one */
     bool uses_gpu;                   /* so it may pass device memory to MPI */
     bool may_spawn;                  /* only through Open MPI's C++ bindings, which it may never call */
     unsigned missing;                /* MPI functions that it refers to and that libcairnmpi lacks */
@@ -28,6 +29,8 @@ typedef struct cairn_inspection {
 /* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library with the
  * front, or all zeros if there is none. Nothing is known about a script. */
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi);
+/* The same with the front for the program's own family of MPI, from the directory `fronts`. */
+cairn_inspection cairn_inspect_with_front(const char *name, const char *fronts);
 /* Finds only its first MPI library, without reading the symbols of all the others. */
 cairn_inspection cairn_inspect_mpi(const char *name);
 /* For a run without --transparent. CAIRN_E_INVALID: the program `name` has another MPI than Cairn.
