@@ -182,5 +182,19 @@ const unsigned char *cairn_elf_build_id(const cairn_elf *file, size_t bytes)
 
 bool cairn_elf_holds(const cairn_elf *file, const char *text)
 {
-    return memmem(file->data, file->bytes, text, strlen(text) + 1) != NULL;
+    const elf_section *section;
+    size_t at = 0;
+
+    for (size_t i = 0; (section = section_at(file, i)) != NULL; i++) {
+        const bool is_skipped =
+            section->sh_type == SHT_PROGBITS && (section->sh_flags & (SHF_ALLOC | SHF_EXECINSTR)) != SHF_ALLOC;
+
+        if (is_skipped && section->sh_offset >= at && part(file, section->sh_offset, section->sh_size) != NULL) {
+            if (memmem(file->data + at, section->sh_offset - at, text, strlen(text) + 1) != NULL) {
+                return true;
+            }
+            at = section->sh_offset + section->sh_size;
+        }
+    }
+    return memmem(file->data + at, file->bytes - at, text, strlen(text) + 1) != NULL;
 }

@@ -29,7 +29,7 @@ bool cairn_elf_next(const cairn_elf *file, size_t *at, cairn_elf_symbol *symbol)
 const char *cairn_elf_function_at(const cairn_elf *file, uint64_t address);
 /* The first `bytes` of its build id, or NULL. */
 const unsigned char *cairn_elf_build_id(const cairn_elf *file, size_t bytes);
-/* Whether it has this text, with its end, anywhere. */
+/* Whether it has this text, with its end, outside its code and its debugging information. */
 bool cairn_elf_holds(const cairn_elf *file, const char *text);
 
 #endif
