@@ -240,7 +240,7 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
         return disturbed(survey, &error);
     }
     while (cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
-        if (holds && survey->notices > 0 && survey->notices >= survey->count) {
+        if (survey->notices > 0 && survey->notices >= survey->count) {
             return read_reports(survey);
         }
     }
@@ -248,6 +248,13 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
         return SURVEY_STOPPED;
     }
     return survey->status != 0 ? judge_failure(survey) : read_reports(survey);
+}
+
+void cairn_survey_await(cairn_launcher_survey *survey)
+{
+    while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->step) == 0) {
+        (void)has_ended(survey);
+    }
 }
 
 void cairn_survey_print(const cairn_launcher_survey *survey)

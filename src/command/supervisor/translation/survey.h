@@ -34,9 +34,11 @@ typedef struct cairn_launcher_survey {
 /* Ends an earlier survey, and makes the directory for the next. */
 cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step, cairn_error *error);
 /* Runs the launcher in this process's directory, with the request's umask and limits. The command
- * has its whole environment. With `holds`, the launcher runs on once all tasks have reported. */
+ * has its whole environment. Returns as soon as all tasks have reported. With `holds` they stay. */
 cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn_step_request *request,
                                       const cairn_command *command, bool holds);
+/* Waits for the end of a launcher that holds nothing, or for a stop. */
+void cairn_survey_await(cairn_launcher_survey *survey);
 /* Passes on what the launcher has printed, to descriptors 1 and 2. */
 void cairn_survey_print(const cairn_launcher_survey *survey);
 /* Releases the resources, and frees the tasks. */

@@ -376,6 +376,7 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
     status = status == CAIRN_OK ? cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error) : status;
     status = status == CAIRN_OK ? translation_carry(t, t->survey.tasks, t->survey.count, options, &error) : status;
+    cairn_survey_await(&t->survey); /* for its last words, and since its end may remove the carrier's session */
     if (status == CAIRN_OK && is_new) {
         cairn_survey_print(&t->survey);
     }
