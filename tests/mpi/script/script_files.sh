@@ -228,6 +228,65 @@ EOF
     expect_silence
 fi
 
+# There are fewer claims than a tenth of the files that were read.
+expect_few_claims() {
+    local count
+    count=$(find "$dir/steps/claims" -mindepth 2 -type f | wc -l)
+    [ "$count" -lt 300 ] || fail "$what: there are $count claims"
+}
+
+if afresh "many files: a step reads them, and the script overwrites one" <<'EOF'; then
+train() {
+    for epoch in 1 2; do
+        cat *.in data/*/* >/dev/null && read -r value <data/9/99 && echo "epoch $epoch: $value"
+        gate epoch$epoch
+    done
+}
+step train >log &
+gate note
+echo script >note.txt
+gate overwrite
+echo new >data/9/99
+gate overwritten
+wait
+EOF
+    mkdir -p "$work/data/"{0..9} && touch "$work/data/"{0..9}/{0..199} "$work/"{1..1000}.in
+    echo old >"$work/data/9/99" && give "$work/data/9/99"
+    start
+    reach epoch1 && open_gates note && reach overwrite
+    expect_few_claims
+    ! in_step 1 has_snapshot_above 0 || fail "$what: a file beside the input has cost the step a snapshot"
+    "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
+    open_gates epoch1 && reach epoch2
+    expect_few_claims
+    open_gates overwrite && reach overwritten && kill_part 1
+    open_gates epoch2 overwritten && expect_end
+    expect_file log epoch 1: old epoch 2: old
+    expect_silence
+fi
+
+# Without the mark, the claims are those of a run that release 67d0f18d has begun.
+if afresh "many files: a step reads them again after its rollback" <<'EOF'; then
+train() { gate before; cat data/* >/dev/null; read -r value <data/99; gate after; echo $value >out; }
+step train &
+gate overwrite
+echo new >data/99
+wait
+EOF
+    mkdir "$work/data" && touch "$work/data/"{0..999} && echo old >"$work/data/99" && give "$work/data/99"
+    start
+    open_gates before && reach after && kill_job
+    rm "$gates/before" "$dir/steps/claims/extensions" && start && reach before
+    "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
+    open_gates overwrite && await_claim 0 P
+    open_gates before && reach after && expect_few_claims
+    [ ! -e "$dir/steps/claims/extensions" ] || fail "$what: a resume has made the mark"
+    open_gates after && expect_end
+    expect_file out old
+    expect_file data/99 new
+    expect_silence
+fi
+
 if afresh "a step consumes what another has made" <<'EOF'; then
 produce() { gate start; mkdir box && echo $(date +%s%N) >box/value; gate made; }
 consume() { gate consume; cp box/value copy; gate consumed; }

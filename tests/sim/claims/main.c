@@ -2,6 +2,7 @@
  * part runs a fixed program of reads, appends and overwrites on four files in two directories. It
  * takes snapshots, which may be abandoned, and rolls back alone: it restores each file as it was
  * before its own first change, as the journal does. Parts also act while another is adding a claim.
+ * Some mostly read, and a few reads make them claim a group.
  *
  * The calls that no rollback has undone are then repeated in their order, undisturbed:
  *   files     the files end up the same
@@ -11,6 +12,7 @@
  *   floor     no part is kept from its newest snapshot
  *   peek      a part that undoes what the script has read has a note of that
  *   guard     a part whose snapshot has a file open knows if another has changed it since
+ *   quiet     a read that a group covers does not use the board
  *   liveness  all parts end */
 #include "../chance.h"
 #include "../seeds.h"
@@ -25,10 +27,10 @@
 #define EVENTS_MAX 20000
 #define TICK       (JN_SECOND / 100)
 
-static const char *const paths[] = {"/a/x", "/a/y", "/b/x", "/b/y", "/a", "/b"};
+static const char *const paths[] = {"/a/x", "/a/y", "/b/x.in", "/b/y.out", "/a", "/b"};
 
 typedef struct totals {
-    uint64_t events, calls, waits, rollbacks, floors;
+    uint64_t events, calls, waits, rollbacks, floors, covered;
 } totals;
 
 typedef struct call {
@@ -60,7 +62,7 @@ typedef struct part {
     uint64_t seen_until;    /* 1 + the highest label of a JN_NOTE_SEEN */
     uint32_t open;          /* a file that it has open all along, or FILES */
     uint64_t changed_until; /* as `seen_until`, of the notes about that */
-    uint64_t expiry;
+    uint64_t expiry, listings;
     bool must_reread[FILES];
     bool is_asked, has_ended, is_busy;
 } part;
@@ -114,9 +116,9 @@ static size_t find(const jn_claim *claim)
 {
     size_t i = 0;
 
-    while (i < w.claim_count &&
-           (w.claims[i].key != claim->key || w.claims[i].label != claim->label || w.claims[i].part != claim->part ||
-            w.claims[i].mode != claim->mode || w.claims[i].is_wish != claim->is_wish)) {
+    while (i < w.claim_count && (w.claims[i].key != claim->key || w.claims[i].label != claim->label ||
+                                 w.claims[i].part != claim->part || w.claims[i].mode != claim->mode ||
+                                 w.claims[i].rank != claim->rank || w.claims[i].is_wish != claim->is_wish)) {
         i++;
     }
     return i;
@@ -129,6 +131,7 @@ static int list(void *context, uint64_t key, const jn_claim **claims, size_t *co
     if (!CAIRN_RESERVE(w.listed[own], w.listed_capacity[own], w.claim_count + 1)) {
         abort();
     }
+    ((part *)context)->listings++;
     *count = 0;
     for (size_t i = 0; i < w.claim_count; i++) {
         if (w.claims[i].key == key) {
@@ -143,7 +146,7 @@ static int add(void *context, const jn_claim *claim)
 {
     /* The script's read may leave a directory unclaimed, and then sees only the changes before
      * it. */
-    const bool is_peek = claim->part == JN_SCRIPT && claim->mode == JN_CLAIM_READ;
+    const bool is_peek = claim->part == JN_SCRIPT && claim->mode == JN_CLAIM_READ && claim->rank != JN_GROUP;
 
     (void)context;
     while (claim->mode != JN_CLAIM_REREAD && !is_peek && chance_one_in(&w.chance, 3)) {
@@ -253,10 +256,15 @@ static void check_call(part *p, call c)
 static void make_call(part *p)
 {
     const call c = p->program[p->next];
+    const uint64_t listings = p->listings;
     jn_claim_result result;
 
     if (jn_claim_path(&p->claimer, paths[c.path], c.mode, w.now, &result) != 0) {
         abort();
+    }
+    w.totals->covered += result.is_covered;
+    if (result.is_covered && p->listings != listings) {
+        fail("quiet", p->claimer.part, "lists claims for a read in its group");
     }
     if (result.must_wait) {
         w.totals->waits++;
@@ -414,12 +422,19 @@ static void make_part(uint32_t number)
 {
     static const jn_claim_mode modes[] = {JN_CLAIM_READ, JN_CLAIM_APPEND, JN_CLAIM_WRITE};
     part *p = &w.parts[number];
+    const bool is_reader = chance_one_in(&w.chance, 2);
 
     w.boards[number] = (jn_board){p, digest, list, add, remove_claim, standing, raise_floor, ask, note, breach};
-    p->claimer = (jn_claimer){.board = &w.boards[number], .part = number};
+    p->claimer =
+        (jn_claimer){.board = &w.boards[number],
+                     .part = number,
+                     .group_reads = (uint32_t)chance_below(&w.chance, 3) * (uint32_t)chance_below(&w.chance, 3),
+                     .reads_extensions = !chance_one_in(&w.chance, 4)};
     p->open = (uint32_t)jn_min(chance_below(&w.chance, 2 * (uint64_t)FILES), FILES);
     for (size_t i = 0; i < CALLS; i++) {
-        const jn_claim_mode mode = modes[chance_below(&w.chance, CAIRN_COUNT_OF(modes))];
+        const jn_claim_mode mode = is_reader && !chance_one_in(&w.chance, 8)
+                                       ? JN_CLAIM_READ
+                                       : modes[chance_below(&w.chance, CAIRN_COUNT_OF(modes))];
 
         p->program[i] = (call){mode, (uint32_t)chance_below(&w.chance, mode == JN_CLAIM_WRITE ? FILES + 2 : FILES)};
     }
@@ -475,8 +490,9 @@ static void print(const void *sum)
 {
     const totals *t = sum;
 
-    printf("%" PRIu64 " events, %" PRIu64 " calls, %" PRIu64 " waits, %" PRIu64 " rollbacks, %" PRIu64 " floors\n",
-           t->events, t->calls, t->waits, t->rollbacks, t->floors);
+    printf("%" PRIu64 " events, %" PRIu64 " calls, %" PRIu64 " waits, %" PRIu64 " rollbacks, %" PRIu64
+           " floors, %" PRIu64 " reads in groups\n",
+           t->events, t->calls, t->waits, t->rollbacks, t->floors, t->covered);
 }
 
 int main(int argc, char **argv)

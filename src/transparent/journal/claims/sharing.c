@@ -11,6 +11,7 @@
 #include "transparent/journal/state.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <float.h>
 #include <inttypes.h>
 #include <math.h>
@@ -25,6 +26,9 @@
 #define COSTLY_SECONDS    10.0
 #define COSTLY_SHARE      0.2
 #define SWEEP_FACTOR      50 /* so that sweeps take 2% of the time */
+#define GROUP_READS       32
+#define DATING_SECONDS    20.0
+#define DATING_SHARE      0.25
 
 static void breach(void *context, uint32_t part, jn_breach why, const char *path)
 {
@@ -39,6 +43,11 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
                        "%s uses %.250s after %s, which cannot be saved; if that fails or is stopped before its next "
                        "snapshot, the run cannot be resumed",
                        own, path, other);
+    } else if (why == JN_BREACH_GROUP) {
+        (void)snprintf(text, sizeof text,
+                       "%s changes %.250s, among many files that %s had read before its rollback; if it has yet to "
+                       "read a changed one again, its results may be wrong. Keep its input in a directory of its own",
+                       own, path, other);
     } else {
         (void)snprintf(text, sizeof text,
                        "%s changes %.250s, which %s had read before its rollback and has not read again; if it still "
@@ -48,12 +57,19 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
     sharing->options->warn(sharing->options->context, text);
 }
 
-/* The script leaves a link to its working directory, whose time is the start of the run. */
+/* The script leaves a link to its working directory, whose time is the start of the run. The mark
+ * before it is missing in a run of release 67d0f18d, whose changes have not claimed extensions. */
 static int find_workdirs(jn_sharing *sharing)
 {
     char link[CAIRN_PATH_BYTES];
+    char mark[CAIRN_PATH_BYTES];
 
     (void)cairn_path_join(link, sharing->claims, "workdir");
+    (void)cairn_path_join(mark, sharing->claims, "extensions");
+    if (sharing->claimer.part == JN_SCRIPT && jn_time_of(link, false) == 0) {
+        (void)jn_touch(mark);
+    }
+    sharing->claimer.reads_extensions = access(mark, F_OK) == 0;
     if (getcwd(sharing->workdirs[0], CAIRN_PATH_BYTES) == NULL ||
         (sharing->claimer.part == JN_SCRIPT && symlink(sharing->workdirs[0], link) != 0 && errno != EEXIST)) {
         return errno;
@@ -94,7 +110,8 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     sharing->board.raise_floor = jn_raise_floor;
     sharing->board.ask = jn_ask_part;
     sharing->board.breach = breach;
-    sharing->claimer = (jn_claimer){.board = &sharing->board, .part = options->step, .rank = options->rank};
+    sharing->claimer = (jn_claimer){
+        .board = &sharing->board, .part = options->step, .rank = options->rank, .group_reads = GROUP_READS};
     sharing->options = options;
     sharing->began = cairn_monotonic();
     journal->recorder.separates_guards = true;
@@ -223,6 +240,18 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
     }
 }
 
+/* A rollback takes the time that a step has lost from its anchor, which each new claim changes.
+ * Reads in a group change it so seldom that twice that time and a minute still cover them. */
+static void date_read(jn_sharing *sharing)
+{
+    const double now = cairn_monotonic();
+
+    if (now >= sharing->next_dating) {
+        (void)utimensat(AT_FDCWD, sharing->anchor, NULL, 0);
+        sharing->next_dating = now + fmax(DATING_SECONDS, DATING_SHARE * (now - sharing->cut_at));
+    }
+}
+
 bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mode, bool *is_fresh)
 {
     jn_sharing *sharing = journal->sharing;
@@ -239,6 +268,9 @@ bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mo
     }
     if (result.must_wait || result.waited > 0) {
         account(sharing, path, &result);
+    }
+    if (result.is_covered) {
+        date_read(sharing);
     }
     *is_fresh = result.is_fresh && mode != JN_CLAIM_READ;
     return failure == 0 && !result.must_wait;
@@ -283,6 +315,8 @@ void jn_sharing_begin(jn_sharing *sharing, uint64_t label)
     }
     sharing->is_alone = part == JN_SCRIPT && !jn_step_exists(sharing, sharing->ended_steps + 1);
     sharing->next_try = 0;
+    sharing->cut_at = cairn_monotonic();
+    sharing->next_dating = sharing->cut_at + DATING_SECONDS;
     if (sharing->claimer.rank == 0) {
         (void)jn_touch(jn_cut_mark(path, sharing, part, label));
     }

@@ -53,6 +53,8 @@ typedef struct jn_sharing {
     double next_try;      /* of the calls that wait */
     double next_sweep;    /* guarded by the journal's `syncing` */
     double began, waited; /* of this launch */
+    double cut_at;        /* or when the last undo was */
+    double next_dating;   /* of the reads that a group covers */
     uint32_t handovers;
     bool has_warned_of_cost, has_warned_of_wait;
     uint64_t restored; /* the snapshot of the last undo */

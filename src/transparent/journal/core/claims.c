@@ -7,7 +7,8 @@
 
 #include <errno.h>
 
-#define WISH_NS (2 * JN_SECOND) /* a wish that leaves a free key for so long is taken for dead */
+#define WISH_NS   (2 * JN_SECOND) /* a wish that leaves a free key for so long is taken for dead */
+#define GROUP_BIT (1U << JN_CLAIM_MODES)
 
 /* One try of one key. */
 typedef struct attempt {
@@ -34,8 +35,10 @@ static bool is_change(jn_claim_mode mode)
     return mode == JN_CLAIM_APPEND || mode == JN_CLAIM_WRITE || mode == JN_CLAIM_MAPPED;
 }
 
-static bool must_wait_for(jn_claim_mode wanted, jn_claim_mode held)
+static bool must_wait_for(jn_claim_mode wanted, const jn_claim *claim)
 {
+    const jn_claim_mode held = claim->mode;
+
     switch (wanted) {
     case JN_CLAIM_WRITE:
         return true;
@@ -44,7 +47,7 @@ static bool must_wait_for(jn_claim_mode wanted, jn_claim_mode held)
     case JN_CLAIM_READ:
         return held == JN_CLAIM_APPEND || held == JN_CLAIM_WRITE;
     case JN_CLAIM_PATH:
-        return held == JN_CLAIM_WRITE;
+        return held == JN_CLAIM_WRITE || claim->rank == JN_GROUP;
     default:
         return false;
     }
@@ -139,7 +142,8 @@ static void meet(attempt *a, const jn_claim *claim)
         if (a->now < claim->label) {
             block(a, claim->part);
         } else if (claim->rank != JN_READER_RANKS) { /* that of a directory only ever expires */
-            board->breach(board->context, claim->part, JN_BREACH_NOT_REREAD, a->path);
+            board->breach(board->context, claim->part, claim->rank == JN_GROUP ? JN_BREACH_GROUP : JN_BREACH_NOT_REREAD,
+                          a->path);
             board->remove(board->context, claim);
         }
     } else if (standing.committed > claim->label) {
@@ -160,7 +164,7 @@ static void meet_all(attempt *a)
 {
     if (succeeds(a, a->board->list(a->board->context, a->own.key, &a->claims, &a->count))) {
         for (size_t i = 0; i < a->count; i++) {
-            if (is_other(a, &a->claims[i]) && must_wait_for(a->own.mode, a->claims[i].mode)) {
+            if (is_other(a, &a->claims[i]) && must_wait_for(a->own.mode, &a->claims[i])) {
                 meet(a, &a->claims[i]);
             }
         }
@@ -171,8 +175,7 @@ static bool is_ahead(const attempt *a, const jn_claim *wish)
 {
     const uint64_t since = a->bid != NULL ? a->bid->wish.label : UINT64_MAX;
 
-    return wish->is_wish && wish->part != a->own.part && !is_open(a->own.mode) &&
-           must_wait_for(wish->mode, a->own.mode) &&
+    return wish->is_wish && wish->part != a->own.part && !is_open(a->own.mode) && must_wait_for(wish->mode, &a->own) &&
            (wish->label < since || (wish->label == since && wish->part < a->own.part));
 }
 
@@ -186,8 +189,7 @@ static void yield_to(attempt *a, const jn_claim *wish)
     for (size_t i = 0; i < a->count; i++) {
         const jn_claim *claim = &a->claims[i];
 
-        if (claim->is_wish || claim->part != a->own.part || is_open(claim->mode) ||
-            !must_wait_for(wish->mode, claim->mode)) {
+        if (claim->is_wish || claim->part != a->own.part || is_open(claim->mode) || !must_wait_for(wish->mode, claim)) {
             continue;
         }
         if (claim->mode == JN_CLAIM_REREAD || claim->label >= a->own.label) {
@@ -321,33 +323,129 @@ static jn_claim_mode mode_above(jn_claim_mode mode)
     return is_change(mode) ? JN_CLAIM_PATH : mode;
 }
 
+/* The key of the files in the path's directory that have its extension. A number is none. */
+static uint64_t extension_key(const jn_board *board, const char *path)
+{
+    const char *name = strrchr(path, '/');
+    const char *dot = strrchr(name, '.');
+    const char *extension = dot == NULL || (dot[1] >= '0' && dot[1] <= '9') ? "" : dot;
+
+    return (3 * board->digest(path, (size_t)(name - path))) + board->digest(extension, strlen(extension));
+}
+
+/* Whether another part changes files of the group, has one open, or waits to change one. */
+static bool is_contested(attempt *a)
+{
+    jn_standing standing;
+
+    if (!succeeds(a, a->board->list(a->board->context, a->own.key, &a->claims, &a->count))) {
+        return true;
+    }
+    for (size_t i = 0; i < a->count; i++) {
+        const jn_claim *claim = &a->claims[i];
+        const bool reads =
+            claim->mode == JN_CLAIM_READ || claim->mode == JN_CLAIM_OPEN_READ || claim->mode == JN_CLAIM_REREAD;
+
+        /* A part that cannot be saved has its floor above the claims that it still uses. */
+        if (claim->part != a->own.part && !reads &&
+            (is_live(a, claim, &standing) || a->failure != 0 ||
+             (!standing.has_ended && standing.committed <= claim->label))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool holds_group(const jn_claimer *claimer, uint64_t key)
+{
+    return (jn_table_get(&claimer->held, key, 0) & GROUP_BIT) != 0;
+}
+
+static bool is_covered(const jn_claimer *claimer, const char *path)
+{
+    for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
+        if (holds_group(claimer, jn_claim_key(claimer->board, path, (size_t)(end - path)))) {
+            return true;
+        }
+    }
+    return holds_group(claimer, extension_key(claimer->board, path));
+}
+
+/* A script that watches one file must not make a step wait to append to it. */
+static bool is_watched(jn_claimer *claimer, const char *path)
+{
+    if (claimer->part != JN_SCRIPT) {
+        return false;
+    }
+    const uint64_t key = jn_claim_key(claimer->board, path, strlen(path));
+
+    return jn_table_get(&claimer->reads, key, 1) != 0 || !jn_table_set(&claimer->reads, key, 1, 1);
+}
+
+/* Counts a read in a group, and returns whether the rank gets that. A larger group takes more
+ * reads. The claim never waits: where it is refused, the files are claimed one by one. */
+static bool claim_group(attempt *a, uint32_t height)
+{
+    jn_claimer *claimer = a->claimer;
+    const uint64_t key = a->own.key;
+    const uint32_t held = jn_table_get(&claimer->held, key, 0);
+    const uint32_t reads = jn_table_get(&claimer->reads, key, 0) + 1;
+    const bool is_due = reads > height * claimer->group_reads || jn_table_get(&claimer->groups, key, 0) != 0;
+
+    a->own.rank = JN_GROUP;
+    const bool is_granted =
+        is_due && !is_contested(a) && succeeds(a, a->board->add(a->board->context, &a->own)) && !is_contested(a);
+    const bool is_stored = jn_table_set(&claimer->reads, key, 0, is_due ? 0 : reads) &&
+                           (!is_due || jn_table_set(&claimer->groups, key, 0, is_granted)) &&
+                           (!is_granted || jn_table_set(&claimer->held, key, 0, held | GROUP_BIT));
+
+    return succeeds(a, is_stored ? 0 : ENOMEM) && is_granted;
+}
+
+/* The claim of the path itself at height 0, of its extension at 1, and above that of the directory
+ * that is its first `length` bytes. */
+static jn_claim claim_at(const jn_claimer *claimer, const char *path, size_t length, uint32_t height,
+                         jn_claim_mode mode)
+{
+    return (jn_claim){.key = height == 1 ? extension_key(claimer->board, path)
+                                         : jn_claim_key(claimer->board, path, length),
+                      .label = claimer->label,
+                      .part = claimer->part,
+                      .rank = height == 0 && mode == JN_CLAIM_READ ? claimer->rank % JN_READER_RANKS : JN_READER_RANKS,
+                      .mode = height == 0 ? mode : mode_above(mode)};
+}
+
 int jn_claim_path(jn_claimer *claimer, const char *path, jn_claim_mode mode, uint64_t now, jn_claim_result *result)
 {
-    *result = (jn_claim_result){0};
-    for (size_t length = 0; path[length] != '\0';) {
-        while (path[++length] != '/' && path[length] != '\0') {
-        }
-        const bool is_last = path[length] == '\0';
-        const jn_claim own = {.key = jn_claim_key(claimer->board, path, length),
-                              .label = claimer->label,
-                              .part = claimer->part,
-                              .rank =
-                                  is_last && mode == JN_CLAIM_READ ? claimer->rank % JN_READER_RANKS : JN_READER_RANKS,
-                              .mode = is_last ? mode : mode_above(mode)};
+    const bool reads = mode == JN_CLAIM_READ;
+    uint32_t height = 1;
+
+    *result = (jn_claim_result){.is_covered = reads && is_covered(claimer, path)};
+    bool may_group = reads && !result->is_covered && !is_watched(claimer, path);
+
+    for (const char *at = path; *at != '\0'; at++) {
+        height += *at == '/';
+    }
+    for (size_t length = 0; !result->is_covered && height-- > 0;) {
+        length += height != 1 ? 1 + strcspn(path + length + 1, "/") : 0;
+        const jn_claim own = claim_at(claimer, path, length, height, mode);
         const uint32_t held = jn_table_get(&claimer->held, own.key, 0);
+        /* No call changes an extension as a whole, so reads of single files need no claim there. */
+        const bool is_needed = height != 1 || !(reads || mode == JN_CLAIM_OPEN_READ);
+        attempt a = {
+            .claimer = claimer, .board = claimer->board, .path = path, .own = own, .now = now, .result = result};
 
         if ((held & (1U << JN_CLAIM_WRITE)) != 0) {
             return 0;
         }
         /* Another part may have appended since the last read. */
-        if ((held & (1U << own.mode)) != 0 && !(is_last && mode == JN_CLAIM_READ)) {
-            continue;
+        if (is_needed && ((held & (1U << own.mode)) == 0 || (height == 0 && reads))) {
+            try_key(&a, held);
         }
-        attempt a = {
-            .claimer = claimer, .board = claimer->board, .path = path, .own = own, .now = now, .result = result};
+        may_group &= !a.is_blocked && a.failure == 0; /* the script's read continues without a claim */
+        const bool is_group = height > 1 || (height == 1 && claimer->reads_extensions);
 
-        try_key(&a, held);
-        if (a.failure != 0 || result->must_wait) {
+        if ((may_group && is_group && claim_group(&a, height)) || a.failure != 0 || result->must_wait) {
             return a.failure;
         }
     }
@@ -377,7 +475,8 @@ int jn_claimer_undo(const jn_claimer *claimer, const jn_claim *claim, uint64_t s
 void jn_claimer_begin(jn_claimer *claimer, uint64_t label)
 {
     free(claimer->held.cells);
-    claimer->held = (jn_table){0};
+    free(claimer->reads.cells);
+    claimer->held = claimer->reads = (jn_table){0};
     claimer->label = label;
 }
 
@@ -394,6 +493,8 @@ void jn_claimer_free(jn_claimer *claimer)
 {
     jn_claimer_withdraw(claimer, UINT64_MAX);
     jn_claimer_begin(claimer, 0);
+    free(claimer->groups.cells);
+    claimer->groups = (jn_table){0};
     free(claimer->bids);
     claimer->bids = NULL;
     claimer->bid_capacity = 0;

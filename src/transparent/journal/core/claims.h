@@ -2,6 +2,10 @@
  * two-phase locking in which a committed snapshot unlocks (docs/internals/claims.md), as a pure
  * core: the claims of all parts are reached through a board.
  *
+ * A group is a directory with all below it, or the files of a directory that have one extension. A
+ * rank that reads many files of a group claims them together, as in the lock escalation of Gray et
+ * al., "Granularity of Locks in a Shared Data Base".
+ *
  * Invariants, which tests/sim/claims checks:
  *   - At most one part has changes of a path that it may still undo.
  *   - No step reads such changes of another part.
@@ -13,6 +17,7 @@
 
 #define JN_SCRIPT       0                    /* its number as a part; a step has its own */
 #define JN_READER_RANKS 32                   /* ranks that are equal modulo this share their reads */
+#define JN_GROUP        33                   /* the rank of a read of all files of a group */
 #define JN_SECOND       UINT64_C(1000000000) /* times are nanoseconds since 1970 */
 
 typedef enum jn_claim_mode {
@@ -33,7 +38,7 @@ typedef struct jn_claim {
     /* Any snapshot of the part with a higher number commits the claim. Of a wish: when it began to
      * wait. Of JN_CLAIM_REREAD: when it expires. */
     uint64_t label;
-    uint32_t part, rank; /* the rank is JN_READER_RANKS except for the read of a file itself */
+    uint32_t part, rank; /* the rank is JN_READER_RANKS except for the read of a file or a group */
     jn_claim_mode mode;
     bool is_wish; /* it holds nothing, and only keeps later claims from getting ahead */
 } jn_claim;
@@ -54,7 +59,7 @@ typedef enum jn_note {
 } jn_note;
 
 /* Why a part has stopped waiting for another, whose results that may harm. */
-typedef enum jn_breach { JN_BREACH_UNSAVABLE, JN_BREACH_NOT_REREAD } jn_breach;
+typedef enum jn_breach { JN_BREACH_UNSAVABLE, JN_BREACH_NOT_REREAD, JN_BREACH_GROUP } jn_breach;
 
 /* The functions that return an int return 0 or an errno. */
 typedef struct jn_board {
@@ -80,13 +85,17 @@ typedef struct jn_bid {
     jn_table first_open; /* by part: 1 + the label with which it had the file open at first */
 } jn_bid;
 
-/* One rank's side. Set the first three, and call jn_claimer_begin. */
+/* One rank's side. Set the first five, and call jn_claimer_begin. */
 typedef struct jn_claimer {
     const jn_board *board;
     uint32_t part, rank;
+    uint32_t group_reads;  /* the reads after which the smallest group is claimed */
+    bool reads_extensions; /* all changes on the board have claimed theirs */
 
     uint64_t label;
-    jn_table held; /* by key: a bit for each mode */
+    jn_table held;   /* by key: a bit for each mode, and one for the group */
+    jn_table reads;  /* by group, since the cut or the last try; and which files a script has read */
+    jn_table groups; /* by key: 1 if the last try was granted, so that a cut costs no further reads */
     jn_bid *bids;
     size_t bid_count, bid_capacity;
 } jn_claimer;
@@ -94,6 +103,7 @@ typedef struct jn_claimer {
 typedef struct jn_claim_result {
     bool must_wait;  /* try again later */
     bool is_fresh;   /* another part may have changed the path a moment ago */
+    bool is_covered; /* by the claim of a group, so the board has not seen this read */
     uint32_t holder; /* with `must_wait` */
     uint64_t waited; /* so far, or before it was granted */
 } jn_claim_result;
