@@ -30,8 +30,8 @@ static const cairn_usage_row rows[] = {
     FLAG("transparent", transparent,
          "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
     PATTERN("interval", interval, "TIME", "auto off",
-            "time between snapshots, as in 90, 10m or 1h30m (default 30 s); 0: back to back; auto: computed from their "
-            "measured cost and --mtbf; off: none"),
+            "time between snapshots, as in 90, 10m or 1h30m; 0: back to back; off: none; auto (default): by their "
+            "cost, at least 30 s"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     INTEGER("spares", spares, "S", 0, 1e4,
@@ -67,7 +67,9 @@ static const cairn_usage_row rows[] = {
            "background; shared is then off unless it is given"),
     STRING("local", local, "PATH", USAGE_DIRECTORY,
            "absolute path of a directory on each host, such as /dev/shm or a local disk, for --interval local=TIME"),
-    TIME("mtbf", mtbf, 1e-3, 1e12, "mean time between failures of the whole job, for --interval auto"),
+    TIME("mtbf", mtbf, 1e-3, 1e12,
+         "mean time between failures of the whole job. The default interval is then the optimum for it, even if "
+         "snapshots take more than 1 % of the time"),
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
@@ -147,7 +149,9 @@ static const cairn_usage_row rows[] = {
         "given."),
 
     USAGE_HEADING("Stopping, and batch scripts"),
-    TIME("grace", grace, 0, 1e9, "time for a last snapshot after a request to stop (default 30)"),
+    TIME("grace", grace, 0, 1e9,
+         "time for a last snapshot after a request to stop (default: 30 s and three times what a snapshot takes)"),
+    TIME("base-grace", base_grace, 0, 1e9, NULL), /* the batch scripts raise the default's minimum */
     FLAG("obey-stop", obey_stop,
          "do not start if DIR holds an earlier request from `cairn stop`. This is the default in a requeued Slurm "
          "job; any other start clears the request"),
@@ -219,7 +223,9 @@ const cairn_usage cairn_run_usage = {
              "resumes it.\n"
              "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes = "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
+    .notes = "To checkpoint an unmodified program, it is simpler to leave out `run`: cairn mpirun -n 4 ./solver. That "
+             "form takes these options too, before the command.\n"
+             "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"
              "A TIME is in seconds, or has the units d, h, m and s.\n"
@@ -251,7 +257,7 @@ const cairn_usage cairn_resume_usage = {
     .name = "resume",
     .summary = "resume a run with the command and options that DIR remembers",
     .synopsis = "cairn resume [DIR] [OPTIONS] [-- JOB [ARGS]]",
-    .about = "Repeat the `cairn run` that last used DIR: its job, options, working directory, standard input, and "
+    .about = "Repeat the command that last used DIR: its job, options, working directory, standard input, and "
              "variables such as PATH, OMP_NUM_THREADS and CAIRN_*. Options given here override the remembered ones, "
              "and are remembered in turn. Those that concern one start, such as --start-over, --kill and --quiet, are "
              "not remembered. In another Slurm allocation the hosts and the number of ranks are the new ones.\n"
