@@ -2,7 +2,7 @@
  *
  *   mpi_memory copy MIB         measures one copy of it, by memcpy and by process_vm_readv
  *   mpi_memory write MIB FILE   measures a write of it to a new file, with fsync
- *   mpi_memory sweep MIB COUNT  changes all of it COUNT times, and measures that
+ *   mpi_memory sweep MIB FILE   changes all of it in each lap, until the lap that FILE names
  *   mpi_memory run MIB          runs until it is stopped, and writes "pause RANK PID END SECONDS"
  *                               to standard error after each pause; its first line has 0 seconds
  *
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define PAUSE_MIN_SECONDS 0.008
-#define REPEATS           8 /* so that two such jobs do not compete for the memory bus */
+#define REPEATS           24 /* so that two such jobs do not compete for the memory bus */
 
 static double time_of_day(void)
 {
@@ -62,25 +62,36 @@ static void measure_write(const double *numbers, size_t bytes, const char *path)
     mpi_took("write", time_of_day() - begun);
 }
 
+/* The last word of the file's line. */
+static unsigned long last_lap(const char *path)
+{
+    char line[64] = "";
+    FILE *file = fopen(path, "re");
+
+    mpi_must(file != NULL && fgets(line, sizeof line, file) != NULL && fclose(file) == 0, "read");
+    const char *const word = strrchr(line, ' ');
+
+    return strtoul(word != NULL ? word : line, NULL, 10);
+}
+
 /* The logistic map keeps the numbers noisy, and between 0 and 1. */
-static void sweep(double *numbers, size_t bytes, unsigned long count)
+static void sweep(double *numbers, size_t bytes, const char *path)
 {
     const size_t length = bytes / sizeof *numbers;
 
     for (size_t i = 0; i < length; i++) {
         numbers[i] = 1 / (2 + numbers[i]);
     }
-    const double begun = time_of_day();
-
-    for (unsigned long done = 0; done < count; done++) {
+    for (unsigned long lap = 1; lap <= last_lap(path); lap++) {
         for (size_t i = 0; i < length; i++) {
             for (int repeat = 0; repeat < REPEATS; repeat++) {
                 numbers[i] *= 3.99 * (1 - numbers[i]);
             }
         }
         MPI_Barrier(MPI_COMM_WORLD);
+        printf("lap %lu\n", lap);
+        (void)fflush(stdout);
     }
-    mpi_took("sweep", time_of_day() - begun);
     mpi_must(numbers[length / 2] > 0 && numbers[length / 2] < 1, "sweep");
 }
 
@@ -113,7 +124,7 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "copy") == 0) {
         measure_copy(numbers, bytes);
     } else if (strcmp(argv[1], "sweep") == 0) {
-        sweep(numbers, bytes, strtoul(argv[3], NULL, 10));
+        sweep(numbers, bytes, argv[3]);
     } else if (argc == 4) {
         measure_write(numbers, bytes, argv[3]);
     } else {
