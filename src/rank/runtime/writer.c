@@ -25,7 +25,6 @@ static void *writer_main(void *argument)
     pthread_mutex_lock(&w->mutex);
     while (w->queue != NULL || !w->stop) {
         cairn_task *t = w->queue;
-        double begin;
 
         if (t == NULL) {
             pthread_cond_wait(&w->wake, &w->mutex);
@@ -37,9 +36,7 @@ static void *writer_main(void *argument)
         }
         w->busy = true;
         pthread_mutex_unlock(&w->mutex);
-        begin = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID);
         t->work(w->process, t);
-        t->cpu = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID) - begin;
         pthread_mutex_lock(&w->mutex);
         w->busy = false;
         add_result(w, t);

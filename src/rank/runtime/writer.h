@@ -16,8 +16,6 @@ typedef struct cairn_task {
     void (*work)(cairn_process *p, struct cairn_task *t);
     /* Behind it, by who holds the gate. NULL: no matter. */
     void (*done)(cairn_process *p, struct cairn_task *t);
-    /* Seconds of the processor that the work took. */
-    double cpu;
     /* Of the work. */
     cairn_status status;
     cairn_error error;

@@ -348,8 +348,7 @@ void cairn_absence_drive(cairn_process *p, double now);
 /* --- results.c --- */
 void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done);
 /* This rank's part is durable. `checksum` is its share of the cut's, whose sum must be 0. */
-void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t bytes, uint64_t checksum,
-                       double writer_seconds);
+void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t bytes, uint64_t checksum);
 /* The oldest one; false: there is none. */
 bool cairn_result_take(cairn_process *p, core_result *out);
 

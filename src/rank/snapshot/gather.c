@@ -47,7 +47,6 @@ static bool claim(gathering *g, uint64_t number, uint32_t slot, gather_totals to
     g->totals.bytes += totals.bytes;
     g->totals.copied_bytes += totals.copied_bytes;
     g->totals.lent_bytes += totals.lent_bytes;
-    g->totals.cost = totals.cost > g->totals.cost ? totals.cost : g->totals.cost;
     g->totals.blocked = totals.blocked > g->totals.blocked ? totals.blocked : g->totals.blocked;
     return true;
 }

@@ -1,6 +1,6 @@
 /* Gathering over the spanning tree: each rank gives an entry, and the coordinator gets them all in
  * the order of the ranks. A rank sends one message, to its parent, when it has its own entry and a
- * message of each child. On the way the ranks' checksums are added, and the largest of their costs
+ * message of each child. On the way the ranks' checksums are added, and the longest of their waits
  * is kept. */
 #ifndef CAIRN_PROCESS_SNAPSHOT_GATHER_H
 #define CAIRN_PROCESS_SNAPSHOT_GATHER_H
@@ -13,7 +13,7 @@ typedef struct gather_totals {
     uint64_t checksum;                 /* the sum, modulo 2^64 */
     uint64_t bytes;                    /* the sum */
     uint64_t copied_bytes, lent_bytes; /* the sums */
-    double cost, blocked;              /* the maxima */
+    double blocked;                    /* the maximum */
 } gather_totals;
 
 /* All zero at first. It holds one round: a higher `number` replaces it, and a lower one is

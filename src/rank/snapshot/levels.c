@@ -376,7 +376,7 @@ void cairn_levels_held(cairn_process *p, uint64_t number, bool held)
         return;
     }
     if (held) {
-        cairn_result_part(p, c, NULL, 0, cairn_cut_checksum(c), 0.0);
+        cairn_result_part(p, c, NULL, 0, cairn_cut_checksum(c));
     } else {
         cairn_result_put(p, RESULT_PART, number, false);
     }

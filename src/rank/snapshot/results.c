@@ -16,8 +16,7 @@ void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool 
     all->items[all->count++] = (core_result){.kind = kind, .number = number, .done = done};
 }
 
-void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t bytes, uint64_t checksum,
-                       double writer_seconds)
+void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t bytes, uint64_t checksum)
 {
     const cairn_copy_status copy = cairn_copy_get_status(c->copy);
     const bool still_waits = p->checkpoint->copying.is_off && p->checkpoint->captured == NULL;
@@ -26,7 +25,6 @@ void cairn_result_part(cairn_process *p, const cut *c, const void *entry, size_t
                                   .bytes = p->checkpoint->stats.bytes,
                                   .copied_bytes = copy.copied_bytes,
                                   .lent_bytes = copy.lent_bytes,
-                                  .cost = fmax(waited, c->blocked + writer_seconds),
                                   .blocked = fmax(waited, c->blocked)};
 
     cairn_gather_own(p, &p->checkpoint->parts, c->head.number, entry, bytes, totals);

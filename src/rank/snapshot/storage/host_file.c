@@ -228,7 +228,6 @@ static void step_done(cairn_process *p, cairn_task *base)
     host_writing *h = t->host;
 
     h->has_task = false;
-    h->writing.writer_seconds += base->cpu;
     const bool is_wanted = cairn_writing_is_wanted(p, &h->writing);
 
     if (is_wanted && base->status == CAIRN_OK) {

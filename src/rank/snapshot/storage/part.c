@@ -70,7 +70,6 @@ static void part_written(cairn_process *p, cairn_task *base)
     const bool is_synced =
         w->part.level == CAIRN_LEVEL_MEMORY && base->status == CAIRN_OK && cairn_writing_is_wanted(p, w);
 
-    w->writer_seconds += base->cpu;
     cairn_writing_end(p, w, base->status, &base->error);
     if (is_synced) {
         keep_in_memory(p, w->cut);

@@ -145,7 +145,6 @@ static void need_found(cairn_process *p, cairn_task *base)
     }
     free(t->writing.messages);
     t->writing.cut->writing = false;
-    own->seconds += base->cpu;
     cairn_gather_own(p, &own->needs, t->round, &t->need, sizeof t->need, (gather_totals){0});
     pass_up(p, t->round);
 }
@@ -199,7 +198,6 @@ bool cairn_space_admits(cairn_process *p, const cut *c)
     if (own->attempt != c->head.number) {
         own->attempt = c->head.number;
         own->is_admitted = false;
-        own->seconds = 0.0;
         own->reserve = cairn_storage_reserve(p);
         begin_round(p, c->head.number * 2);
     }

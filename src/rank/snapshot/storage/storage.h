@@ -75,7 +75,6 @@ typedef struct space_check {
     bool is_short;         /* this attempt compresses all that it can */
     bool was_full;         /* a write of this rank has found no space, so all later ones do */
     cairn_reserve reserve; /* for the next write of this attempt */
-    double seconds;        /* of the writer, for this attempt so far */
     gathering needs;
     /* The coordinator's. */
     cairn_disk_space dir;       /* as it was last read */
@@ -141,7 +140,6 @@ typedef struct part_writing {
     cairn_part_outcome outcome;
     cairn_error damage; /* that was found in the base */
     cairn_reserve reserve;
-    double writer_seconds;
 } part_writing;
 
 /* `host` as in cairn_location. The cut counts as being written until cairn_writing_end. */

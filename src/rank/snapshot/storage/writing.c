@@ -111,7 +111,6 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
     w->reserve = cairn_storage_reserve(p);
     if (w->part.level != CAIRN_LEVEL_MEMORY) {
         w->reserve = own->storage->space.reserve;
-        w->writer_seconds = own->storage->space.seconds;
         path_of(p, &w->part, w->path);
         w->contents.base = choose_base(p, w) ? w->base : NULL;
         cairn_transfer_saves(c->head.number, state_bytes(c), c->recorded_at);
@@ -212,7 +211,7 @@ static bool report_part(cairn_process *p, part_writing *w)
         p->checkpoint->storage->written = w->part;
         p->checkpoint->stats.bytes = w->outcome.written_bytes;
         warn_of_rewrite(p, w);
-        cairn_result_part(p, c, bytes.data, bytes.bytes, cairn_cut_checksum(c), w->writer_seconds);
+        cairn_result_part(p, c, bytes.data, bytes.bytes, cairn_cut_checksum(c));
     }
     free(bytes.data);
     return is_packed;
