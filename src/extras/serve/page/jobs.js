@@ -20,7 +20,7 @@ export function show(value, tools) {
             arguments: { label: 'Arguments', words: true, size: 32, hint: '--steps 1000' },
             processes: { label: 'Ranks', value: '2', whole: [1, 4096] },
             spares: { label: 'Spares', value: '0', whole: [0, 4096] },
-            interval: { label: 'Snapshot every … s', value: '30', seconds: true },
+            interval: { label: 'Snapshot every … s', hint: 'auto', seconds: true },
             trace: { label: 'Trace', choice: true },
         },
         async (fields) => {
