@@ -94,6 +94,23 @@ stop_run
 expect_tidy
 expect_no_text "$screen" protected "$what"
 
+what="a long restore of a process image"
+fresh
+# shellcheck disable=SC2016 # the program expands it
+begin_transparent -n 1 --interval off -- sh -c 'text=$(head -c 6M /dev/urandom | base64); echo ready
+    until [ -e end ]; do sleep 0.1; done; echo "${#text}"'
+await_text "$out" ready
+stop_run
+ration "$(($(du -s -B1 "$dir/snapshots" | cut -f1) + 2000000))" '*/snapshots/*'
+on_terminal resume "$dir"
+await_bar "restoring snapshot [0-9]+: $size of $size, [0-9]+ s left"
+rm "$room/ration"
+touch "$work/end"
+finish
+expect_code 0 "$what"
+expect_tidy
+expect_text "$room/left" '^8498984$' "$what"
+
 # The step completes a line, and then leaves one open, while its snapshot is held up.
 write_job <<'JOB'
 mpirun -n 1 sh -c 'echo one; until [ -e two ]; do sleep 0.1; done; echo two

@@ -247,7 +247,7 @@ async function errors() {
 }
 
 try {
-    for (const part of [signIn, failure, stopAndResume, steps, weeks, errors]) {
+    for (const part of [steps, signIn, failure, stopAndResume, weeks, errors]) {
         watchdog.refresh();
         await part();
     }

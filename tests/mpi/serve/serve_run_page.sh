@@ -23,7 +23,7 @@ serve_for_browser cairn-ocean
 weeks=$address weeks_server=$server
 scripts='' scripts_server=''
 if [ -x "$build/libexec/cairn/cairn-companion" ]; then
-    "$cairn" run --script --dir cairn-script --interval 0.5 -- sh -c 'mpirun -n 2 --oversubscribe true
+    "$cairn" run --script --dir cairn-script --interval 2 -- sh -c 'mpirun -n 2 --oversubscribe true
         mpirun -n 1 false; mpirun -n 1 sh -c "until [ -e done ]; do sleep 0.2; done"' >script.log 2>&1 &
     started+=($!)
     until_true 30 has_committed cairn-script/steps/000003 || show=script.log give_up "no snapshot of a step"

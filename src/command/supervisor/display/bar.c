@@ -103,17 +103,17 @@ static void take_bar(cairn_console *console, const char *data, size_t bytes)
     draw(console, percent / 100.0, text);
 }
 
-void cairn_bar_take_notices(cairn_console *console, const char *data, size_t bytes)
+void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *data, size_t bytes)
 {
     for (size_t length; bytes > 0; data += length, bytes -= length) {
         const char *const newline = memchr(data, '\n', bytes);
 
         length = newline != NULL ? (size_t)(newline + 1 - data) : bytes;
-        if (data[0] == '\r') {
-            take_bar(console, data, length);
-        } else {
+        if (data[0] != '\r') {
             cairn_console_log(console, data, length);
             cairn_console_tell_user(console, data, length);
+        } else if (!is_quiet) {
+            take_bar(console, data, length);
         }
     }
 }

@@ -10,7 +10,7 @@
 /* Shows the bar at `fraction` with a text, or with "" removes it. Nothing is drawn unless standard
  * error is a terminal, this process is in its foreground, and the job's last line is complete. */
 void cairn_bar_show(cairn_console *console, double fraction, const char *text);
-/* Takes whole lines from the steps: shows their bars, and logs and prints the others. */
-void cairn_bar_take_notices(cairn_console *console, const char *data, size_t bytes);
+/* Takes whole lines from the steps: shows their bars unless `is_quiet`, and logs and prints the others. */
+void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *data, size_t bytes);
 
 #endif

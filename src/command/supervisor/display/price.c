@@ -11,20 +11,19 @@
 typedef struct price {
     uint64_t snapshots, written;
     double paused;
-    double seconds; /* from the first event that was counted to the last */
+    double first, last; /* the times of the events that were counted */
 } price;
 
 static price price_of(const cairn_run_events *events, double since)
 {
     price sum = {0};
-    double first = 0;
 
     for (size_t i = 0; i < events->count; i++) {
         const cairn_run_event *const event = &events->of[i];
 
         if (event->time >= since) {
-            first = first > 0 ? first : event->time;
-            sum.seconds = event->time - first;
+            sum.first = sum.first > 0 ? sum.first : event->time;
+            sum.last = event->time;
             sum.snapshots += event->kind == RUN_EVENT_SNAPSHOT;
             sum.written += event->bytes;
             sum.paused += event->pause;
@@ -48,27 +47,47 @@ static price price_of_step(const char *step, double since)
     return found;
 }
 
-/* Steps that run side by side are paused at the same time, so they count by their average. */
-static void add_steps(price *sum, const char *dir, double since, double seconds)
+/* A pause of the script holds up no step that runs. Returns the seconds of those that `is_excused`
+ * did not have yet. */
+static double excuse_pauses(const cairn_run_events *script, const price *step, bool *is_excused)
 {
+    double seconds = 0;
+
+    for (size_t i = 0; is_excused != NULL && i < script->count; i++) {
+        if (!is_excused[i] && script->of[i].time > step->first && script->of[i].time < step->last) {
+            is_excused[i] = true;
+            seconds += script->of[i].pause;
+        }
+    }
+    return seconds;
+}
+
+/* Steps that run side by side are paused at the same time, so they count by their average. */
+static void add_steps(price *sum, const cairn_run *run, double since, double seconds)
+{
+    const cairn_run_events *const events = &run->console->record.events;
+    bool *const is_excused = calloc(events->count + 1, sizeof *is_excused);
     char path[CAIRN_PATH_BYTES];
     uint64_t *numbers = NULL;
     size_t count = 0;
-    price steps = {0};
+    double paused = 0;
+    double running = 0;
 
-    (void)cairn_rundir_path(path, dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_path(path, run->options->dir, RUNDIR_STEPS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
     for (size_t i = 0; i < count; i++) {
-        (void)cairn_rundir_numbered(path, dir, RUNDIR_STEP, numbers[i], NULL);
-        const price one = price_of_step(path, since);
+        (void)cairn_rundir_numbered(path, run->options->dir, RUNDIR_STEP, numbers[i], NULL);
+        const price step = price_of_step(path, since);
 
-        sum->snapshots += one.snapshots;
-        sum->written += one.written;
-        steps.paused += one.paused;
-        steps.seconds += one.seconds;
+        sum->snapshots += step.snapshots;
+        sum->written += step.written;
+        sum->paused -= excuse_pauses(events, &step, is_excused);
+        paused += step.paused;
+        running += step.last - step.first;
     }
     free(numbers);
-    sum->paused += steps.seconds > seconds ? steps.paused * seconds / steps.seconds : steps.paused;
+    free(is_excused);
+    sum->paused += running > seconds ? paused * seconds / running : paused;
 }
 
 /* Incremental snapshots share files, so each link counts for its share. */
@@ -107,7 +126,7 @@ const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run 
     price sum = price_of(events, since);
 
     if (run->options->script) {
-        add_steps(&sum, run->options->dir, since, seconds);
+        add_steps(&sum, run, since, seconds);
     }
     (void)snprintf(text, CAIRN_PRICE_TEXT_BYTES, "Cairn ");
     if (sum.snapshots == 0) {

@@ -84,7 +84,7 @@ void cairn_steps_pass_notices(const cairn_steps *steps)
     char data[1 << 16];
 
     for (ssize_t bytes; (bytes = read(steps->notices[0], data, sizeof data)) > 0;) {
-        cairn_bar_take_notices(steps->console, data, (size_t)bytes);
+        cairn_bar_take_notices(steps->console, steps->options->quiet, data, (size_t)bytes);
     }
 }
 

@@ -59,7 +59,8 @@ export function show(summary) {
     const { progress, seconds, availability, hosts, steps } = summary;
     const parts = [summary, ...steps.listed];
     const snapshots = parts.reduce((sum, part) => sum + part.snapshots.count, 0);
-    const paused = parts.reduce((sum, part) => sum + part.snapshots.seconds_paused, 0);
+    const paused =
+        steps.total > 0 ? 'with the listed steps' : `paused the job ${duration(summary.snapshots.seconds_paused)}`;
     const failures = parts.flatMap((part) => part.failures);
     const lost = steps.total > 0 ? failures.reduce((sum, one) => sum + one.seconds_lost, 0) : seconds.lost;
     const hasTimes = seconds.total !== null;
@@ -84,7 +85,7 @@ export function show(summary) {
                 hasTimes && `of ${duration(seconds.total)}`,
             ),
             newestSnapshot(parts),
-            fact('Snapshots', hasTimes ? snapshots : null, hasTimes && `paused the job ${duration(paused)}`),
+            fact('Snapshots', hasTimes ? snapshots : null, hasTimes && paused),
             fact('Failures', hasTimes ? failures.length : null, lost > 0 && `${duration(lost)} of work lost`),
             fact(
                 steps.total > 0 ? 'Steps' : 'Ranks',
