@@ -8,7 +8,8 @@
 #define RUN_CONTINUE (-1)       /* instead of an exit status */
 #define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
 
-enum { OPTION_KILL = 256, OPTION_WITHOUT }; /* the table does not store these, since they may be repeated */
+/* The table does not store these: two may be repeated, and of the other two the later one counts. */
+enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMENTAL };
 
 typedef struct run_settings {
     cairn_run_options run;
@@ -16,6 +17,9 @@ typedef struct run_settings {
     const char *mpi, *resume_with;
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
+
+    bool is_in_front;  /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
+    bool is_separated; /* the user has typed "--" before that command */
 
     const cairn_usage *usage; /* of the command */
     cairn_strings given;      /* all options in their order, as "NAME" or "NAME=VALUE"; the caller frees it */

@@ -75,8 +75,12 @@ static const cairn_usage_row rows[] = {
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
     FLAG("no-copy", no_copy,
          "copy nothing, even if memory is free: write the state from where it is, while the ranks wait"),
-    FLAG("incremental", incremental,
-         "write only the blocks that have changed since the last snapshot; the others are in hard links to its files"),
+    USAGE_FLAG(
+        "incremental", 0, OPTION_INCREMENTAL,
+        "write only the blocks that have changed since the last snapshot; the others are in hard links to its files "
+        "(default: for a process image of 64 MiB or more, if at least half of it is unchanged)"),
+    USAGE_FLAG("no-incremental", 0, OPTION_NO_INCREMENTAL,
+               "write every snapshot whole, so that damage to one spoils no other"),
     FLAG("undo-files", undo_files,
          "roll the files and standard output of a program that names its state back with its snapshots, so that they "
          "end as in an undisturbed run (x86-64 Linux)"),
@@ -219,7 +223,9 @@ const cairn_usage cairn_run_usage = {
              "resumes it.\n"
              "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes = "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
+    .notes = "To checkpoint an unmodified program, it is simpler to leave out `run`: cairn mpirun -n 4 ./solver. That "
+             "form takes these options too, before the command.\n"
+             "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"
              "A TIME is in seconds, or has the units d, h, m and s.\n"
@@ -251,7 +257,7 @@ const cairn_usage cairn_resume_usage = {
     .name = "resume",
     .summary = "resume a run with the command and options that DIR remembers",
     .synopsis = "cairn resume [DIR] [OPTIONS] [-- JOB [ARGS]]",
-    .about = "Repeat the `cairn run` that last used DIR: its job, options, working directory, standard input, and "
+    .about = "Repeat the command that last used DIR: its job, options, working directory, standard input, and "
              "variables such as PATH, OMP_NUM_THREADS and CAIRN_*. Options given here override the remembered ones, "
              "and are remembered in turn. Those that concern one start, such as --start-over, --kill and --quiet, are "
              "not remembered. In another Slurm allocation the hosts and the number of ranks are the new ones.\n"
