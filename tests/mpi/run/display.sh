@@ -14,7 +14,7 @@ slow_disk=("RATION=$room/ration" "LD_PRELOAD=$(reachable "$tools/preload_ration.
 screen=$room/screen
 size='[0-9.]+ [KM]iB'
 protected="this run is protected: its state is saved in $dir"
-cost="Cairn paused the job for [0-9.]+ m?s \([0-9.]+%\), wrote $size and keeps [0-9.]+ [KMi]*B on disk"
+cost="Cairn paused the job for [0-9.]+ m?s \([0-9.]+%\), wrote $size"
 
 # ration BYTES PATTERN
 ration() {
@@ -121,7 +121,7 @@ step_saves='"listed":.*"seconds_at_risk":[0-9][^"]*"transfer":\{"kind":"saving",
 what="a step on a terminal"
 fresh
 ration 0 '*/steps/*/snapshots/*'
-on_terminal run --script --dir "$dir" --interval 0.5 -- "$job"
+on_terminal --dir "$dir" --interval 0.5 -- "$job"
 await_bar "step 1: saving snapshot 1: [0-9.]+ [KMi]*B of $size"
 touch "$work/two"
 await_text "$screen" 'step 1: saving' 2
@@ -138,7 +138,8 @@ expect_code 0 "$what"
 expect_tidy
 [ "$(grep -v '^cairn: ' "$room/left")" = $'one\ntwo\nthree' ] || show=$room/left fail "$what: the output"
 expect_count "$room/left" 'is protected' 1
-expect_text <(tail -n 1 "$room/left") "done in .* 0 restarts, last committed snapshot [0-9]+; $cost$" "$what"
+expect_text <(tail -n 1 "$room/left") \
+    "0 restarts, last committed snapshot [0-9]+; $cost, frees $size and keeps [0-9.]+ (Ki)?B on disk$" "$what"
 
 what="a step in a log"
 fresh
@@ -166,6 +167,6 @@ for quiet in '' --quiet; do
     finish
     expect_no_text "$out" $'\r|\e|saving' "$what"
     expect_count "$out" "^cairn: run: $protected$" "$((${#quiet} == 0))"
-    expect_count "$out" "^cairn: run: done in .*; $cost$" "$((${#quiet} == 0))"
+    expect_count "$out" "^cairn: run: done in .*; $cost and keeps $size on disk$" "$((${#quiet} == 0))"
 done
 report

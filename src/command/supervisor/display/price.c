@@ -4,6 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"
+#include "protocols/snapshot/store/store.h"
 
 #include <math.h>
 #include <sys/stat.h>
@@ -106,7 +107,7 @@ static uint64_t bytes_below(const char *directory)
 }
 
 /* DIR may hold the user's own files too. The rest of Cairn's are small. */
-static uint64_t bytes_kept(const char *dir)
+static uint64_t bytes_used(const char *dir)
 {
     char snapshots[CAIRN_PATH_BYTES];
     char transparent[CAIRN_PATH_BYTES];
@@ -116,30 +117,50 @@ static uint64_t bytes_kept(const char *dir)
     return bytes_below(snapshots) + bytes_below(transparent);
 }
 
+/* What `free_finished` is about to remove. */
+static uint64_t bytes_freed(const cairn_run *run)
+{
+    const char *const dir = run->options->dir;
+    char snapshots[CAIRN_PATH_BYTES];
+    char mapped[CAIRN_PATH_BYTES];
+
+    if (run->options->free_finished == NULL || cairn_store_has_kept(dir, run->record->run)) {
+        return 0;
+    }
+    (void)cairn_rundir_path(snapshots, dir, RUNDIR_SNAPSHOTS, NULL);
+    (void)cairn_rundir_of_run(mapped, dir, run->record->run, RUNDIR_MAPPED, NULL);
+    return bytes_below(snapshots) + bytes_below(mapped);
+}
+
 const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run *run, double seconds)
 {
     const cairn_run_events *const events = &run->console->record.events;
     const cairn_run_event *const start = cairn_run_events_last(events, RUN_EVENT_START);
     const double since = start != NULL ? start->time : 0;
+    const uint64_t used = bytes_used(run->options->dir);
+    const uint64_t freed = bytes_freed(run);
     char paused[CAIRN_DURATION_BYTES];
     char size[CAIRN_SIZE_TEXT_BYTES];
+    char items[CAIRN_PRICE_TEXT_BYTES] = "";
     price sum = price_of(events, since);
 
     if (run->options->script) {
         add_steps(&sum, run, since, seconds);
     }
-    (void)snprintf(text, CAIRN_PRICE_TEXT_BYTES, "Cairn ");
     if (sum.snapshots == 0) {
-        (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "never paused the job and ");
+        (void)cairn_text_append(items, sizeof items, ", never paused the job");
     } else if (sum.paused > 0) { /* the first release reports no pauses, and no released one its bytes */
-        (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "paused the job for %s (%.1f%%)%s",
-                                cairn_format_duration(paused, sum.paused), 100 * fmin(sum.paused / seconds, 1),
-                                sum.written > 0 ? ", " : " and ");
+        (void)cairn_text_append(items, sizeof items, ", paused the job for %s (%.1f%%)",
+                                cairn_format_duration(paused, sum.paused), 100 * fmin(sum.paused / seconds, 1));
     }
     if (sum.written > 0) {
-        (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "wrote %s and ", cairn_format_bytes(size, sum.written));
+        (void)cairn_text_append(items, sizeof items, ", wrote %s", cairn_format_bytes(size, sum.written));
     }
-    (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "keeps %s on disk",
-                            cairn_format_bytes(size, bytes_kept(run->options->dir)));
+    if (freed > 0) {
+        (void)cairn_text_append(items, sizeof items, ", frees %s", cairn_format_bytes(size, freed));
+    }
+    text[0] = '\0';
+    (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "Cairn%s%s keeps %s on disk", items + (items[0] == ','),
+                            items[0] != '\0' ? " and" : "", cairn_format_bytes(size, used > freed ? used - freed : 0));
     return text;
 }
