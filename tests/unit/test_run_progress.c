@@ -87,7 +87,7 @@ static void time_left_after_a_restart(void)
 
 static bool warns(const cairn_evidence *evidence, const char *text)
 {
-    cairn_progress_display display = {0};
+    cairn_progress_display display = {.console = &(cairn_console){0}};
 
     cairn_progress_assess(&display, evidence, false);
     return text != NULL ? strstr(display.warning, text) != NULL : display.warning[0] == '\0';

@@ -11,7 +11,8 @@
 #include <unistd.h>
 
 #define WIDTH_MAX    24
-#define WIDTH_MIN    10
+#define WIDTH_MIN    6
+#define WIDTH_SHARE  6 /* of the terminal's columns */
 #define FRAME_BYTES  3 /* the brackets and a space */
 #define LINE_BYTES   256
 #define STEP_SECONDS 2.0 /* a step that has not renewed its bar for so long may have been killed */
@@ -39,7 +40,8 @@ static void draw(cairn_console *console, double fraction, const char *text)
     }
     const int columns = ioctl(console->err, TIOCGWINSZ, &size) == 0 && size.ws_col > 1 ? size.ws_col : 80;
     const int spare = columns - 1 - (int)strlen(text) - FRAME_BYTES;
-    const int width = spare < WIDTH_MAX ? spare : WIDTH_MAX;
+    const int usual = columns / WIDTH_SHARE < WIDTH_MAX ? columns / WIDTH_SHARE : WIDTH_MAX;
+    const int width = spare < usual ? spare : usual;
 
     if (width < WIDTH_MIN) {
         (void)snprintf(line, sizeof line, "%.*s", columns - 1, text);
