@@ -160,6 +160,7 @@ static cairn_status follow_move(const char *dir, cairn_strings *submission, cair
 
 static int recall_script(call *c)
 {
+    char only[CAIRN_PATH_BYTES];
     char given[CAIRN_PATH_BYTES];
     char dir[CAIRN_PATH_BYTES];
     cairn_strings state = {0};
@@ -169,8 +170,12 @@ static int recall_script(call *c)
     if (c->operands[0] != NULL || fields_get(&c->line.seen, "wrap") || fields_get(&c->line.seen, "array")) {
         return REFUSE("--resume takes no script, --wrap or --array");
     }
-    const char *const resumed = fields_get(&c->line.seen, "resume");
+    const char *const named = fields_get(&c->line.seen, "resume");
+    const char *const resumed = named[0] != '\0' ? named : only;
 
+    if (resumed == only && !cairn_cli_default_dir("sbatch", only)) {
+        return CAIRN_EXIT_USAGE;
+    }
     if (slurm_is_id(resumed) && access(resumed, F_OK) != 0 && !index_find(resumed, given)) {
         return fail(resumed, "neither a directory nor a job that Cairn knows; give the run's DIR");
     }

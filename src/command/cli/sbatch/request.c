@@ -109,10 +109,11 @@ static size_t read_long(batch_request *request, const char *const *words)
         return 1 + has_next;
     }
     const known_option known = find_option('\0', name, strcspn(name, "="));
-    const bool takes_next =
-        equals == NULL && words[1] != NULL && (known.name[0] != '\0' ? known.has_value : may_be_value(words[1]));
+    const bool is_resume = strcmp(known.name, "resume") == 0; /* its DIR is optional */
+    const bool takes_next = equals == NULL && words[1] != NULL && !(is_resume && words[1][0] == '-') &&
+                            (known.name[0] != '\0' ? known.has_value : may_be_value(words[1]));
 
-    if (note(request, &known, equals != NULL ? equals + 1 : takes_next ? words[1] : NULL)) {
+    if (note(request, &known, equals != NULL ? equals + 1 : takes_next ? words[1] : is_resume ? "" : NULL)) {
         for (size_t i = 0; i <= takes_next; i++) {
             cairn_strings_add(&request->passed, "%s", words[i]);
         }

@@ -3,9 +3,10 @@
 #include "command/cli/cli.h"
 
 static const cairn_usage_row rows[] = {
-    USAGE_OPTION("resume", 0, 'r', "DIR", USAGE_DIRECTORY,
-                 "instead of a script: continue a stopped or cancelled run in a new job, with the options that DIR "
-                 "remembers and then those given here. DIR may be a job id"),
+    USAGE_OPTION(
+        "resume", 0, 'r', "DIR", USAGE_DIRECTORY,
+        "instead of a script: continue a stopped or cancelled run in a new job, with the options that DIR "
+        "remembers and then those given here. DIR may be a job id, or be left out if there is only one run here"),
     USAGE_FLAG("force", 0, 'f',
                "with --resume: continue although something else has changed or removed files of the job"),
     USAGE_OPTION("cairn-dir", 0, 'd', "DIR", USAGE_DIRECTORY,
