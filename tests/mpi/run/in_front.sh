@@ -156,13 +156,14 @@ kill "$pid"
 typed -- rm file
 expect_code 0 "$what"
 [ ! -e "$work/file" ] || fail "$what: cairn -- rm has not run"
-printf '#!/bin/sh\necho ran\n' >"$work/job.sh"
+printf '#!/bin/sh\ncairn mpirun -n 1 echo ran\n' >"$work/job.sh"
 typed job.sh
 expect_code 2 "a script"
 expect_text "$err" 'job.sh: is not executable \(chmod \+x' "a script"
 chmod +x "$work/job.sh"
 typed job.sh
 expect_lines "$out" "a script" ran
+[ -e "$work/cairn-job.sh/steps/000001/result" ] || fail "a script: its own cairn mpirun is not its step"
 
 what="the run of cairn sbatch"
 echo "- $what needs no DIR either"
@@ -173,5 +174,7 @@ typed status
 expect_text "$out" finished "$what"
 typed list
 expect_code 0 "$what"
+typed sbatch --resume -N 2
+expect_text "$err" '\.cairn/17: no job of `cairn sbatch` has started here' "$what"
 expect_none_left "the end"
 report

@@ -14,6 +14,7 @@
 #include "foundation/os/shell.h"
 
 #include <ctype.h>
+#include <dlfcn.h>
 #include <sys/stat.h>
 
 static bool is_assignment(const char *word)
@@ -87,6 +88,33 @@ static int read_job(cairn_strings *job, char **words, const char *const *command
                                                         : RUN_CONTINUE;
 }
 
+/* In a job script that Cairn runs, this process has the agent (transparent/image/agent). */
+static bool is_in_script(void)
+{
+    const char *(*script_dir)(void) = NULL;
+
+    *(void **)&script_dir = dlsym(RTLD_DEFAULT, "cairn_agent_script_dir");
+    return script_dir != NULL && script_dir() != NULL;
+}
+
+/* The script's run saves the command already, so it only takes the place of this process. */
+static int pass_to_script(const run_settings *settings)
+{
+    const char *const *const job = settings->run.job;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (settings->given.count > 0) {
+        fprintf(stderr,
+                "cairn: this job script runs under Cairn already: give the options to that command, and start ranks "
+                "with mpirun\n");
+        return CAIRN_EXIT_USAGE;
+    }
+    (void)cairn_exec(find_program(job[0], path) ? path : job[0], (char *const *)job, &error);
+    fprintf(stderr, "cairn: %s\n", error.text);
+    return CAIRN_EXIT_USAGE;
+}
+
 /* The process of a program that links Cairn cannot be saved, and need not be. */
 static int refuse_linked(run_settings *settings)
 {
@@ -151,6 +179,7 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
         status = read_job(&job, argv + optind, settings.is_separated ? NULL : commands);
     }
     settings.run.job = (const char *const *)job.items;
+    status = status == RUN_CONTINUE && is_in_script() ? pass_to_script(&settings) : status;
     status = status == RUN_CONTINUE ? refuse_linked(&settings) : status;
     status = status == RUN_CONTINUE ? choose_mode(&settings) : status;
     status = status == RUN_CONTINUE ? run_start(&settings) : status;
