@@ -82,7 +82,8 @@ typedef struct cairn_run_options {
     const char *interval, *local, *files, *clock, *copies, *watch;
     double mtbf, wait_timeout;
     uint32_t keep, trace_size;
-    bool incremental, no_copy, trace;
+    const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
+    bool no_copy, trace;
     const char *final_from;
     bool final_snapshot;
     cairn_kill_order kills[CAIRN_KILLS_MAX];
@@ -94,7 +95,8 @@ typedef struct cairn_run_options {
     uint32_t spares;
     uint32_t restarts;
     double hang_timeout; /* 0: none; < 0: the default for this program */
-    double grace;        /* seconds for the last snapshot after a request to stop */
+    double grace;        /* seconds for the last snapshot after a request to stop; < 0: by its cost */
+    double base_grace;   /* the least that follows from the cost */
 
     /* Launching. */
     const struct cairn_launcher *launcher;
