@@ -75,7 +75,7 @@ static int read_job(cairn_strings *job, char **words, const char *const *command
     for (char **word = words; *word != NULL; word++) {
         cairn_strings_add(job, "%s", *word);
     }
-    if (job->has_failed) {
+    if (job->has_failed || job->items == NULL) {
         fprintf(stderr, "cairn: no memory for the command\n");
         return CAIRN_EXIT_FAILURE;
     }
