@@ -334,7 +334,7 @@ static void follow(const char *name, language kind, signs *found)
         return;
     }
     (*found->looks)--;
-    const cairn_inspection program = cairn_inspect(path, &(cairn_elf){0});
+    const cairn_inspection program = cairn_inspect_mpi(path);
 
     found->links_mpi = found->links_mpi || program.uses_mpi;
     if (found->named != NULL) {
