@@ -376,8 +376,10 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
     status = status == CAIRN_OK ? cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error) : status;
     status = status == CAIRN_OK ? translation_carry(t, t->survey.tasks, t->survey.count, options, &error) : status;
-    cairn_survey_await(&t->survey); /* for its last words, and since its end may remove the carrier's session */
-    if (status == CAIRN_OK && is_new) {
+    /* Its end could remove the directory in which the carrier is about to make its session. If it
+     * fails now, that is no failure of the step, and the script must not read of it. */
+    cairn_survey_await(&t->survey);
+    if (status == CAIRN_OK && is_new && t->survey.status == 0) {
         cairn_survey_print(&t->survey);
     }
     return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
