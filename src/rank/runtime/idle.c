@@ -124,6 +124,11 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling)
     return returns;
 }
 
+void cairn_idle_make_due(cairn_process *p)
+{
+    atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+}
+
 int cairn_idle_bell(cairn_process *p)
 {
     cairn_enter(p);

@@ -18,6 +18,8 @@ typedef struct cairn_idling {
 /* Drives, and sleeps once; for cairn_handlers.on_idle. Returns true if the handler should return:
  * the runtime has work for cairn_serve, or `revents` of a descriptor is set. */
 bool cairn_idle(cairn_process *p, const cairn_idling *idling);
+/* The caller has brought news for the timers, so cairn_idle runs them before it sleeps again. */
+void cairn_idle_make_due(cairn_process *p);
 
 /* The file of the rank's bell, which stays the runtime's. -1: errno says why there is none. */
 int cairn_idle_bell(cairn_process *p);

@@ -6,6 +6,7 @@
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/signals.h"
 #include "rank/membership/membership.h"
+#include "rank/runtime/idle.h"
 #include "transparent/companion/task.h"
 
 #include <inttypes.h>
@@ -58,6 +59,7 @@ void part_read_requests(companion *c, int watch)
     (void)!read(watch, events, sizeof events);
     cairn_enter(c->process);
     cairn_beat_read_request(c->process);
+    cairn_idle_make_due(c->process);
     cairn_exit_call(c->process);
 }
 
