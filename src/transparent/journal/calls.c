@@ -386,7 +386,11 @@ static void decode_names(jn_request *request, const uint64_t *a)
         break;
     case SYS_futimesat:
     case SYS_utimensat:
-        act(request, SET_TIME, fd, a[1], (number == SYS_utimensat ? a[3] : 0) | (a[1] == 0 ? AT_EMPTY_PATH : 0));
+        if (a[1] == 0) { /* a file that has just been written needs no search for its path */
+            jn_change_descriptor(request, fd, (jn_entry){.flags = JN_UNTIMED}, NULL);
+        } else {
+            act(request, SET_TIME, fd, a[1], number == SYS_utimensat ? a[3] : 0);
+        }
         break;
     default:
         break;

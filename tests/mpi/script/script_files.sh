@@ -277,11 +277,12 @@ EOF
     start
     open_gates before && reach after && kill_job
     rm "$gates/before" "$dir/steps/claims/extensions" && start && reach before
-    "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
-    open_gates overwrite && await_claim 0 P
     open_gates before && reach after && expect_few_claims
     [ ! -e "$dir/steps/claims/extensions" ] || fail "$what: a resume has made the mark"
-    open_gates after && expect_end
+    rm "$gates/before" && kill_part 1 && reach before
+    "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
+    open_gates overwrite && await_claim 0 P
+    open_gates before after && expect_end
     expect_file out old
     expect_file data/99 new
     expect_silence

@@ -19,8 +19,9 @@
 #include <unistd.h>
 
 #define FIRST_TRY_SECONDS 0.01
-#define LAST_TRY_SECONDS  0.5
-#define IDLE_SECONDS      2.0 /* a call that was not tried for so long waits no more */
+#define LAST_TRY_SECONDS  1.0
+#define TRY_SHARE         0.125 /* of the time waited so far, until the next try */
+#define IDLE_SECONDS      2.0   /* a call that was not tried for so long waits no more */
 #define LONG_WAIT_SECONDS 300.0
 #define COSTLY_HANDOVERS  4
 #define COSTLY_SECONDS    10.0
@@ -208,7 +209,7 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
     char text[600] = "";
 
     if (result->must_wait) {
-        const double next = now + fmin(fmax(waited / 16, FIRST_TRY_SECONDS), LAST_TRY_SECONDS);
+        const double next = now + fmin(fmax(TRY_SHARE * waited, FIRST_TRY_SECONDS), LAST_TRY_SECONDS);
 
         sharing->next_try = sharing->next_try > now ? fmin(sharing->next_try, next) : next;
     } else {

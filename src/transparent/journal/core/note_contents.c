@@ -357,8 +357,9 @@ static void settle(jn_recorder *recorder, jn_known *known)
     const jn_files *files = recorder->files;
     jn_state state;
 
-    if (files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
-        state.inode == known->inode && known->last.kind == JN_CHANGE && !known->is_removed) {
+    if (known->last.kind == JN_CHANGE && !known->is_removed &&
+        files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
+        state.inode == known->inode) {
         const uint32_t others = compare(known, &state);
 
         if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
