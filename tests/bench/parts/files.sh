@@ -52,6 +52,37 @@ reading_rows() {
     row 'open an input file in a job script' s '<=1.25' script:read-kept plain:read-kept
 }
 
+# unpacking_round cairn|plain|syncs: the last only syncs as often as the journal does, for the names of
+# 1000 files and 11 directories. The caller sets $place to where the files go.
+unpacking_round() {
+    local mode=(--script)
+    new_case
+    sync --file-system "$work"
+    if [ "$1" = syncs ]; then
+        timed dd if=/dev/zero of="$dir/records" bs=1408 count=1011 oflag=dsync
+        return
+    fi
+    # shellcheck disable=SC2016 # for that shell
+    in_case "$1" 1 bash -c 'cd "$1" && begun=$EPOCHREALTIME && tar -xf "$0" && rm -r tree &&
+        echo "$EPOCHREALTIME - $begun"' "$work/tree.tar" "$place"
+    sample time "$(cat "$work/out")"
+}
+
+unpacking_rows() {
+    local place=. file
+    new_case
+    mkdir -p "$work/case/tree/"{0..9}
+    for file in "$work/case/tree/"{0..9}/{0..99}.txt; do printf '%79s\n' '' >"$file"; done
+    tar -C "$work/case" -cf "$work/tree.tar" tree
+    measure unpacking_round cairn plain syncs
+    row 'a job script unpacks 1000 small files with tar, and removes them' s '<=5' cairn:time plain:time
+    row 'as many syncs alone, against the same baseline' s none syncs:time plain:time
+    place=$(mktemp -d /dev/shm/bench-XXXXXX)
+    measure unpacking_round cairn plain
+    rmdir "$place"
+    row 'the same files in /dev/shm, where a name needs no sync' s none cairn:time plain:time
+}
+
 # A driven cavity on 2 ranks. Each of its steps writes a directory of fields, and removes an older
 # one.
 write_cavity() {
@@ -118,6 +149,7 @@ bench_files() {
     row '`system("true")`' s '<=2' cairn:system plain:system
     row 'a call that the journal only lets pass' s none cairn:nothing plain:nothing
     reading_rows
+    unpacking_rows
     if command -v icoFoam >/dev/null; then
         write_cavity
         measure cavity_round cairn plain

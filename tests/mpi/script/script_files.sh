@@ -265,7 +265,7 @@ EOF
     expect_silence
 fi
 
-# Without the mark, the claims are those of a run that release 67d0f18d has begun.
+# A run that release 67d0f18d has begun lacks the file `extensions`.
 if afresh "many files: a step reads them again after its rollback" <<'EOF'; then
 train() { gate before; cat data/* >/dev/null; read -r value <data/99; gate after; echo $value >out; }
 step train &
@@ -282,10 +282,12 @@ EOF
     rm "$gates/before" && kill_part 1 && reach before
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
     open_gates overwrite && await_claim 0 P
-    open_gates before after && expect_end
+    open_gates before && reach after && expect_silence
+    for claim in "$dir"/steps/claims/*/*.y.1.33.*; do mv -f "$claim" "${claim%.*}.1"; done # they expire
+    await_text "$err" 'the job script changes .*/data/99, among many files that step 1 had read'
+    open_gates after && expect_end
     expect_file out old
     expect_file data/99 new
-    expect_silence
 fi
 
 if afresh "a step consumes what another has made" <<'EOF'; then
