@@ -15,7 +15,8 @@
 run_settings run_default_settings(const cairn_usage *usage)
 {
     return (run_settings){
-        .run = {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = 30, .unless_done = -1},
+        .run =
+            {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = -1, .base_grace = 30, .unless_done = -1},
         .launcher = cairn_default_launcher()->name,
         .usage = usage};
 }
@@ -109,6 +110,10 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
     }
     if (row->id == OPTION_KILL) {
         return add_kill_orders(settings, value);
+    }
+    if (row->id == OPTION_INCREMENTAL || row->id == OPTION_NO_INCREMENTAL) {
+        settings->run.incremental = row->id == OPTION_INCREMENTAL ? "1" : "0";
+        return RUN_CONTINUE;
     }
     return cairn_usage_store(row, value, settings, &error) == CAIRN_OK ? RUN_CONTINUE : REFUSE("%s", error.text);
 }
