@@ -95,7 +95,7 @@ typedef struct jn_claimer {
     uint64_t label;
     jn_table held;   /* by key: a bit for each mode, and one for the group */
     jn_table reads;  /* by group, since the cut or the last try; and which files a script has read */
-    jn_table groups; /* by key: 1 if the last try was granted, so that a cut costs no further reads */
+    jn_table groups; /* by key: 1 if the last try was granted; it outlasts cuts */
     jn_bid *bids;
     size_t bid_count, bid_capacity;
 } jn_claimer;
