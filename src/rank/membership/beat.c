@@ -1,6 +1,8 @@
 /* This rank's heartbeat (rundir/heartbeat.h), and its part in summing up those of all ranks
- * (heartbeat/beat_relay.h). Only a rank that publishes polls DIR. The others learn of the
- * supervisor's requests, and that the launch is superseded, from their parents. */
+ * (heartbeat/beat_relay.h). Only a rank that publishes looks at DIR. The others learn of the
+ * supervisor's requests, and that the launch is superseded, from their parents.
+ *
+ * Events are written to DIR at once, and counters ever more seldom (docs/internals/polling.md). */
 #include "rank/membership/membership_parts.h"
 
 #include "foundation/os/durable.h"
@@ -11,7 +13,9 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/notices/memory_kill.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 #include "protocols/heartbeat/file.h"
+#include "protocols/heartbeat/line.h"
 #include "rank/coord/consensus.h"
 #include "rank/membership/launch_history.h"
 #include "rank/membership/result.h"
@@ -27,6 +31,12 @@
 /* The job waits while a rank publishes. On a slow file system the root does so less often. */
 #define PUBLISH_SHARE    50.0
 #define TICK_SECONDS_MAX 1.0
+
+/* The longest pauses between two uses of DIR. */
+#define FAR_SECONDS      1.0  /* of a root whose supervisor is not on the line */
+#define NEAR_SECONDS     5.0  /* of one whose supervisor is */
+#define COUNTERS_SECONDS 10.0 /* of BEAT_TURNS ranks, for their own counters */
+#define SPARES_SECONDS   4.0  /* of all spares together */
 
 /* The payload of CONTROL_ROUND. */
 typedef struct reply {
@@ -49,6 +59,13 @@ static struct {
     uint32_t gone;          /* the lost ranks around which the relay is placed */
     bool has_detached_file; /* RUNDIR_DETACHED */
     cairn_run_request request;
+
+    bool is_part; /* of a job script; no reader needs its counters */
+    bool has_line;
+    beat_line line;
+    beat_publication filed; /* the last one that was written to DIR */
+    cairn_look counters, summary, requests;
+    uint32_t paced_incarnation;
 } state;
 
 static uint64_t milliseconds(double seconds)
@@ -100,11 +117,23 @@ static bool is_urgent(const cairn_heartbeat *now, const cairn_heartbeat *written
            now->result != written->result || now->early != written->early || now->exit != written->exit;
 }
 
-static bool has_changed(const cairn_heartbeat *now, const cairn_heartbeat *written)
+/* These change with snapshots and failures, and are written in the rank's next turn. */
+static bool has_event(const cairn_heartbeat *now, const cairn_heartbeat *written)
 {
-    return now->activity != written->activity || now->step != written->step || now->done != written->done ||
-           now->total != written->total || now->attempt != written->attempt || now->lost != written->lost ||
-           now->held != written->held || now->messages != written->messages;
+    return now->attempt != written->attempt || now->lost != written->lost || now->held != written->held ||
+           now->total != written->total;
+}
+
+/* A part of a script shows only that it has begun. */
+static bool are_counters_due(const cairn_process *p, const cairn_heartbeat *now, const cairn_heartbeat *written)
+{
+    const bool has_changed = now->activity != written->activity || now->step != written->step ||
+                             now->done != written->done || now->messages != written->messages;
+
+    if (state.is_part) {
+        return has_changed && written->activity == 0;
+    }
+    return has_changed && cairn_look_is_due_among(&state.counters, COUNTERS_SECONDS, (double)p->count / BEAT_TURNS);
 }
 
 /* A failure is tried again on the next tick. Returns false, having written nothing, if the launch
@@ -112,8 +141,10 @@ static bool has_changed(const cairn_heartbeat *now, const cairn_heartbeat *writt
 static bool write_if_due(cairn_process *p, bool is_turn)
 {
     const cairn_heartbeat beat = p->membership->beat;
+    const bool cannot_wait = is_urgent(&beat, &state.written);
 
-    if (!is_urgent(&beat, &state.written) && !(is_turn && has_changed(&beat, &state.written))) {
+    if (!cannot_wait &&
+        !(is_turn && (has_event(&beat, &state.written) || are_counters_due(p, &beat, &state.written)))) {
         return true;
     }
     if (cairn_is_superseded(p)) {
@@ -121,6 +152,9 @@ static bool write_if_due(cairn_process *p, bool is_turn)
     }
     if (cairn_heartbeat_write(p->dir, &beat, &state.slot) == CAIRN_OK) {
         state.written = beat;
+        if (cannot_wait) {
+            (void)cairn_news_ring(p->dir);
+        }
     }
     return true;
 }
@@ -163,18 +197,60 @@ static bool publishes(void)
     return state.relay.parent == SPANNING_NONE || beat_relay_is_detached(&state.relay);
 }
 
+static beat_publication publication_now(const cairn_process *p)
+{
+    return (beat_publication){.launch = p->launch,
+                              .count = p->count,
+                              .round = state.relay.round,
+                              .report = report_now(p),
+                              .history = cairn_launch_history_now(),
+                              .shortage = cairn_launch_history_shortage()};
+}
+
+static void send_on_line(const cairn_process *p, const beat_publication *publication)
+{
+    if (!state.has_line) {
+        state.line = beat_line_open(p->dir, p->run, p->launch, false);
+        state.has_line = true;
+    }
+    beat_line_publish(&state.line, &(beat_message){.publication = *publication, .filed_at = state.filed.history.now});
+}
+
 static void publish(const cairn_process *p)
 {
-    const beat_publication publication = {.launch = p->launch,
-                                          .count = p->count,
-                                          .round = state.relay.round,
-                                          .report = report_now(p),
-                                          .history = cairn_launch_history_now(),
-                                          .shortage = cairn_launch_history_shortage()};
+    const beat_publication publication = publication_now(p);
     const bool is_root = state.relay.parent == SPANNING_NONE;
+    const bool is_event = beat_has_event(&publication, &state.filed);
 
     beat_file_write(p->dir, is_root ? BEAT_ROOT : p->self, &publication);
     state.has_detached_file = state.has_detached_file || !is_root;
+    if (is_root) {
+        state.filed = publication;
+        send_on_line(p, &publication);
+    }
+    if (is_root && is_event) {
+        (void)cairn_news_ring(p->dir);
+    }
+}
+
+static double far_seconds(void)
+{
+    return fmin(FAR_SECONDS, state.timeout_ticks * TICK_SECONDS / BEAT_PUBLISHINGS);
+}
+
+/* Returns whether the root has to write to DIR in this round. Otherwise the line has served. */
+static bool needs_file(const cairn_process *p)
+{
+    const beat_publication publication = publication_now(p);
+    const bool is_near = state.has_line && beat_line_listen(&state.line);
+
+    if (beat_has_event(&publication, &state.filed) ||
+        (is_near && state.is_part ? publication.history.now - state.filed.history.now > CAIRN_NEWS_BACKSTOP_SECONDS
+                                  : cairn_look_is_due(&state.summary, is_near ? NEAR_SECONDS : far_seconds()))) {
+        return true;
+    }
+    send_on_line(p, &publication);
+    return false;
 }
 
 static void send_reply(cairn_process *p, uint32_t child, bool is_superseded)
@@ -222,9 +298,19 @@ const cairn_run_request *cairn_beat_request(void)
     return &state.request;
 }
 
+int cairn_beat_descriptor(void)
+{
+    return state.has_line ? state.line.bell : -1;
+}
+
 void cairn_beat_read_request(const cairn_process *p)
 {
-    (void)cairn_run_request_read(p->dir, p->launch, &state.request);
+    if (state.has_line) {
+        (void)beat_line_listen(&state.line);
+    }
+    if (cairn_news_is_due(&state.requests, far_seconds())) {
+        (void)cairn_run_request_read(p->dir, p->launch, &state.request);
+    }
 }
 
 /* ---------------------------------------------------------------- ticks */
@@ -250,9 +336,14 @@ static void tick(cairn_process *p, double now)
     }
     update(p, p->finishing && !p->stopped ? CAIRN_PHASE_FINISHING : CAIRN_PHASE_RUNNING, p->membership->beat.exit);
 
+    if (state.paced_incarnation != p->incarnation) { /* a recovery is followed as closely as a start */
+        state.paced_incarnation = p->incarnation;
+        state.counters = state.summary = (cairn_look){0};
+    }
     const beat_actions actions = beat_relay_tick(&state.relay);
+    const bool writes = actions.publish && (state.relay.parent != SPANNING_NONE || needs_file(p));
     const bool withdraws = state.has_detached_file && !beat_relay_is_detached(&state.relay);
-    if (((actions.publish || withdraws || was_paused) && cairn_is_superseded(p)) || !write_if_due(p, actions.renew)) {
+    if (((writes || withdraws || was_paused) && cairn_is_superseded(p)) || !write_if_due(p, actions.renew)) {
         end_subtree(p);
         return;
     }
@@ -260,8 +351,10 @@ static void tick(cairn_process *p, double now)
         beat_file_remove(p->dir, p->self);
         state.has_detached_file = false;
     }
-    if (actions.publish) {
+    if (writes) {
         publish(p);
+    }
+    if (actions.publish) {
         cairn_beat_read_request(p);
     }
     if (state.relay.parent == SPANNING_NONE) {
@@ -283,9 +376,11 @@ void cairn_beat_drive(cairn_process *p, double now)
         tick(p, now);
         return;
     }
-    /* Spares are not in the tree. All of them together check once a tick. */
-    state.next_tick = now + (TICK_SECONDS * fmax(cairn_config_number(CONFIG_SPARES, 1), 1));
-    if (cairn_is_superseded(p)) {
+    /* Spares are not in the tree. All of them together check at most once a tick. */
+    const double spares = fmax(cairn_config_number(CONFIG_SPARES, 1), 1);
+
+    state.next_tick = now + (TICK_SECONDS * spares);
+    if (cairn_look_is_due_among(&state.summary, SPARES_SECONDS, spares) && cairn_is_superseded(p)) {
         cairn_end_if_superseded(p);
     }
 }
@@ -383,6 +478,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     identify(p);
     update(p, CAIRN_PHASE_STARTING, -1);
     state.slot = CAIRN_NO_SLOT;
+    state.is_part = cairn_config_is_set(CONFIG_STEP) || cairn_config_is_set(CONFIG_SCRIPT_COMMAND);
     state.active_at = state.ticked_at = state.next_tick = cairn_monotonic();
     state.has_detached_file = p->incarnation != p->launch; /* its predecessor may have left one */
     if (!write_if_due(p, false)) {

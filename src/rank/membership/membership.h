@@ -99,7 +99,9 @@ void cairn_beat_drive(cairn_process *p, double now);              /* one, if it 
 void cairn_beat_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_SUMMARY, CONTROL_ROUND */
 /* What `cairn run` has requested so far, as the root of the tree has read it. */
 const cairn_run_request *cairn_beat_request(void);
-/* Reads that now, and not at the next tick. Only for the root. */
+/* On the root, it becomes readable when the supervisor may have a request; otherwise -1. */
+int cairn_beat_descriptor(void);
+/* Takes that request now, and not at the next tick. */
 void cairn_beat_read_request(const cairn_process *p);
 void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status);
 /* The last sign of life is to be written before anything else that happens at exit, which may

@@ -7,6 +7,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -29,6 +30,7 @@ static void publish(const companion *c, uint32_t rank, const char *cause)
         (void)snprintf(text, sizeof text, "rank %u cannot be saved: %s", rank, cause);
     }
     cairn_obstacle_write(c->process->dir, c->process->launch, text);
+    (void)cairn_news_ring(c->process->dir);
 }
 
 static void note_commit(companion *c, uint64_t newest)

@@ -1,8 +1,6 @@
 #include "transparent/companion/part.h"
 
 #include "foundation/base/array.h"
-#include "foundation/os/file.h"
-#include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/signals.h"
 #include "rank/membership/membership.h"
@@ -11,8 +9,6 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/inotify.h>
-#include <unistd.h>
 
 #define NUMBER_MASK   0xff
 #define ENDS_STEP     0x100
@@ -39,23 +35,8 @@ cairn_status part_check_floor(const companion *c, cairn_error *error)
                       c->is_script ? "its steps rely" : "the script or another step relies");
 }
 
-int part_watch_requests(const companion *c)
+void part_read_requests(companion *c)
 {
-    char path[CAIRN_PATH_BYTES];
-    int watch = c->is_script ? inotify_init1(IN_CLOEXEC | IN_NONBLOCK) : -1;
-
-    (void)cairn_rundir_path(path, c->process->dir, RUNDIR_REQUEST, NULL);
-    if (watch >= 0 && inotify_add_watch(watch, path, IN_CLOSE_WRITE) < 0) {
-        cairn_close(&watch);
-    }
-    return watch;
-}
-
-void part_read_requests(companion *c, int watch)
-{
-    _Alignas(struct inotify_event) char events[1024];
-
-    (void)!read(watch, events, sizeof events);
     cairn_enter(c->process);
     cairn_beat_read_request(c->process);
     cairn_exit_call(c->process);

@@ -7,10 +7,9 @@
 /* CAIRN_E_CORRUPT: c->snapshot is below the floor. */
 cairn_status part_check_floor(const companion *c, cairn_error *error);
 
-/* A step waits for each snapshot of its script, which must not wait for a tick. Returns a
- * descriptor that becomes readable when one is requested, or -1. */
-int part_watch_requests(const companion *c);
-void part_read_requests(companion *c, int watch);
+/* A step waits for each snapshot of its script, which must not wait for a tick. Call this when
+ * cairn_beat_descriptor is readable. */
+void part_read_requests(companion *c);
 
 /* The signals that a rank knows of since the last start or rollback. Begins as all zeros. */
 typedef struct step_signals {

@@ -77,13 +77,15 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
 
 /* ---------------------------------------------------------------- signals */
 
-void script_serve(companion *c)
+void script_serve(companion *c, cairn_look *look)
 {
-    if (c->program.state == PROGRAM_RUNS && c->program.tree != NULL && !c->is_stopped_for_it) {
+    if (c->program.state == PROGRAM_RUNS && c->program.tree != NULL && !c->is_stopped_for_it &&
+        cairn_news_is_due(look, 0)) {
         const int signal = cairn_script_signal_take(c->process->dir);
 
         if (signal > 0) {
             cairn_tree_signal(c->program.tree, signal);
+            *look = (cairn_look){0}; /* there may be another */
         }
     }
 }

@@ -2,13 +2,14 @@
 #ifndef CAIRN_COMPANION_SCRIPT_H
 #define CAIRN_COMPANION_SCRIPT_H
 
+#include "foundation/rundir/requests/news.h"
 #include "transparent/companion/companion.h"
 
 /* Starts the script with the command and the environment that the supervisor has. */
 cairn_status script_start(companion *c, const cairn_tree_options *options, cairn_error *error);
 
 /* Call it a few times a second: passes requested signals on. */
-void script_serve(companion *c);
+void script_serve(companion *c, cairn_look *look);
 /* Once a second, with its processes. */
 void script_sample(companion *c, const pid_t *pids, size_t count);
 /* Whether the batch system's SIGTERM may have reached a command that has no signal filter, which

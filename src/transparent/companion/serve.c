@@ -8,6 +8,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/requests/news.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
@@ -20,6 +21,7 @@
 #include <unistd.h>
 
 #define TICK_SECONDS     0.25
+#define SIGNALS_SECONDS  1.0 /* between two looks for them, on another host than the supervisor */
 #define TICKS_PER_SAMPLE 4
 /* When the run ends, the other programs may be about to print why. mpirun gives them as long. */
 #define LAST_WORDS_SECONDS 1.0
@@ -51,7 +53,7 @@ enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_REQUESTS, POLL_COUNT }
 
 typedef struct loop {
     companion *c;
-    int timer, requests;
+    int timer;
     uint64_t ticks;
     cairn_relay_phase phase; /* when it was last looked at */
     bool has_told_mpi, has_told_done;
@@ -59,6 +61,7 @@ typedef struct loop {
     bool is_finished;
     look look;
     step_signals signals;
+    cairn_look for_signals;
 
     /* On rank 0. */
     uint32_t obstructed; /* ranks whose looks find an obstacle */
@@ -279,7 +282,7 @@ static cairn_status pass_signals(loop *l)
     cairn_status status = CAIRN_OK;
     size_t told = l->signals.count;
 
-    if (l->c->rank == 0) {
+    if (l->c->rank == 0 && cairn_news_is_due(&l->for_signals, SIGNALS_SECONDS)) {
         step_read_signals(l->c, &l->signals);
     }
     while (status == CAIRN_OK && told < l->signals.count) {
@@ -303,7 +306,7 @@ static cairn_status tick(loop *l)
     obstacles_review(c);
     stacks_serve(c);
     if (c->is_script) {
-        script_serve(c);
+        script_serve(c, &l->for_signals);
     }
     cairn_status status = tell_warning(c);
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
@@ -324,7 +327,7 @@ static cairn_status wait_for_events(loop *l)
     struct pollfd fds[POLL_COUNT] = {
         [POLL_TICK] = {.fd = l->timer, .events = POLLIN},
         [POLL_HOLD] = {.fd = c->hold.timer, .events = POLLIN},
-        [POLL_REQUESTS] = {.fd = l->requests, .events = POLLIN},
+        [POLL_REQUESTS] = {.fd = c->is_script ? cairn_beat_descriptor() : -1, .events = POLLIN},
         [POLL_OUTPUT] = {.fd = c->is_ending ? -1 : cairn_streams_descriptor(c->streams), .events = POLLIN},
         [POLL_TREE] = {.fd = own->tree == NULL || own->has_exited ? -1 : cairn_tree_descriptor(own->tree),
                        .events = POLLIN}};
@@ -339,7 +342,7 @@ static cairn_status wait_for_events(loop *l)
         obstacles_warn(c, CAIRN_NOTE, notice);
     }
     if (fds[POLL_REQUESTS].revents != 0) {
-        part_read_requests(c, l->requests);
+        part_read_requests(c);
     }
     if (fds[POLL_HOLD].revents != 0) {
         hold_review(c);
@@ -442,10 +445,8 @@ cairn_status serve_program(companion *c)
         obstacles_withdraw(c);
     }
     c->stacks.request = 0; /* the new program has not been asked */
-    l.requests = part_watch_requests(c);
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
     free(l.signals.known);
-    cairn_close(&l.requests);
     cairn_close(&l.timer);
     return status;
 }

@@ -5,6 +5,7 @@
 
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/stdin/arrival.h"
 #include "foundation/rundir/stdin/copy.h"
 
@@ -113,6 +114,7 @@ bool input_pass(input *in, uint64_t number, bool has_result)
         }
     }
     cairn_input_copy_close(&copy);
+    (void)cairn_news_ring(s.step);
     section_end(&s);
     return true;
 }

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/standin.h"
@@ -20,7 +21,9 @@
 
 #define SIGNALS_KEPT         64
 #define SAVE_GAP_MAX_SECONDS 60.0
-#define LOST_LINES_MAX       10 /* mpirun ends its job after as many writes to a pipe without a reader */
+#define UNTOLD_SECONDS       2.0  /* between two reviews while it cannot count on being told */
+#define UNTOLD_SHARE         0.05 /* of the time without a change */
+#define LOST_LINES_MAX       10   /* mpirun ends its job after as many writes to a pipe without a reader */
 
 typedef struct standin {
     uint64_t number; /* of the step */
@@ -32,6 +35,9 @@ typedef struct standin {
     bool has_result, has_lost_reader;
     int status;
     double unsaved_at, next_save; /* the script could not be saved then; 0: it was */
+    double moved_at, reviewed_at;
+    uint32_t restores; /* at the last review */
+    bool is_told;      /* the step's supervisor has found this process, and so tells it of changes */
 } standin;
 
 static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t index)
@@ -56,6 +62,13 @@ static struct {
     _Atomic int numbers[SIGNALS_KEPT];
 } signals;
 
+static _Atomic bool has_output_news, has_step_news;
+
+static void on_news(int number)
+{
+    *(number == CAIRN_NEWS_OF_OUTPUT ? &has_output_news : &has_step_news) = true;
+}
+
 static void queue_signal(int number)
 {
     if (signals.received - signals.delivered < SIGNALS_KEPT) {
@@ -78,12 +91,19 @@ static void catch_signals(void)
     static const int caught[] = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGALRM};
     const struct sigaction action = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_RESTART};
     struct sigaction old;
+    sigset_t news;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(caught); i++) {
         if (caught[i] != SIGHUP || (sigaction(SIGHUP, NULL, &old) == 0 && old.sa_handler != SIG_IGN)) {
             (void)sigaction(caught[i], &action, NULL);
         }
     }
+    (void)signal(CAIRN_NEWS_OF_OUTPUT, on_news);
+    (void)signal(CAIRN_NEWS_OF_STEP, on_news);
+    (void)sigemptyset(&news);
+    (void)sigaddset(&news, CAIRN_NEWS_OF_OUTPUT);
+    (void)sigaddset(&news, CAIRN_NEWS_OF_STEP);
+    (void)sigprocmask(SIG_UNBLOCK, &news, NULL);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN);
 }
@@ -102,6 +122,7 @@ static void deliver_signals(standin *self)
         (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
                                       &s.error);
     }
+    (void)cairn_news_ring(s.step);
     section_end(&s);
 }
 
@@ -152,6 +173,7 @@ static void publish(standin *self, cairn_step_request *request)
     if (is_new && s.error.status == CAIRN_OK) {
         (void)cairn_step_request_write(s.step, request, &s.error);
     }
+    (void)cairn_news_ring(s.dir);
     section_end(&s);
 }
 
@@ -199,12 +221,54 @@ static void review(standin *self)
     section_end(&s);
 }
 
+/* Only a rank knows how much input the step has taken, and it cannot signal this process. */
+static bool is_review_due(const standin *self, double now)
+{
+    const bool awaits_reader = !self->input.has_ended && !input_is_wanted(&self->input);
+    const double pause = self->is_told && !awaits_reader ? CAIRN_NEWS_BACKSTOP_SECONDS
+                                                         : fmin(UNTOLD_SHARE * (now - self->moved_at), UNTOLD_SECONDS);
+
+    return self->has_result || now - self->reviewed_at >= pause;
+}
+
+static bool can_fetch(const output *o)
+{
+    return o->has_more && o->start == o->end;
+}
+
+static void follow_step(standin *self)
+{
+    const double now = cairn_monotonic();
+    const uint32_t restores = cairn_agent_restores();
+    const bool is_of_step = atomic_exchange(&has_step_news, false);
+    const bool is_of_output = atomic_exchange(&has_output_news, false);
+    const bool is_restored = restores != self->restores;
+    section s;
+
+    self->restores = restores;
+    self->is_told = !is_restored && (self->is_told || is_of_step || is_of_output);
+    self->moved_at = is_restored ? now : self->moved_at;
+    if (is_restored || is_of_step || is_review_due(self, now)) {
+        self->reviewed_at = now;
+        review(self);
+    } else if (is_of_output || can_fetch(&self->outputs[0]) || can_fetch(&self->outputs[1])) {
+        section_begin(&s, self->number);
+        output_fetch(&self->outputs[0], &s, false);
+        if (can_fetch(&self->outputs[1])) {
+            output_fetch(&self->outputs[1], &s, false);
+        }
+        update_mark(self, &s);
+        section_end(&s);
+    }
+}
+
 /* Returns whether any byte has moved. */
 static bool move_bytes(standin *self)
 {
     bool has_moved = input_pass(&self->input, self->number, self->has_result);
     const bool expects_reply = has_moved;
 
+    self->reviewed_at = has_moved ? -(double)INFINITY : self->reviewed_at; /* the step may take more */
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output *const o = &self->outputs[i];
 
@@ -239,10 +303,10 @@ static bool is_finished(const standin *self)
 
 static int await_step(standin *self)
 {
-    double moved_at = cairn_monotonic();
-
+    self->moved_at = cairn_monotonic();
+    self->reviewed_at = -(double)INFINITY;
     for (;;) {
-        review(self);
+        follow_step(self);
         const bool has_moved = move_bytes(self);
         if (is_finished(self)) {
             output_correct(&self->outputs[0], self->number);
@@ -261,9 +325,9 @@ static int await_step(standin *self)
             }
         }
         if (has_moved) {
-            moved_at = cairn_monotonic();
-        } else {
-            await_streams(self, pause_after(moved_at));
+            self->moved_at = cairn_monotonic();
+        } else if (!has_step_news && !has_output_news) {
+            await_streams(self, pause_after(self->moved_at));
         }
     }
 }

@@ -215,7 +215,7 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
     return is_new;
 }
 
-bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
+bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
     char by[REQUESTER_BYTES];
@@ -231,7 +231,7 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, double now)
                        steps.failed > 0 ? "cannot continue" : "has stopped");
         return true;
     }
-    const cairn_stop_kind kind = cairn_stop_read(control->options->dir, by, sizeof by);
+    const cairn_stop_kind kind = reads_file ? cairn_stop_read(control->options->dir, by, sizeof by) : CAIRN_STOP_NONE;
     if (kind == CAIRN_STOP_NONE) {
         return false;
     }
@@ -335,7 +335,7 @@ void cairn_monitor_control_await_steps(cairn_monitor_control *control, bool is_f
 
         (void)poll(fds, sizeof fds / sizeof fds[0], (int)(CAIRN_TICK_SECONDS * 1000));
         (void)cairn_monitor_control_read_signals(control, cairn_monotonic());
-        cairn_steps_serve(control->steps);
+        cairn_steps_serve(control->steps, false);
         while (cairn_monitor_control_reap(control, &(int){0}) > 0) {
         }
     }
@@ -350,7 +350,7 @@ void cairn_monitor_control_pause(cairn_monitor_control *control, double seconds)
 
         (void)poll(&signals, 1, (int)(CAIRN_TICK_SECONDS * 1000));
         const double now = cairn_monotonic();
-        if (cairn_monitor_control_read_signals(control, now) || cairn_monitor_control_poll(control, now)) {
+        if (cairn_monitor_control_read_signals(control, now) || cairn_monitor_control_poll(control, true, now)) {
             const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
 
             cairn_console_event(control->console, &stop, "%sstopping instead of restarting",

@@ -12,7 +12,7 @@
 #include "command/supervisor/steps/set.h"
 #include "foundation/os/lock.h"
 
-/* Files in DIR are polled at this interval. */
+/* Between two ticks of the supervisor, unless its bell rings (lookout.h). */
 #define CAIRN_TICK_SECONDS 0.2
 
 typedef enum cairn_shutdown_phase {
@@ -66,8 +66,8 @@ void cairn_monitor_control_hand_over(const cairn_monitor_control *control);
 /* These three return true if a shutdown has just been requested. The caller then announces it. The
  * first one also suspends the job on SIGTSTP, and then returns only when that continues. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
-/* Checks DIR/stop. */
-bool cairn_monitor_control_poll(cairn_monitor_control *control, double now);
+/* Checks the steps, and with `reads_file` DIR/stop. */
+bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file, double now);
 /* Call it while the ranks compute. It may also print a warning, or request a snapshot. */
 bool cairn_monitor_control_check_time(cairn_monitor_control *control, bool is_periodic, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */

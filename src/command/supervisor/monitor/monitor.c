@@ -10,6 +10,7 @@
 #include "command/supervisor/monitor/hydra/watch.h"
 #include "command/supervisor/monitor/judge.h"
 #include "command/supervisor/monitor/launch_events.h"
+#include "command/supervisor/monitor/lookout.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
@@ -18,6 +19,7 @@
 #include "command/supervisor/restart/crashes.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
+#include "command/supervisor/steps/standin.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -33,12 +35,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#define KILL_SECONDS   2.0  /* from asking the launcher to end until SIGKILL */
-#define DRAIN_SECONDS  0.5  /* for the last output, after the launcher has ended */
-#define REPORT_SECONDS 10.0 /* the same while the end of a wrapper has not been reported */
-#define SCRIPT_SECONDS 10.0 /* until a script whose ranks do not join counts as computing */
-#define GUARD_SECONDS  1.0  /* between two reads of its refusal */
-#define SIGNAL_SECONDS 10.0 /* for the companions to end a step, before it is killed */
+#define KILL_SECONDS   2.0   /* from asking the launcher to end until SIGKILL */
+#define DRAIN_SECONDS  0.5   /* for the last output, after the launcher has ended */
+#define REPORT_SECONDS 10.0  /* the same while the end of a wrapper has not been reported */
+#define SCRIPT_SECONDS 10.0  /* until a script whose ranks do not join counts as computing */
+#define GUARD_SECONDS  3.0   /* between two reads of its refusal */
+#define SIGNAL_SECONDS 10.0  /* for the companions to end a step, before it is killed */
+#define RUNG_SECONDS   0.002 /* from a tick until the next one that a ring brings about, */
+#define RUNG_FACTOR    3     /* and at least this many times the tick's duration */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -47,6 +51,7 @@ struct cairn_monitor {
     cairn_progress_display *progress;
     cairn_launch *launch;
 
+    cairn_lookout lookout;
     cairn_evidence evidence;
     cairn_filter filter;
     cairn_requests requests;
@@ -61,7 +66,7 @@ struct cairn_monitor {
     bool has_ended;        /* the launcher has */
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
-    double guard_read_at;
+    cairn_look for_guard;
     int ending_signal; /* by which the script ends this step; 0: none */
     double signalled_at;
     uint64_t memory_kills; /* on this host, before the launch */
@@ -79,6 +84,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
         return NULL;
     }
     m->control = control;
+    m->lookout = cairn_lookout_open(options);
     m->console = control->console;
     m->progress = progress;
     m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
@@ -97,6 +103,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->evidence.report.replaces_libmpi = plan->program->is_preloaded;
     m->evidence.report.is_mpich = cairn_carrier.is_mpich;
     beat_file_prepare(options->dir);
+    cairn_ranks_listen(&m->evidence.ranks, options->dir, plan->run_id);
     cairn_memory_kill_ignore(options->dir);
     m->memory_kills = cairn_memory_kills_read("").count;
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
@@ -110,6 +117,7 @@ void cairn_monitor_free(cairn_monitor *monitor)
         cairn_startup_free(&monitor->startup);
         cairn_report_free(&monitor->evidence.report);
         cairn_ranks_free(&monitor->evidence.ranks);
+        cairn_close(&monitor->lookout.bell);
         free(monitor);
     }
 }
@@ -282,11 +290,9 @@ static cairn_verdict check_other_mpi(cairn_monitor *m, bool is_final)
 {
     const cairn_launch_plan *const plan = m->evidence.plan;
     cairn_report *const report = &m->evidence.report;
-    const double now = cairn_monotonic();
 
     if (plan->program->has_guard && report->other_mpi[0] == '\0' &&
-        (is_final || now - m->guard_read_at >= GUARD_SECONDS)) {
-        m->guard_read_at = now;
+        (is_final || cairn_look_is_due(&m->for_guard, GUARD_SECONDS))) {
         cairn_guard_read(plan->options->dir, report->other_mpi, sizeof report->other_mpi);
     }
     cairn_verdict verdict = cairn_verdict_failed(CAIRN_EXIT_USAGE, "%s", report->other_mpi);
@@ -318,7 +324,7 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
     return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_hang, now);
 }
 
-/* One child at a time does such work. The next tick retries a failed start. */
+/* One child at a time does such work. The next look retries a failed start. */
 static void maintain_modules(cairn_monitor *m)
 {
     for (const cairn_command_module *const *module = cairn_command_modules; *module != NULL; module++) {
@@ -362,7 +368,7 @@ static bool is_out_of_time(cairn_monitor *m, double now)
 /* Ranks that compute end the step themselves, and sync its files. */
 static void pass_signals(cairn_monitor *m, double now)
 {
-    if (m->ending_signal == 0) {
+    if (m->ending_signal == 0 && m->lookout.has_news) {
         m->ending_signal = cairn_step_pass_signals(m->requests.dir, 0);
         m->signalled_at = now;
     }
@@ -373,14 +379,25 @@ static void pass_signals(cairn_monitor *m, double now)
 
 static void tick(cairn_monitor *m, double now)
 {
-    cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
+    const cairn_lookout *const lookout = &m->lookout;
+    const cairn_input_stream *const input = m->evidence.plan->input->stream;
+
+    if (input != NULL) {
+        m->lookout.input = input->copy.bytes + input->copy.is_complete;
+    }
+    cairn_lookout_tick(&m->lookout, cairn_ranks_is_root_here(&m->evidence.ranks, now), now);
+    cairn_ranks_follow(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), lookout->has_news || has_requests(m),
+                       now);
     cairn_launch_events_update(&m->history, &m->evidence, false);
-    if (cairn_monitor_control_poll(m->control, now) || is_out_of_time(m, now)) {
+    if (cairn_monitor_control_poll(m->control, lookout->checks_unasked, now) || is_out_of_time(m, now)) {
         announce_shutdown(m);
     }
     forward_requests(m);
-    cairn_steps_serve(m->control->steps);
-    cairn_requests_serve(&m->requests, &m->evidence, false);
+    if (lookout->has_far_news) {
+        cairn_steps_ring(m->control->steps);
+    }
+    cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
+    cairn_steps_serve(m->control->steps, lookout->checks_unasked);
     if (m->evidence.plan->options->step > 0) {
         pass_signals(m, now);
     }
@@ -388,7 +405,7 @@ static void tick(cairn_monitor *m, double now)
         m->verdict = run_watchdogs(m, now);
         if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
             abort_launch(m, now);
-        } else {
+        } else if (lookout->checks_unasked) {
             maintain_modules(m);
         }
     } else if (now - m->aborted_at > KILL_SECONDS) {
@@ -515,19 +532,21 @@ static void discount_suspension(cairn_monitor *m)
     m->control->suspension.seconds = 0;
 }
 
-/* Waits for input, output or a signal, at most until the deadline, and handles it. */
+/* Waits for input, output, a ring or a signal, at most until the deadline, and handles it. */
 static void handle_events(cairn_monitor *m, double deadline)
 {
     cairn_output *const output = m->evidence.plan->output;
-    struct pollfd fds[4 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
+    struct pollfd fds[5 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
                                                                       {.fd = m->launch->err, .events = POLLIN},
                                                                       {.fd = m->launch->out, .events = POLLIN},
                                                                       cairn_steps_poll(m->control->steps)};
     struct pollfd *const input = &fds[4 + CAIRN_OUTPUT_STREAMS];
+    struct pollfd *const bell = &input[CAIRN_STREAM_FDS];
     const double input_due =
         cairn_input_stream_watch(m->input_has_failed ? NULL : m->evidence.plan->input->stream, input);
     cairn_error error;
 
+    *bell = (struct pollfd){.fd = m->lookout.bell, .events = POLLIN};
     (void)cairn_output_watch(m->output_has_failed ? NULL : output, cairn_monotonic(), &fds[4]);
     (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(fmin(deadline, input_due)));
     const double now = cairn_monotonic();
@@ -545,10 +564,13 @@ static void handle_events(cairn_monitor *m, double deadline)
     }
     pass_input(m, input, now);
     if (fds[3].revents != 0) {
-        cairn_steps_serve(m->control->steps);
+        cairn_steps_serve(m->control->steps, false);
     }
-    if (fds[3].revents != 0 && !m->has_ended) {
-        cairn_requests_serve(&m->requests, &m->evidence, true);
+    if (bell->revents != 0) {
+        cairn_lookout_listen(&m->lookout);
+    }
+    if (m->evidence.plan->options->step > 0) {
+        cairn_standin_tell_of_output(m->evidence.plan->options->step);
     }
 }
 
@@ -623,6 +645,7 @@ static void report_memory_kill(cairn_monitor *monitor, cairn_verdict *verdict)
 cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
 {
     double next_tick = launch->started + CAIRN_TICK_SECONDS;
+    double rested_at = launch->started;
 
     monitor->launch = launch;
     monitor->evidence.launcher = launch->pid;
@@ -632,6 +655,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     monitor->control->suspension.is_local = monitor->evidence.plan->traits->is_local;
     cairn_steps_set_script(monitor->control->steps, launch->pid);
     while (!monitor->has_ended) {
+        next_tick = monitor->lookout.has_rung ? fmin(next_tick, rested_at) : next_tick;
         handle_events(monitor, next_tick);
         discount_suspension(monitor);
         const double now = cairn_monotonic();
@@ -639,6 +663,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
             tick(monitor, now);
             cairn_output_copy_save(&monitor->console->copy, now);
             next_tick = now + CAIRN_TICK_SECONDS;
+            rested_at = now + fmax(RUNG_SECONDS, (1 + RUNG_FACTOR) * (cairn_monotonic() - now));
         }
         if (monitor->control->shutdown.phase == CAIRN_SHUTDOWN_FORCED) {
             abort_launch(monitor, now);

@@ -155,12 +155,11 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
                : NULL;
 }
 
-static void read_obstacle(cairn_progress_display *display, const cairn_launch_plan *plan, bool has_ended, double now)
+static void read_obstacle(cairn_progress_display *display, const cairn_launch_plan *plan, bool has_ended)
 {
     if (has_ended) {
         display->obstacle[0] = '\0';
-    } else if (plan->options->transparent && now - display->obstacle_read_at >= OBSTACLE_SECONDS) {
-        display->obstacle_read_at = now;
+    } else if (plan->options->transparent && cairn_news_is_due(&display->for_obstacle, OBSTACLE_SECONDS)) {
         cairn_obstacle_read(plan->options->dir, plan->number, display->obstacle, sizeof display->obstacle);
     }
 }
@@ -194,7 +193,7 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
     const char *const idleness = has_ended ? NULL : find_idleness(evidence, now);
     char *const text = display->warning;
 
-    read_obstacle(display, evidence->plan, has_ended, now);
+    read_obstacle(display, evidence->plan, has_ended);
     (void)snprintf(text, sizeof display->warning, "%s", idleness != NULL ? idleness : "");
     if (program->static_cure != NULL && !has_ended) {
         (void)snprintf(text, sizeof display->warning, "the program is linked statically, and cannot be saved: %s",

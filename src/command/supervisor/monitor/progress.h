@@ -7,6 +7,7 @@
 
 #include "command/supervisor/console.h"
 #include "command/supervisor/monitor/evidence.h"
+#include "foundation/rundir/requests/news.h"
 
 typedef struct cairn_backoff {
     double last, interval; /* 0: not due yet for the first time */
@@ -23,7 +24,7 @@ typedef struct cairn_progress_display {
     cairn_run_event latest; /* a RUN_EVENT_PROGRESS: all that is shown comes from it */
     char warning[540];      /* why work is not saved; "": it is */
     char obstacle[540];     /* of a transparent program, when it was last read */
-    double obstacle_read_at;
+    cairn_look for_obstacle;
     double shortage_at; /* when a full disk was last recorded as an event; 0: never */
     cairn_backoff printed, published;
     char last_line[160];

@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/ranks.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
@@ -8,6 +9,8 @@
 #include <math.h>
 
 #define AMISS_SECONDS    2.0   /* without a complete summary */
+#define FAR_SECONDS      0.7   /* between two reads of a summary that is written once a second */
+#define UNJOINED_SECONDS 2.0   /* the same while there is none */
 #define SECONDS_PER_FILE 0.005 /* until the next survey */
 
 bool cairn_ranks_init(cairn_ranks *ranks, uint32_t launch, uint32_t count, uint64_t newest_snapshot,
@@ -18,6 +21,7 @@ bool cairn_ranks_init(cairn_ranks *ranks, uint32_t launch, uint32_t count, uint6
                            .of = calloc(count, sizeof *ranks->of),
                            .newest_snapshot = newest_snapshot,
                            .active_at = cairn_monotonic(),
+                           .line.bell = -1,
                            .timeout_ticks = beat_timeout_ticks(hang_timeout)};
     for (uint32_t i = 0; ranks->of != NULL && i < count; i++) {
         ranks->of[i] = CAIRN_NO_HEARTBEAT;
@@ -25,8 +29,16 @@ bool cairn_ranks_init(cairn_ranks *ranks, uint32_t launch, uint32_t count, uint6
     return ranks->of != NULL;
 }
 
+void cairn_ranks_listen(cairn_ranks *ranks, const char *dir, const char *run)
+{
+    ranks->line = beat_line_open(dir, run, ranks->launch, true);
+}
+
 void cairn_ranks_free(cairn_ranks *ranks)
 {
+    if (ranks->of != NULL) { /* otherwise it is all zeros, or was never used */
+        cairn_close(&ranks->line.bell);
+    }
     free(ranks->of);
     free(ranks->near);
     free(ranks->detached);
@@ -119,12 +131,35 @@ static bool renew(beat_source *source, const beat_report *report, double now)
     return is_new;
 }
 
+static bool take_message(cairn_ranks *ranks, double now)
+{
+    if (!beat_line_take(&ranks->line, &ranks->message)) {
+        return false;
+    }
+    ranks->published = ranks->message.publication;
+    ranks->message_at = now;
+    return true;
+}
+
+/* The file is the newer one unless the last message has named it, or another has come meanwhile.
+ * Without `dir` it is not read. */
+static void read_newest(cairn_ranks *ranks, const char *dir, double now)
+{
+    beat_publication filed;
+
+    (void)take_message(ranks, now);
+    if (dir != NULL && beat_file_read(dir, BEAT_ROOT, ranks->launch, &filed) && !take_message(ranks, now) &&
+        (ranks->message_at <= 0 || fabs(filed.history.now - ranks->message.filed_at) > 0)) {
+        ranks->published = filed;
+    }
+}
+
 static void read_root(cairn_ranks *ranks, const char *dir, double now)
 {
     const beat_summary *const all = &ranks->published.report.all;
     const bool is_first = !has_summary(ranks);
 
-    (void)beat_file_read(dir, BEAT_ROOT, ranks->launch, &ranks->published);
+    read_newest(ranks, dir, now);
     if (!renew(&ranks->root, &ranks->published.report, now)) {
         return;
     }
@@ -235,6 +270,40 @@ void cairn_ranks_update(cairn_ranks *ranks, const char *dir, cairn_ranks_interes
         survey(ranks, dir, with_heartbeats, now);
     }
     conclude(ranks, now);
+}
+
+bool cairn_ranks_is_root_here(const cairn_ranks *ranks, double now)
+{
+    return ranks->message_at > 0 && now - ranks->message_at < BEAT_LINE_SECONDS;
+}
+
+static bool needs_files(cairn_ranks *ranks, cairn_ranks_interest interest, double now)
+{
+    const double far = fmin(FAR_SECONDS, ranks->timeout_ticks * (BEAT_TICK_MS / 1000.0) / BEAT_PUBLISHINGS);
+
+    if (!has_summary(ranks)) {
+        return ranks->read > 0 || cairn_look_is_due(&ranks->look, UNJOINED_SECONDS);
+    }
+    if (interest == CAIRN_RANKS_ALL || is_incomplete(ranks, now) ||
+        (interest == CAIRN_RANKS_IF_AMISS && ranks->published.report.all.lost != ranks->surveyed_lost)) {
+        return true;
+    }
+    if (cairn_ranks_is_root_here(ranks, now)) {
+        return false;
+    }
+    /* Ranks of this host whose root has never been on the line may be too old to ring. */
+    return (ranks->near_count > 0 && ranks->message_at <= 0) || cairn_look_is_due(&ranks->look, far);
+}
+
+void cairn_ranks_follow(cairn_ranks *ranks, const char *dir, cairn_ranks_interest interest, bool has_news, double now)
+{
+    read_root(ranks, NULL, now);
+    beat_line_reply(&ranks->line);
+    if (has_news || needs_files(ranks, interest, now)) {
+        cairn_ranks_update(ranks, dir, interest, now);
+    } else {
+        conclude(ranks, now);
+    }
 }
 
 void cairn_ranks_read_all(cairn_ranks *ranks, const char *dir, double now)

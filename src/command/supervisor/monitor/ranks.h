@@ -1,14 +1,16 @@
 /* The ranks of a launch, as their heartbeats show them. Spares and the anchor are not among them; a
  * replacement has the number of the rank that it replaces.
  *
- * While all is well, a tick reads two files: the root's summary of all ranks
- * (heartbeat/beat_relay.h), and the heartbeats of this host. Those of other hosts are read only
- * when something is amiss, and always before a verdict. Programs with an earlier libcairn publish
- * no summary, so all their heartbeats are read on every tick. */
+ * While all is well, the supervisor needs the root's summary of all ranks (heartbeat/beat_relay.h),
+ * and the heartbeats of this host. A root on this host sends the first (heartbeat/line.h), and the
+ * second are read after a ring. Those of other hosts are read only when something is amiss, and
+ * always before a verdict. Programs with an earlier libcairn do not ring, so their files are read
+ * on every tick. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_RANKS_H
 #define CAIRN_SUPERVISOR_MONITOR_RANKS_H
 
-#include "protocols/heartbeat/file.h"
+#include "foundation/rundir/requests/news.h"
+#include "protocols/heartbeat/line.h"
 
 /* The heartbeat of a rank that has not joined the job: it has done and reported nothing. */
 #define CAIRN_NO_HEARTBEAT ((cairn_heartbeat){.pid = -1, .step = UINT64_MAX, .result = -1, .rank = -1, .exit = -1})
@@ -38,11 +40,17 @@ typedef struct cairn_ranks {
     double complete_at;     /* when a new summary last had every rank */
     double next_survey;     /* of the other files */
     uint32_t surveyed_lost; /* summary.lost when all heartbeats were last read */
+    beat_line line;
+    beat_message message; /* the last one on the line */
+    double message_at;    /* 0: there was none */
+    cairn_look look;      /* at the root's file */
 } cairn_ranks;
 
 /* Returns false if there is no memory. */
 bool cairn_ranks_init(cairn_ranks *ranks, uint32_t launch, uint32_t count, uint64_t newest_snapshot,
                       double hang_timeout);
+/* Opens the line for a root on this host. */
+void cairn_ranks_listen(cairn_ranks *ranks, const char *dir, const char *run);
 void cairn_ranks_free(cairn_ranks *ranks);
 
 /* What the caller needs to know of other hosts beyond the summary. */
@@ -52,7 +60,11 @@ typedef enum cairn_ranks_interest {
     CAIRN_RANKS_ALL       /* their heartbeats in any case */
 } cairn_ranks_interest;
 
-/* Call it on every tick. Files of other hosts are read at a limited rate, and may be skipped. */
+/* Whether the root has just been heard on the line. */
+bool cairn_ranks_is_root_here(const cairn_ranks *ranks, double now);
+/* Call it on every tick. It updates if that is due, and otherwise reads no file. */
+void cairn_ranks_follow(cairn_ranks *ranks, const char *dir, cairn_ranks_interest interest, bool has_news, double now);
+/* Files of other hosts are read at a limited rate, and may be skipped. */
 void cairn_ranks_update(cairn_ranks *ranks, const char *dir, cairn_ranks_interest interest, double now);
 /* Reads everything now. */
 void cairn_ranks_read_all(cairn_ranks *ranks, const char *dir, double now);

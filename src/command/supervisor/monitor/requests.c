@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define LISTING_TICKS 2 /* between two listings of the requests */
-
 /* Other hosts see a new name late, so the coordinator's reply exists before the ranks do. */
 static cairn_status clear_reply(const cairn_requests *requests, cairn_error *error)
 {
@@ -137,8 +135,10 @@ static void forward(cairn_requests *requests)
 
 void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, bool is_prompted)
 {
+    const bool was_serving = requests->waiting_count > 0; /* later requests have been left in DIR */
+
     check_reply(requests);
-    if (is_prompted || requests->ticks++ % LISTING_TICKS == 0) {
+    if (is_prompted || was_serving) {
         take_requests(requests, evidence);
     }
     if (requests->waiting_count == 0) {

@@ -29,14 +29,13 @@ typedef struct cairn_requests {
     uint64_t *waiting;
     size_t waiting_count;
     uint32_t awaited; /* sent.snapshots after they were passed on; 0: they have not been */
-    uint32_t ticks;
 } cairn_requests;
 
 /* After a failure prints a warning and returns false. */
 bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind);
 
-/* Serves `cairn snapshot` and `cairn status --stacks`. Call it on every tick, and with
- * `is_prompted` whenever a request or a reply may have come. */
+/* Serves `cairn snapshot` and `cairn status --stacks`. Call it on every tick, with `is_prompted` if
+ * a request may have come. */
 void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, bool is_prompted);
 /* Replies to those that still wait when the launch has ended. */
 void cairn_requests_close(cairn_requests *requests, const cairn_evidence *evidence, const cairn_verdict *verdict);

@@ -4,7 +4,9 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
+#include "command/supervisor/steps/standin.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/signals.h"
 
@@ -146,6 +148,7 @@ void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status)
         return;
     }
     cairn_steps_pass_notices(steps);
+    cairn_standin_wake(s->number, steps->launcher, &s->standin, CAIRN_NEWS_OF_STEP);
     s->state = cairn_steps_has_file(steps, s->number, RUNDIR_STEP_RESULT) ? STEP_ENDED : STEP_WAITING;
     if (s->state == STEP_ENDED && wait_status != 0) {
         cairn_step_discard_state(cairn_steps_path(path, steps, s->number));
@@ -190,6 +193,17 @@ void cairn_steps_suspend(const cairn_steps *steps, bool is_suspended)
 {
     if (steps != NULL) {
         signal_children(steps, is_suspended ? SIGTSTP : SIGCONT);
+    }
+}
+
+void cairn_steps_ring(const cairn_steps *steps)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; steps != NULL && i < steps->count; i++) {
+        if (steps->of[i].state == STEP_RUNNING) {
+            (void)cairn_news_ring(cairn_steps_path(path, steps, steps->of[i].number));
+        }
     }
 }
 

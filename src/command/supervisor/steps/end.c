@@ -1,9 +1,11 @@
 #include "command/supervisor/steps/end.h"
 
+#include "command/supervisor/steps/standin.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/files.h"
 #include "protocols/snapshot/store/store.h"
@@ -136,6 +138,7 @@ int cairn_step_end(cairn_run *run, int result)
         cairn_console_print(run->console, CAIRN_ERROR, "its end cannot be recorded: %s", error.text);
         return CAIRN_EXIT_CANNOT_WRITE;
     }
+    cairn_standin_tell(run->options->step, CAIRN_NEWS_OF_STEP);
     if (run->record != NULL && run->record->launches > 0) {
         (void)cairn_run_record_finish(step, run->record, NULL); /* only the result counts */
         if (run->record->local != NULL) {

@@ -4,7 +4,6 @@
 #include "command/supervisor/steps/files.h"
 #include "foundation/base/array.h"
 
-#include <sys/inotify.h>
 #include <unistd.h>
 
 const char *cairn_steps_path(char path[CAIRN_PATH_BYTES], const cairn_steps *steps, uint64_t number)
@@ -19,17 +18,6 @@ bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundi
 
     (void)cairn_rundir_child(path, cairn_steps_path(path, steps, number), entry, 0, NULL);
     return access(path, F_OK) == 0;
-}
-
-/* The script runs on this host, so inotify works on any file system. Without it the ticks
- * remain. */
-int cairn_steps_watch(const cairn_steps *steps, cairn_rundir_entry entry, uint64_t number, uint32_t mask)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)(number > 0 ? cairn_rundir_numbered(path, steps->options->dir, entry, number, NULL)
-                      : cairn_rundir_path(path, steps->options->dir, entry, NULL));
-    return inotify_add_watch(steps->inotify, path, mask);
 }
 
 void cairn_steps_find_directories(cairn_steps *steps)
@@ -48,10 +36,7 @@ void cairn_steps_find_directories(cairn_steps *steps)
         if (has_ended) { /* an earlier supervisor may not have got so far */
             cairn_step_discard_state(path);
         }
-        steps->of[steps->count++] =
-            (step){.number = steps->next,
-                   .state = has_ended ? STEP_ENDED : STEP_UNREQUESTED,
-                   .watch = has_ended ? -1 : cairn_steps_watch(steps, RUNDIR_STEP, steps->next, IN_MOVED_TO)};
+        steps->of[steps->count++] = (step){.number = steps->next, .state = has_ended ? STEP_ENDED : STEP_UNREQUESTED};
     }
 }
 
@@ -62,7 +47,6 @@ void cairn_steps_find_requests(cairn_steps *steps)
         step *const s = &steps->of[i];
 
         if (s->state == STEP_UNREQUESTED && cairn_steps_has_file(steps, s->number, RUNDIR_STEP_REQUEST)) {
-            (void)inotify_rm_watch(steps->inotify, s->watch);
             s->state = STEP_WAITING;
             steps->is_restored = true;
             steps->newest_request = s->number > steps->newest_request ? s->number : steps->newest_request;

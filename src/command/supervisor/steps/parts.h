@@ -17,7 +17,6 @@ typedef enum step_state {
 typedef struct step {
     uint64_t number;
     step_state state;
-    int watch; /* of inotify, until it is requested */
     pid_t child;
     double started;
     uint32_t deaths;  /* of its children, in a row */
@@ -34,7 +33,7 @@ struct cairn_steps {
     const cairn_run_options *options;
     cairn_console *console;
     double started;
-    int events, inotify, notices[2];
+    int notices[2];
 
     step *of; /* without those that are forgotten, so that old steps cost nothing */
     size_t count, capacity;
@@ -54,8 +53,6 @@ struct cairn_steps {
 /* --- find.c --- */
 const char *cairn_steps_path(char path[CAIRN_PATH_BYTES], const cairn_steps *steps, uint64_t number);
 bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundir_entry entry);
-/* `number` is 0 for an entry without one. Returns the watch, or -1. */
-int cairn_steps_watch(const cairn_steps *steps, cairn_rundir_entry entry, uint64_t number, uint32_t mask);
 /* These two may move the list. The second includes the first. */
 void cairn_steps_find_directories(cairn_steps *steps);
 void cairn_steps_find_requests(cairn_steps *steps);

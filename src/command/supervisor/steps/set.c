@@ -17,8 +17,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sys/epoll.h>
-#include <sys/inotify.h>
 #include <unistd.h>
 
 #define RETRY_SECONDS 2.0 /* after a snapshot of the script has failed */
@@ -133,20 +131,18 @@ static void forget_ended(cairn_steps *steps)
 
 /* ---------------------------------------------------------------- the set */
 
-void cairn_steps_serve(cairn_steps *steps)
+void cairn_steps_serve(cairn_steps *steps, bool has_news)
 {
-    _Alignas(struct inotify_event) char events[4096];
-
     if (steps == NULL) {
         return;
-    }
-    while (read(steps->inotify, events, sizeof events) > 0) {
     }
     cairn_steps_pass_notices(steps);
     if (steps->launcher == 0 || steps->stop_signal != 0) {
         return;
     }
-    cairn_steps_find_requests(steps);
+    if (has_news) {
+        cairn_steps_find_requests(steps);
+    }
     if (steps->reply[0] != '\0') {
         take_reply(steps);
     }
@@ -165,7 +161,6 @@ void cairn_steps_set_script(cairn_steps *steps, pid_t launcher)
         return;
     }
     cairn_steps_find_requests(steps); /* those of an earlier launch say nothing about this one */
-    (void)cairn_steps_watch(steps, RUNDIR_REPLY, 0, IN_CLOSE_WRITE);
     withdraw_request(steps);
     steps->launcher = launcher;
     steps->is_restored = false;
@@ -208,7 +203,7 @@ void cairn_steps_end(cairn_steps *steps)
 
 struct pollfd cairn_steps_poll(const cairn_steps *steps)
 {
-    return (struct pollfd){.fd = steps != NULL ? steps->events : -1, .events = POLLIN};
+    return (struct pollfd){.fd = steps != NULL ? steps->notices[0] : -1, .events = POLLIN};
 }
 
 cairn_steps_outcome cairn_steps_get_outcome(const cairn_steps *steps)
@@ -218,16 +213,9 @@ cairn_steps_outcome cairn_steps_get_outcome(const cairn_steps *steps)
 
 static cairn_status open_descriptors(cairn_steps *steps, cairn_error *error)
 {
-    struct epoll_event readable = {.events = EPOLLIN};
-
-    steps->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    steps->events = epoll_create1(EPOLL_CLOEXEC);
-    if (steps->events < 0 || pipe2(steps->notices, O_CLOEXEC) != 0 ||
-        fcntl(steps->notices[0], F_SETFL, O_NONBLOCK) != 0 ||
-        epoll_ctl(steps->events, EPOLL_CTL_ADD, steps->notices[0], &readable) != 0) {
+    if (pipe2(steps->notices, O_CLOEXEC) != 0 || fcntl(steps->notices[0], F_SETFL, O_NONBLOCK) != 0) {
         return cairn_fail(error, CAIRN_E_IO, "cannot create a pipe for the steps: %s", strerror(errno));
     }
-    (void)epoll_ctl(steps->events, EPOLL_CTL_ADD, steps->inotify, &readable);
     return CAIRN_OK;
 }
 
@@ -249,8 +237,6 @@ cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *option
         cairn_steps_close(steps);
         return status;
     }
-    (void)cairn_steps_watch(steps, RUNDIR_STEPS, 0, IN_CREATE);
-    (void)cairn_steps_watch(steps, RUNDIR_SNAPSHOT_REQUESTS, 0, IN_CREATE);
     cairn_steps_set_script(steps, 0);
     *out = steps;
     return CAIRN_OK;
@@ -280,8 +266,6 @@ void cairn_steps_close(cairn_steps *steps)
     if (steps != NULL) {
         discard_streams_if_finished(steps);
         cairn_inventory_write(steps->options->dir);
-        cairn_close(&steps->events);
-        cairn_close(&steps->inotify);
         cairn_close(&steps->notices[0]);
         cairn_close(&steps->notices[1]);
         free(steps->of);

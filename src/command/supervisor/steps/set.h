@@ -37,11 +37,12 @@ void cairn_steps_close(cairn_steps *steps);
 
 /* The script was launched by this process, or with 0, is gone. */
 void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);
-/* Becomes readable when a step or the script's snapshots may need service, without a tick's
- * delay. */
+/* Becomes readable when a step has a message for the user. */
 struct pollfd cairn_steps_poll(const cairn_steps *steps);
-/* Call it then, and on every tick. */
-void cairn_steps_serve(cairn_steps *steps);
+/* Call it then, and on every tick. `has_news`: the script may have requested a step. */
+void cairn_steps_serve(cairn_steps *steps, bool has_news);
+/* Has the supervisors of all steps look at their files. */
+void cairn_steps_ring(const cairn_steps *steps);
 /* Takes any child that was reaped. */
 void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status);
 bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid);

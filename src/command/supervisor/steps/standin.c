@@ -1,9 +1,11 @@
 #include "command/supervisor/steps/standin.h"
 
 #include "foundation/os/host/descendants.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 bool cairn_standin_exists(uint64_t step, pid_t launcher, cairn_pid_handle *last)
 {
@@ -29,4 +31,33 @@ bool cairn_standin_exists(uint64_t step, pid_t launcher, cairn_pid_handle *last)
     }
     free(processes);
     return is_found || is_unknown;
+}
+
+void cairn_standin_wake(uint64_t step, pid_t launcher, cairn_pid_handle *last, int news)
+{
+    if (launcher > 0 && cairn_standin_exists(step, launcher, last) && last->pid > 0) {
+        (void)cairn_pid_signal(last, news);
+    }
+}
+
+/* The parent is the script's supervisor. */
+void cairn_standin_tell(uint64_t step, int news)
+{
+    static cairn_pid_handle last;
+
+    cairn_standin_wake(step, getppid(), &last, news);
+}
+
+void cairn_standin_tell_of_output(uint64_t step)
+{
+    static off_t told_output = -1;
+    static off_t told_errors = -1;
+    const off_t output = lseek(STDOUT_FILENO, 0, SEEK_CUR);
+    const off_t errors = lseek(STDERR_FILENO, 0, SEEK_CUR);
+
+    if (output != told_output || errors != told_errors) {
+        cairn_standin_tell(step, errors != told_errors ? CAIRN_NEWS_OF_STEP : CAIRN_NEWS_OF_OUTPUT);
+    }
+    told_output = output;
+    told_errors = errors;
 }

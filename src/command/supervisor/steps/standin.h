@@ -10,5 +10,12 @@
 /* *last is the process that was found before, or all zeros. While the script is being restored or
  * killed, false means nothing. */
 bool cairn_standin_exists(uint64_t step, pid_t launcher, cairn_pid_handle *last);
+/* Sends it one of the signals of rundir/requests/news.h. */
+void cairn_standin_wake(uint64_t step, pid_t launcher, cairn_pid_handle *last, int news);
+
+/* For the main thread of the step's own supervisor, whose standard streams are the step's files. */
+void cairn_standin_tell(uint64_t step, int news);
+/* Tells it if those files have grown. That takes no call to their file system. */
+void cairn_standin_tell_of_output(uint64_t step);
 
 #endif

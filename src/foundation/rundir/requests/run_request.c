@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,6 +36,7 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
     if (close(fd) != 0 && status == CAIRN_OK) {
         status = cairn_fail_errno(error, errno, path, "close");
     }
+    (void)cairn_news_ring(dir);
     return status;
 }
 

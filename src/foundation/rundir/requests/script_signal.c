@@ -3,6 +3,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -10,9 +11,11 @@
 cairn_status cairn_script_signal_request(const char *dir, int signal, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    const cairn_status status = cairn_rundir_numbered(path, dir, RUNDIR_SCRIPT_SIGNAL, (uint64_t)signal, error);
+    cairn_status status = cairn_rundir_numbered(path, dir, RUNDIR_SCRIPT_SIGNAL, (uint64_t)signal, error);
 
-    return status == CAIRN_OK ? cairn_replace_file(path, "", 0, error) : status;
+    status = status == CAIRN_OK ? cairn_replace_file(path, "", 0, error) : status;
+    cairn_news_send(dir);
+    return status;
 }
 
 int cairn_script_signal_take(const char *dir)

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -82,7 +83,9 @@ cairn_status cairn_snapshot_request_make(const char *dir, char reply[CAIRN_PATH_
         status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
         cairn_close(&fd);
     }
-    if (status != CAIRN_OK && reply != NULL) {
+    if (status == CAIRN_OK) {
+        cairn_news_send(dir);
+    } else if (reply != NULL) {
         (void)unlink(reply);
     }
     return status;

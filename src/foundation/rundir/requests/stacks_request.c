@@ -5,6 +5,7 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +29,7 @@ cairn_status cairn_stacks_request_make(const char *dir, cairn_error *error)
         return cairn_fail_errno(error, errno, path, "create");
     }
     cairn_close(&fd);
+    cairn_news_send(dir);
     return CAIRN_OK;
 }
 

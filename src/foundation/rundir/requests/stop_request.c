@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/state.h"
 
 #include <errno.h>
@@ -43,11 +44,14 @@ cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error
         return cairn_fail(error, CAIRN_E_ACCESS,
                           "%s is not Cairn's, and is not replaced: move it away, or send SIGTERM to `cairn run`", path);
     }
-    const cairn_status status = cairn_replace_file(path, line, (size_t)length, error);
+    cairn_status status = cairn_replace_file(path, line, (size_t)length, error);
 
     /* An empty file is a request too, and may still fit on a full disk. */
     if (status == CAIRN_E_FULL && kind == CAIRN_STOP_FOR_GOOD && mknod(path, S_IFREG | CAIRN_FILE_MODE, 0) == 0) {
-        return CAIRN_OK;
+        status = CAIRN_OK;
+    }
+    if (status == CAIRN_OK) {
+        cairn_news_send(dir);
     }
     return status;
 }

@@ -17,6 +17,7 @@
 #define LOOK_SECONDS_MIN 0.005
 #define LOOK_SECONDS_MAX 0.2
 #define LOOK_GROWTH      1.1
+#define SILENT_SECONDS   1.0       /* the same where the writer cannot ring */
 #define REPORT_BYTES     (1 << 20) /* between two reports while there is input to pass on */
 
 void cairn_input_feed_begin(cairn_input_feed *feed, uint64_t from)
@@ -37,7 +38,11 @@ double cairn_input_feed_due(const cairn_input_feed *feed)
 /* After a crash an incomplete copy may be shorter than what was read, until it is written again. */
 static cairn_status look(cairn_input_feed *feed, cairn_error *error)
 {
-    const cairn_status status = cairn_input_copy_refresh(&feed->copy, error);
+    if (feed->look_seconds < LOOK_SECONDS_MAX || feed->look_at <= 0) {
+        feed->silence = (cairn_look){0};
+    }
+    const cairn_status status =
+        cairn_news_is_due(&feed->silence, SILENT_SECONDS) ? cairn_input_copy_refresh(&feed->copy, error) : CAIRN_OK;
     const double seconds = feed->copy.bytes > feed->fed ? 0 : feed->look_seconds * LOOK_GROWTH;
 
     feed->look_seconds = fmin(fmax(seconds, LOOK_SECONDS_MIN), LOOK_SECONDS_MAX);

@@ -3,6 +3,7 @@
 #ifndef CAIRN_RUNDIR_STDIN_FEED_H
 #define CAIRN_RUNDIR_STDIN_FEED_H
 
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/stdin/copy.h"
 
 typedef struct cairn_input_feed {
@@ -10,6 +11,7 @@ typedef struct cairn_input_feed {
     uint64_t fed;                 /* the offset of the next byte for the pipe */
     int64_t reported;             /* what the writer was last told; -1: nothing */
     double look_at, look_seconds; /* for more input */
+    cairn_look silence;           /* once the looks have become rare */
     uint64_t block_end;           /* `block` has the bytes of the copy before this offset */
     char block[CAIRN_INPUT_BLOCK_BYTES];
 } cairn_input_feed;

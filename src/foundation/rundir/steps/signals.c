@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +38,10 @@ cairn_status cairn_part_signals_append(const char *dir, cairn_part_signal signal
     char line[32];
 
     (void)snprintf(line, sizeof line, "%s%d\n", kinds[signal.kind], signal.number);
-    return append(dir, line, error);
+    const cairn_status status = append(dir, line, error);
+
+    (void)cairn_news_ring(dir);
+    return status;
 }
 
 static bool parse(const char *line, cairn_part_signal *signal)

@@ -2,6 +2,7 @@
 
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "rank/membership/launch_history.h"
 
@@ -34,6 +35,7 @@ static CAIRN_PRINTF(5, 6) void reply(const cairn_process *p, uint32_t requests, 
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) { /* an earlier `cairn run` has no such file */
         cairn_notify(CAIRN_NOTE, "cannot reply to the request for a snapshot: %s", error.text);
     }
+    (void)cairn_news_ring(p->dir);
 }
 
 /* A replacement serves only the requests to which its predecessor has not replied. */
