@@ -50,6 +50,7 @@ static void take_line(cairn_output *o)
 
         if (stream != NULL) {
             cairn_stream_notice(stream, rank);
+            cairn_destination_note_flow(cairn_stream_destination(stream));
         }
     }
     o->line_bytes = 0;
@@ -298,6 +299,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                        .fd = i == 0 ? o->console->out : o->console->err,
                                        .ranks = o->ranks,
                                        .label = options->streams.label[i],
+                                       .is_of_script = options->script,
                                        .only_grows = options->step > 0 && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                        .step = options->step > 0 ? options->dir : NULL};

@@ -45,6 +45,9 @@ int cairn_lock_file(const cairn_lock *lock);
 
 typedef struct cairn_lock_options {
     double timeout;
+    /* Between two renewals, and less than half the timeout. 0: a quarter of that, at most 2 s. With
+     * INFINITY only cairn_lock_verify renews, so a contender takes the lock of an idle holder. */
+    double period;
     const char *note; /* a second line for PATH, or NULL */
     /* Is called if an earlier holder may be alive, to cut it off from the files that the lock guards.
      * If it fails, so does the take, and the next taker's is called. May be NULL. */

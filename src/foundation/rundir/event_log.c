@@ -1,6 +1,7 @@
 #include "foundation/rundir/event_log.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define PULSE_SECONDS 1.0
+#define IDLE_SECONDS  10.0 /* less than the timeout of the lease, after which readers have doubts */
 #define ALIVE_BYTES   2048 /* within one page */
 #define MERGE_AFTER   1000 /* snapshot events */
 #define RECENT        200  /* events that are not merged */
@@ -230,6 +232,18 @@ void cairn_event_log_add(cairn_event_log *log, const cairn_run_event *event)
     }
 }
 
+static bool is_idle(cairn_event_log *log, cairn_run_event progress)
+{
+    const uint64_t before = log->pulse_digest;
+    cairn_pack text = {0};
+
+    progress.time = 0;
+    pack_line(&text, &progress);
+    log->pulse_digest = cairn_digest_of(text.data, text.bytes).low;
+    free(text.data);
+    return log->pulse_digest == before && !cairn_look_is_due(&log->idle, IDLE_SECONDS);
+}
+
 void cairn_event_log_pulse(cairn_event_log *log, const cairn_run_event *progress)
 {
     const double now = cairn_monotonic();
@@ -241,7 +255,9 @@ void cairn_event_log_pulse(cairn_event_log *log, const cairn_run_event *progress
     log->pulsed_at = now;
     store(log, false);
     event.time = (double)cairn_wall_ms() / 1000;
-    write_alive(log, event);
+    if (!log->is_of_step || !is_idle(log, event)) {
+        write_alive(log, event);
+    }
 }
 
 void cairn_event_log_close(cairn_event_log *log)

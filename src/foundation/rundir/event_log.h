@@ -9,10 +9,12 @@
 #include "foundation/base/limits.h"
 #include "foundation/os/lock.h"
 #include "foundation/rundir/events.h"
+#include "foundation/rundir/requests/news.h"
 
 /* Starts as all zeros. Events may be added before it is open; they are dropped if it never is. */
 typedef struct cairn_event_log {
     cairn_run_events events; /* all of the run, once it is open */
+    bool is_of_step;         /* RUNDIR_ALIVE is then renewed seldom while nothing changes */
 
     /* The rest is private. */
     const char *dir; /* NULL: it is not open */
@@ -21,6 +23,8 @@ typedef struct cairn_event_log {
     bool needs_rewrite;
     size_t unmerged; /* snapshot events since the last merging */
     double pulsed_at;
+    uint64_t pulse_digest;
+    cairn_look idle;
 } cairn_event_log;
 
 /* Continues the record of this run, or replaces that of another one. A supervisor that was killed

@@ -38,6 +38,8 @@
 #define COUNTERS_SECONDS 10.0 /* of BEAT_TURNS ranks, for their own counters */
 #define SPARES_SECONDS   4.0  /* of all spares together */
 
+#define RANKS_WITH_EVENTS 64
+
 /* The payload of CONTROL_ROUND. */
 typedef struct reply {
     cairn_run_request request;
@@ -117,23 +119,29 @@ static bool is_urgent(const cairn_heartbeat *now, const cairn_heartbeat *written
            now->result != written->result || now->early != written->early || now->exit != written->exit;
 }
 
-/* These change with snapshots and failures, and are written in the rank's next turn. */
-static bool has_event(const cairn_heartbeat *now, const cairn_heartbeat *written)
+static bool has_begun(uint64_t counter, uint64_t written)
 {
-    return now->attempt != written->attempt || now->lost != written->lost || now->held != written->held ||
-           now->total != written->total;
+    return (written == 0 || written == UINT64_MAX) && counter != written;
 }
 
-/* A part of a script shows only that it has begun. */
+/* These are written in the rank's next turn. The summary has what snapshots and failures change, so
+ * a large job does not write that for each rank. */
+static bool has_event(const cairn_heartbeat *now, const cairn_heartbeat *written)
+{
+    return has_begun(now->activity, written->activity) || has_begun(now->step, written->step) ||
+           has_begun(now->done, written->done) ||
+           (now->process < RANKS_WITH_EVENTS &&
+            (now->attempt != written->attempt || now->lost != written->lost || now->held != written->held));
+}
+
 static bool are_counters_due(const cairn_process *p, const cairn_heartbeat *now, const cairn_heartbeat *written)
 {
     const bool has_changed = now->activity != written->activity || now->step != written->step ||
-                             now->done != written->done || now->messages != written->messages;
+                             now->done != written->done || now->total != written->total ||
+                             now->messages != written->messages;
 
-    if (state.is_part) {
-        return has_changed && written->activity == 0;
-    }
-    return has_changed && cairn_look_is_due_among(&state.counters, COUNTERS_SECONDS, (double)p->count / BEAT_TURNS);
+    return has_changed && !state.is_part &&
+           cairn_look_is_due_among(&state.counters, COUNTERS_SECONDS, (double)p->count / BEAT_TURNS);
 }
 
 /* A failure is tried again on the next tick. Returns false, having written nothing, if the launch
@@ -245,8 +253,7 @@ static bool needs_file(const cairn_process *p)
     const bool is_near = state.has_line && beat_line_listen(&state.line);
 
     if (beat_has_event(&publication, &state.filed) ||
-        (is_near && state.is_part ? publication.history.now - state.filed.history.now > CAIRN_NEWS_BACKSTOP_SECONDS
-                                  : cairn_look_is_due(&state.summary, is_near ? NEAR_SECONDS : far_seconds()))) {
+        (!(is_near && state.is_part) && cairn_look_is_due(&state.summary, is_near ? NEAR_SECONDS : far_seconds()))) {
         return true;
     }
     send_on_line(p, &publication);

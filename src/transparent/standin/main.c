@@ -21,9 +21,10 @@
 
 #define SIGNALS_KEPT         64
 #define SAVE_GAP_MAX_SECONDS 60.0
-#define UNTOLD_SECONDS       2.0  /* between two reviews while it cannot count on being told */
-#define UNTOLD_SHARE         0.05 /* of the time without a change */
-#define LOST_LINES_MAX       10   /* mpirun ends its job after as many writes to a pipe without a reader */
+#define TOLD_SECONDS         300.0 /* between two reviews while it is told of changes */
+#define UNTOLD_SECONDS       2.0   /* the same while it cannot count on that */
+#define UNTOLD_SHARE         0.05  /* of the time without a change */
+#define LOST_LINES_MAX       10    /* mpirun ends its job after as many writes to a pipe without a reader */
 
 typedef struct standin {
     uint64_t number; /* of the step */
@@ -225,8 +226,8 @@ static void review(standin *self)
 static bool is_review_due(const standin *self, double now)
 {
     const bool awaits_reader = !self->input.has_ended && !input_is_wanted(&self->input);
-    const double pause = self->is_told && !awaits_reader ? CAIRN_NEWS_BACKSTOP_SECONDS
-                                                         : fmin(UNTOLD_SHARE * (now - self->moved_at), UNTOLD_SECONDS);
+    const double pause =
+        self->is_told && !awaits_reader ? TOLD_SECONDS : fmin(UNTOLD_SHARE * (now - self->moved_at), UNTOLD_SECONDS);
 
     return self->has_result || now - self->reviewed_at >= pause;
 }

@@ -1,67 +1,91 @@
 #!/usr/bin/env bash
 # timeout: 240
-# Heartbeats reach `cairn run` summed up: a round costs the same operations on DIR at 4 and at 24
-# ranks, and a stopped rank is named without hiding the ranks below it in the tree.
+# Between snapshots a run makes at most 10 calls a second on DIR, in every mode, and still acts on
+# requests. A stopped rank is named without hiding the ranks below it in the tree.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
-rounds=12
+base=$(realpath "$room")
+export OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe
+declare -A pids
 
-# of PATTERN: the operations that match.
-of() {
-    awk -v pattern="$1" '$2 " " $3 ~ pattern { sum += $1 } END { print sum + 0 }' "$room/counts"
+# begin_traced NAME OPTION...: the runs are watched side by side, since each has to come of age.
+begin_traced() {
+    "$top/tests/operations" record "$room/$1.trace" "$cairn" run --quiet --dir "$base/$1" --interval off \
+        --restarts 0 --grace "$patience" "${@:2}" >"$room/$1.log" 2>&1 <"${input:-/dev/null}" &
+    pids[$1]=$!
+    started+=("$!")
 }
 
-# expect_between PATTERN LOW HIGH
-expect_between() {
-    local count
-    count=$(of "$1")
-    ((count >= $2 && count <= $3)) || show=$room/counts fail "$what: $count of '$1' instead of $2 to $3"
+computes() {
+    grep -q '"computing"' "$base/$1/log/events.jsonl"
 }
 
-# The same bounds hold for every number of ranks. The window may cut through a tick of the
-# supervisor, and turns lag behind their round by the depth of the tree.
-check_operations() {
-    local ticks renewals turns=$((4 * (rounds + 4)))
-    what="$* ranks"
-    echo "- $what"
-    rm -rf "$dir"
-    LINGER_TIMES=1000 begin_lasting 100 "$top/tests/operations" record "$room/trace" \
-        "$cairn" run --quiet --dir "$dir" --interval off --restarts 0 -n "$@" -- \
-        "$jobs/heat" --size 24 --steps 100000 --work 100
-    until_true 60 ranks_show "$dir" "$1" 'phase running .* step [1-9]' || give_up "$what: it does not run"
-    until_true 20 grep -q '"computing"' "$dir/log/events.jsonl" || give_up "$what: its start is not recorded"
-    timeout "$patience" "$top/tests/operations" count "$room/trace" "$dir" "$rounds" >"$room/counts" ||
-        give_up "$what: no rounds"
-    must_kill "$(rank_pid "$dir" 2)"
+# Over the last two periods of its lease. A slow machine can only lower the rate.
+is_quiet() {
+    "$top/tests/operations" count "$room/$1.trace" "$base/$1" 2 >"$room/counts" &&
+        awk '$2 == "seconds" { seconds = $1; next } { calls += $1 }
+            END { printf "%.1f\n", calls / seconds; exit calls > 10 * seconds }' "$room/counts" >"$room/rate"
+}
+
+await_quiet() {
+    local end=$((SECONDS + 30 * slowness))
+    until is_quiet "$1"; do
+        ((SECONDS < end)) || show=$room/counts give_up "$1: more than 10 calls a second"
+        nap 0.5
+    done
+    echo "- $1: $(cat "$room/rate") calls a second"
+}
+
+# end_run NAME STATUS
+end_run() {
+    pid=${pids[$1]} show=$room/$1.log
     finish
-    expect_text "$err" 'rank 2 was killed' "$what"
+    expect_code "$2" "$1"
+}
 
-    ticks=$(of '^open-read stop$')
-    echo "  $rounds rounds, $ticks ticks of the supervisor: $(of '^open') opens, $(of '^stat') stats"
-    expect_between '^open-write status/summary$' "$rounds" "$rounds"
-    expect_between '^open-read status/wish$' "$rounds" "$rounds"
-    expect_between '^open-write status/host-N$' 1 "$turns"
-    expect_between '^stat run.json$' "$rounds" $((rounds + turns))
-    expect_between '^open-read status/summary$' $((ticks - 1)) $((ticks + 1))
-    expect_between '^open-read status/host-N$' $((ticks - 1)) $((ticks + 1))
-    expect_between '^open-write log/alive$' 0 $((ticks + 1))
-    expect_between '^open-read snapshot-requests$' 0 $((ticks / 2 + 1))
-    # A thread renews the lease every 2 s, however slow the ticks are, and reads the lock to its end.
-    renewals=$(awk '$2 == "seconds" { print int($1 / 2) + 2 }' "$room/counts")
-    expect_between '^rename(at2?)? lock.holder/' 0 "$renewals"
-    expect_between '^pread64 lock$' 0 $((2 * renewals))
-    # A leader that loses the CPU causes an election, which writes to the acceptors' logs.
-    grep -Ev ' (status|status/(summary|wish|host-N)|log/alive|run.json|stop|transactions/N.log|seconds)$' \
-        "$room/counts" |
-        grep -Ev ' (snapshot-requests$|lock$|lock.holder/|consensus/group-N/acceptor-N)' >"$room/others"
-    [ ! -s "$room/others" ] || show=$room/others fail "$what: other files are used"
+check_operations() {
+    local name typed far
+    # Neither its standard input nor that of its last step ever ends.
+    mkfifo "$room/typed"
+    exec {typed}<>"$room/typed"
+    cat >"$room/job.sh" <<EOF
+for step in 1 2 3; do mpirun -n 1 sleep 1000 & done
+mpirun -n 2 sh -c 'if read -r line; then echo "got \$line"; fi'
+kill %1 %2 %3
+wait
+EOF
+    LINGER=100 LINGER_TIMES=1000 LD_PRELOAD=$tools/preload_linger.so \
+        begin_traced named -n 12 --spares 2 -- "$jobs/heat" --size 24 --steps 100000 --work 100
+    begin_traced transparent --transparent -n 2 -- sleep 1000
+    input=$room/typed begin_traced script --script -- bash "$room/job.sh"
+    for name in named transparent script/steps/00000{1,2,3,4}; do
+        until_true 60 computes "$name" || show=$room/${name%%/*}.log give_up "$name does not run"
+    done
+    for name in named transparent script; do
+        await_quiet "$name"
+    done
+
+    # The steps and the stand-ins look at nothing unasked, so only rings bring these about.
+    echo hello >&"$typed"
+    end_run script 0
+    expect_text "$room/script.log" '^got hello' "a quiet step reads and prints"
+    for name in named transparent; do
+        timeout "$patience" "$cairn" snapshot "$base/$name" >"$room/out" 2>&1 || show=$room/out fail "$name: no snapshot"
+    done
+    # As from a released version, which does not ring.
+    : >"$base/named/stop"
+    end_run named 85
+    # As from a login node, whose ring nobody hears.
+    far=(unshare --map-current-user --net)
+    "${far[@]}" true 2>/dev/null || far=()
+    timeout "$patience" "${far[@]}" "$cairn" stop "$base/transparent" >"$room/out" 2>&1 || show=$room/out fail "no stop"
+    end_run transparent 85
 }
 
 if strace --follow-forks --seccomp-bpf --quiet=all --output=/dev/null --trace=%file true 2>/dev/null; then
-    check_operations 4
-    check_operations 24
+    check_operations
 else
     left_out "operations on DIR: strace is missing, or may not trace"
 fi

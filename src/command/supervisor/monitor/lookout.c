@@ -1,5 +1,6 @@
 #include "command/supervisor/monitor/lookout.h"
 
+#include "command/supervisor/steps/standin.h"
 #include "foundation/os/host/bell.h"
 #include "foundation/rundir/paths.h"
 
@@ -9,11 +10,12 @@
 
 #define FAR_SECONDS     1.0
 #define UNASKED_SECONDS 3.0
-#define RECHECK_SECONDS 1.1 /* a file system may have the same time for all changes within a second */
+#define ROUND_SECONDS   60.0 /* between two looks at everything, in case a ring was lost */
+#define RECHECK_SECONDS 1.1  /* a file system may have the same time for all changes within a second */
 
 cairn_lookout cairn_lookout_open(const cairn_run_options *options)
 {
-    return (cairn_lookout){.bell = cairn_news_open(options->dir), .options = options, .has_rung = true};
+    return (cairn_lookout){.bell = cairn_news_bell(options->dir), .options = options, .has_rung = true};
 }
 
 void cairn_lookout_listen(cairn_lookout *lookout)
@@ -48,10 +50,11 @@ void cairn_lookout_tick(cairn_lookout *lookout, bool is_root_here, double now)
 
     lookout->has_far_news = !is_step && cairn_look_is_due(&lookout->far, FAR_SECONDS) && is_touched(lookout, now);
     cairn_lookout_listen(lookout);
-    lookout->has_news = lookout->has_rung || lookout->has_far_news || lookout->bell < 0 ||
-                        now - lookout->news_at >= CAIRN_NEWS_BACKSTOP_SECONDS;
+    lookout->is_round = !is_step && now - lookout->round_at >= ROUND_SECONDS;
+    lookout->round_at = lookout->is_round ? now : lookout->round_at;
+    lookout->has_news = lookout->has_rung || lookout->has_far_news || lookout->is_round || lookout->bell < 0 ||
+                        (is_step && cairn_standin_is_released(lookout->options->step));
     lookout->checks_unasked = (!is_step && cairn_look_is_due(&lookout->unasked, UNASKED_SECONDS)) || lookout->has_news;
-    lookout->news_at = lookout->has_news ? now : lookout->news_at;
     cairn_news_set(cairn_news_count() + (lookout->has_news || lookout->input != lookout->told_input),
                    is_root_here ? (double)INFINITY : 0);
     lookout->has_rung = false;

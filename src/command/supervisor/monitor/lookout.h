@@ -14,12 +14,13 @@ typedef struct cairn_lookout {
     /* What the present tick has to do. */
     bool has_news;       /* any file may have changed */
     bool has_far_news;   /* so may those of the steps, since a process on another host has said so */
+    bool is_round;       /* the next step is to be rung, in case it has missed a ring */
     bool checks_unasked; /* for what a user or a released version may have written without a ring */
 
     /* The rest is private. */
     const cairn_run_options *options;
     uint64_t told_input;
-    double news_at, recheck_at;
+    double round_at, recheck_at;
     uint64_t requests_changed; /* the time of RUNDIR_SNAPSHOT_REQUESTS */
     cairn_look far, unasked;
 } cairn_lookout;

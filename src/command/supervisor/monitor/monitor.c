@@ -86,6 +86,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->control = control;
     m->lookout = cairn_lookout_open(options);
     m->console = control->console;
+    m->console->record.is_of_step = options->step > 0;
     m->progress = progress;
     m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
     m->history = (cairn_launch_events_watch){.log = &m->console->record, .snapshot = newest_snapshot};
@@ -117,7 +118,6 @@ void cairn_monitor_free(cairn_monitor *monitor)
         cairn_startup_free(&monitor->startup);
         cairn_report_free(&monitor->evidence.report);
         cairn_ranks_free(&monitor->evidence.ranks);
-        cairn_close(&monitor->lookout.bell);
         free(monitor);
     }
 }
@@ -368,6 +368,9 @@ static bool is_out_of_time(cairn_monitor *m, double now)
 /* Ranks that compute end the step themselves, and sync its files. */
 static void pass_signals(cairn_monitor *m, double now)
 {
+    if (m->lookout.has_news) {
+        cairn_standin_tell(m->evidence.plan->options->step, CAIRN_NEWS_OF_STEP);
+    }
     if (m->ending_signal == 0 && m->lookout.has_news) {
         m->ending_signal = cairn_step_pass_signals(m->requests.dir, 0);
         m->signalled_at = now;
@@ -393,8 +396,8 @@ static void tick(cairn_monitor *m, double now)
         announce_shutdown(m);
     }
     forward_requests(m);
-    if (lookout->has_far_news) {
-        cairn_steps_ring(m->control->steps);
+    if (lookout->has_far_news || lookout->is_round) {
+        cairn_steps_ring(m->control->steps, lookout->has_far_news);
     }
     cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
     cairn_steps_serve(m->control->steps, lookout->checks_unasked);

@@ -23,6 +23,11 @@
 #define PAUSE_SECONDS_MIN 0.04
 #define PAUSE_SECONDS_MAX 0.5
 #define AT_ONCE           1e-9 /* 0 would disarm a timer */
+/* A batch costs many calls on DIR. So the pause also grows while the output flows without a gap. A
+ * program that waits for an answer to its output makes such a gap. */
+#define GATHER_SHARE       0.05
+#define GATHER_SECONDS_MAX 5.0
+#define GAP_SECONDS        1.0
 
 /* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
 cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error)
@@ -280,7 +285,7 @@ static void *serve_batch(void *context)
     write_batch(d);
     const double pause = fmin(fmax(PAUSE_FACTOR * (cairn_monotonic() - began), PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX);
 
-    set_timer(d, d->is_urgent || d->text.bytes > SMALL_BATCH_BYTES ? AT_ONCE : pause);
+    set_timer(d, d->is_urgent || d->text.bytes > SMALL_BATCH_BYTES ? AT_ONCE : fmax(pause, d->gather_seconds));
     return NULL;
 }
 
@@ -357,6 +362,8 @@ cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error)
     }
     if (status_of(d, NULL) == CAIRN_OK && d->text.bytes > 0) {
         tell_console(d);
+        d->gather_seconds =
+            d->may_gather ? fmin(GATHER_SHARE * (d->noticed_at - d->flows_since), GATHER_SECONDS_MAX) : 0;
         d->is_busy = cairn_thread_start(&d->thread, serve_batch, d) == 0;
         if (d->is_busy) {
             return CAIRN_OK;
@@ -367,12 +374,21 @@ cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error)
     return status_of(d, error);
 }
 
+void cairn_destination_note_flow(cairn_destination *d)
+{
+    const double now = cairn_monotonic();
+
+    d->flows_since = now - d->noticed_at > GAP_SECONDS ? now : d->flows_since;
+    d->noticed_at = now;
+}
+
 void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent)
 {
     struct itimerspec left = {0};
 
     d->is_urgent = is_urgent;
-    if (is_urgent && d->is_busy && timerfd_gettime(d->timer, &left) == 0 && left.it_value.tv_nsec > 0) {
+    if (is_urgent && d->is_busy && timerfd_gettime(d->timer, &left) == 0 &&
+        (left.it_value.tv_sec > 0 || left.it_value.tv_nsec > 0)) {
         set_timer(d, AT_ONCE);
     }
 }

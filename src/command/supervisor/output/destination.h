@@ -39,6 +39,7 @@ typedef struct cairn_destination {
     cairn_output_reader *readers;  /* the caller advances one, and adds to `text` what that shows */
     cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
     cairn_pack text;
+    bool may_gather; /* the caller sets it: nobody waits for each line */
     bool is_terminal, is_file;
     bool is_shared; /* cairn_neighbours_may_append */
 
@@ -54,6 +55,7 @@ typedef struct cairn_destination {
     int shown_file;        /* open only while it is written, so that a server of NFS gets it */
     uint32_t stored_count; /* of readers in it */
     bool has_warned_of_record;
+    double flows_since, noticed_at; /* the ranks have printed all the time between these */
 
     /* While `is_busy`, the thread owns `text` and these. */
     cairn_batch_log log;
@@ -61,6 +63,7 @@ typedef struct cairn_destination {
     cairn_output_piece *added; /* those of `text`, with offsets in it; for a pipe, the last one */
     size_t added_count, added_capacity;
     cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
+    double gather_seconds;
     bool is_name_durable;
     bool has_missed_lock; /* the last wait for the file's lock was in vain, so the next does not wait */
     cairn_error failure;  /* of the file; it lasts, and a resumed run finds out what has arrived */
@@ -106,5 +109,8 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error);
 
 /* Makes a regular file durable, with its name. */
 cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error);
+
+/* Call it whenever a rank has printed. */
+void cairn_destination_note_flow(cairn_destination *d);
 
 #endif

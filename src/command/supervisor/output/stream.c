@@ -362,6 +362,7 @@ cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *er
         }
         chunks += bytes == CHUNK_BYTES;
     }
+    s->destination.may_gather = !s->setup.is_of_script && !s->setup.is_watched && !s->may_prompt;
     /* Also after a failure to read, since the readers count what has been added. */
     const cairn_status flushed = cairn_destination_flush(&s->destination, status == CAIRN_OK ? error : NULL);
 

@@ -196,13 +196,16 @@ void cairn_steps_suspend(const cairn_steps *steps, bool is_suspended)
     }
 }
 
-void cairn_steps_ring(const cairn_steps *steps)
+void cairn_steps_ring(cairn_steps *steps, bool rings_all)
 {
     char path[CAIRN_PATH_BYTES];
+    bool is_done = false;
 
-    for (size_t i = 0; steps != NULL && i < steps->count; i++) {
-        if (steps->of[i].state == STEP_RUNNING) {
-            (void)cairn_news_ring(cairn_steps_path(path, steps, steps->of[i].number));
+    for (size_t i = 0; steps != NULL && i < steps->count && !is_done; i++) {
+        steps->turn = (steps->turn + 1) % steps->count;
+        if (steps->of[steps->turn].state == STEP_RUNNING) {
+            (void)cairn_news_ring(cairn_steps_path(path, steps, steps->of[steps->turn].number));
+            is_done = !rings_all;
         }
     }
 }

@@ -45,7 +45,7 @@ static cairn_status await_command(const char *step, pid_t pid, int *result)
     int wait_status = SIGKILL; /* if the wait fails */
 
     while (waitpid(pid, &wait_status, WNOHANG) == 0) {
-        const int ending = cairn_step_pass_signals(step, pid);
+        const int ending = cairn_step_poll_signals(step, pid);
 
         if (ending != 0 || await_signal(CAIRN_STEP_FORCE) > 0) {
             (void)kill(pid, SIGKILL);
@@ -116,7 +116,7 @@ static cairn_status run_with_input(const char *step, const cairn_step_request *r
         unlink(path) == 0 ? cairn_sync_directory(step, error) : cairn_fail_errno(error, errno, path, "remove");
     status = status == CAIRN_OK ? cairn_input_copy_report_taken(&copy, 0, error) : status;
     while (status == CAIRN_OK && !has_file(step, RUNDIR_STEP_INPUT_END)) {
-        const int ending = cairn_step_pass_signals(step, 0);
+        const int ending = cairn_step_poll_signals(step, 0);
 
         if (ending != 0) {
             *result = SIGNAL_STATUS + ending;

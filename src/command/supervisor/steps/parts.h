@@ -44,6 +44,7 @@ struct cairn_steps {
     uint64_t newest_request;      /* the highest step that it has requested in this launch */
     char reply[CAIRN_PATH_BYTES]; /* to the outstanding request for a snapshot; "": there is none */
     double retry_at;
+    size_t turn; /* the index of the step that was last rung */
 
     int stop_signal;   /* the last that was sent; 0: none */
     size_t lost_hosts; /* that have an event */

@@ -41,8 +41,8 @@ void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);
 struct pollfd cairn_steps_poll(const cairn_steps *steps);
 /* Call it then, and on every tick. `has_news`: the script may have requested a step. */
 void cairn_steps_serve(cairn_steps *steps, bool has_news);
-/* Has the supervisors of all steps look at their files. */
-void cairn_steps_ring(const cairn_steps *steps);
+/* Has the supervisors of all steps look at their files, or only the next one in turn. */
+void cairn_steps_ring(cairn_steps *steps, bool rings_all);
 /* Takes any child that was reaped. */
 void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status);
 bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid);

@@ -1,10 +1,16 @@
 #include "command/supervisor/steps/signals.h"
 
+#include "command/supervisor/steps/standin.h"
+#include "foundation/os/host/bell.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <signal.h>
 #include <stdlib.h>
+
+static int known_ending;
 
 static bool ends_launcher(int signal)
 {
@@ -35,5 +41,22 @@ int cairn_step_pass_signals(const char *step, pid_t launcher)
             (void)kill(launcher, number);
         }
     }
+    known_ending = ending;
     return ending;
+}
+
+int cairn_step_poll_signals(const char *step, pid_t launcher)
+{
+    static bool has_looked;
+    const int bell = cairn_news_bell(step);
+    uint64_t number = 0;
+
+    (void)cairn_rundir_match(cairn_path_base(step), RUNDIR_STEP, &number);
+    cairn_standin_tell_of_output(number);
+    if (cairn_bell_clear(bell) || !has_looked || bell < 0 || cairn_standin_is_released(number)) {
+        has_looked = true;
+        cairn_standin_tell(number, CAIRN_NEWS_OF_STEP);
+        return cairn_step_pass_signals(step, launcher);
+    }
+    return known_ending;
 }

@@ -8,5 +8,8 @@
 /* Returns the signal that ends the step, or 0. A step without companions gets the others as its
  * process `launcher`; otherwise that is 0. */
 int cairn_step_pass_signals(const char *step, pid_t launcher);
+/* The same for a loop outside the monitor. It reads the files only after a ring, and it tells the
+ * stand-in of output. */
+int cairn_step_poll_signals(const char *step, pid_t launcher);
 
 #endif

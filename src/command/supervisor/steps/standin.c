@@ -1,6 +1,7 @@
 #include "command/supervisor/steps/standin.h"
 
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 
@@ -40,12 +41,22 @@ void cairn_standin_wake(uint64_t step, pid_t launcher, cairn_pid_handle *last, i
     }
 }
 
+static cairn_pid_handle own_standin;
+
 /* The parent is the script's supervisor. */
 void cairn_standin_tell(uint64_t step, int news)
 {
-    static cairn_pid_handle last;
+    cairn_standin_wake(step, getppid(), &own_standin, news);
+}
 
-    cairn_standin_wake(step, getppid(), &last, news);
+/* No released stand-in catches SIGWINCH. The answer is kept, since a restore brings the same code. */
+bool cairn_standin_is_released(uint64_t step)
+{
+    static bool rings;
+
+    rings = rings || (cairn_standin_exists(step, getppid(), &own_standin) &&
+                      cairn_proc_catches(own_standin.pid, CAIRN_NEWS_OF_STEP));
+    return !rings;
 }
 
 void cairn_standin_tell_of_output(uint64_t step)

@@ -15,6 +15,8 @@ void cairn_standin_wake(uint64_t step, pid_t launcher, cairn_pid_handle *last, i
 
 /* For the main thread of the step's own supervisor, whose standard streams are the step's files. */
 void cairn_standin_tell(uint64_t step, int news);
+/* Whether it may be from a released version, and so changes files without a ring. */
+bool cairn_standin_is_released(uint64_t step);
 /* Tells it if those files have grown. That takes no call to their file system. */
 void cairn_standin_tell_of_output(uint64_t step);
 

@@ -13,7 +13,7 @@
 struct cairn_lock {
     char path[CAIRN_PATH_BYTES];      /* absolute, since a program may change its directory */
     char directory[CAIRN_PATH_BYTES]; /* of the lease */
-    double timeout;
+    double timeout, period;
     int file;
     bool has_flock;
     bool bars_old_releases; /* PATH.lease is a directory */

@@ -11,11 +11,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define RENEWALS   4   /* of a lease within one timeout, at least */
+#define PERIOD_MAX 2.0 /* seconds; `cairn status` watches a lease for 3 */
 
 static cairn_status refuse(const cairn_lock_survey *survey, cairn_status status, const char *path, double timeout,
                            cairn_error *error)
@@ -200,6 +204,7 @@ cairn_status cairn_lock_take_with(cairn_lock **out, const char *path, const cair
     }
     lock->file = -1;
     lock->timeout = options->timeout;
+    lock->period = options->period > 0 ? options->period : fmin(options->timeout / RENEWALS, PERIOD_MAX);
     (void)pthread_mutex_init(&lock->mutex, NULL);
     cairn_condition_init(&lock->wake);
 

@@ -11,12 +11,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
-#define RENEWALS     4   /* of a lease within one timeout, at least */
-#define PERIOD_MAX   2.0 /* seconds; `cairn status` watches a lease for 3 */
 #define HOLD_SECONDS 0.005
 #define GUARD_SIGNAL (SIGRTMAX - 1)
 
@@ -201,7 +200,7 @@ static void renew(cairn_lock *lock, double period)
 static void *keep_renewing(void *argument)
 {
     cairn_lock *const lock = argument;
-    const double period = lock->timeout / RENEWALS < PERIOD_MAX ? lock->timeout / RENEWALS : PERIOD_MAX;
+    const double period = lock->period;
 
     (void)pthread_mutex_lock(&lock->mutex);
     while (!lock->is_ending && !lock->is_lost) {
@@ -217,6 +216,9 @@ static void *keep_renewing(void *argument)
 
 cairn_status cairn_lock_start_renewing(cairn_lock *lock, cairn_error *error)
 {
+    if (isinf(lock->period)) {
+        return CAIRN_OK;
+    }
     const int failure = cairn_thread_start(&lock->thread, keep_renewing, lock);
 
     lock->has_thread = failure == 0;

@@ -40,11 +40,16 @@ void cairn_news_send(const char *dir)
     }
 }
 
-int cairn_news_open(const char *dir)
+int cairn_news_bell(const char *dir)
 {
-    const cairn_bell_address address = cairn_bell_address_of(dir, ROLE);
+    static int bell = -1;
 
-    return cairn_bell_open(&address);
+    if (bell < 0) {
+        const cairn_bell_address address = cairn_bell_address_of(dir, ROLE);
+
+        bell = cairn_bell_open(&address);
+    }
+    return bell;
 }
 
 uint64_t cairn_news_count(void)
@@ -56,6 +61,11 @@ void cairn_news_set(uint64_t count, double trusted_until)
 {
     rings = count;
     trust_ends = trusted_until;
+}
+
+bool cairn_news_is_trusted(void)
+{
+    return cairn_monotonic() < trust_ends;
 }
 
 static bool take_look(cairn_look *look, double now, double pause)
@@ -70,10 +80,9 @@ static bool take_look(cairn_look *look, double now, double pause)
 
 bool cairn_look_is_due_among(cairn_look *look, double longest, double pollers)
 {
-    const double now = cairn_monotonic();
-    const double age = now - look->first;
+    const double age = look->last - look->first;
 
-    return take_look(look, now, fmax(pollers, 1) * fmin(age * age / SLOWING_SECONDS, longest));
+    return take_look(look, cairn_monotonic(), fmax(pollers, 1) * fmin(age * age / SLOWING_SECONDS, longest));
 }
 
 bool cairn_look_is_due(cairn_look *look, double longest)
@@ -90,5 +99,5 @@ bool cairn_news_is_due(cairn_look *look, double longest)
         look->count = count;
         return take_look(look, now, 0);
     }
-    return now < trust_ends ? take_look(look, now, CAIRN_NEWS_BACKSTOP_SECONDS) : cairn_look_is_due(look, longest);
+    return cairn_news_is_trusted() ? take_look(look, now, INFINITY) : cairn_look_is_due(look, longest);
 }

@@ -2,17 +2,14 @@
  *
  * Whoever has changed a file that another process waits for rings the bell of that DIR's supervisor.
  * The supervisor counts the rings, and passes the count on to the root of the ranks. A ring says
- * nothing but "look": the files remain the only truth, and each waiter also looks now and then
- * unasked, so a lost ring costs only time. */
+ * nothing but "look": the files remain the only truth, and the run's supervisor also rings now and
+ * then by itself, so a lost ring costs only time. */
 #ifndef CAIRN_RUNDIR_NEWS_H
 #define CAIRN_RUNDIR_NEWS_H
 
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
-
-/* Between two looks of a process that expects to be told of every change. */
-#define CAIRN_NEWS_BACKSTOP_SECONDS 30.0
 
 /* A stand-in is saved, and so can hold no bell. It gets signals that a released one ignores. */
 #define CAIRN_NEWS_OF_OUTPUT SIGURG   /* the step's standard output has grown */
@@ -28,12 +25,14 @@ void cairn_news_send(const char *dir);
 
 /* --- For the supervisor and the root. --- */
 
-/* Returns the supervisor's bell (os/host/bell.h), or -1. */
-int cairn_news_open(const char *dir);
+/* The supervisor's bell (os/host/bell.h), or -1. A process has one, which stays open. */
+int cairn_news_bell(const char *dir);
 /* The rings that this process knows of. */
 uint64_t cairn_news_count(void);
 /* Until that time of cairn_monotonic, the count reflects all changes that this process waits for. */
 void cairn_news_set(uint64_t count, double trusted_until);
+/* On the root this also means that its supervisor is on this host, and has just been at work. */
+bool cairn_news_is_trusted(void);
 
 /* --- For those who wait. Any thread may, with a cairn_look of its own that starts as all zeros. --- */
 

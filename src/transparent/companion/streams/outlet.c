@@ -3,6 +3,8 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,13 +22,14 @@ static bool open_file(stream_outlet *o, cairn_error *error)
     return o->file.fd >= 0;
 }
 
-/* A companion that was taken for dead, and has been replaced, must not write to the file. */
+/* A companion that was taken for dead, and has been replaced, must not write to the file. Without
+ * spares only a supervisor replaces it, and one on this host kills it first. */
 static bool owns_file(stream_outlet *o, cairn_error *error)
 {
     const double now = cairn_monotonic();
     cairn_output_rollback newest;
 
-    if (now - o->fenced_at > FENCE_SECONDS &&
+    if (now - o->fenced_at > FENCE_SECONDS && (cairn_config_is_set(CONFIG_SPARES) || !cairn_news_is_trusted()) &&
         cairn_output_read_rollback(o->file.directory, o->file.rank, &newest, error) == CAIRN_OK) {
         o->fenced_at = now;
         if (newest.epoch != o->file.epoch) {
