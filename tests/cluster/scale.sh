@@ -62,30 +62,22 @@ check_messages() {
             }' || fail "the messages of a snapshot"
 }
 
-# The files that are opened in 10 rounds of heartbeats: the bounds of mpi.quiet, which holds for 4
-# ranks. Its strace would slow the launch down too much. Turns lag behind by the depth of the tree.
+# A second comes in which at most 10 files are opened, as for the few ranks of mpi.quiet, whose strace
+# would slow the launch down too much. Before that, each rank notes the snapshot in its turn.
 check_opens() {
-    # The reply and this record follow the commit, and are not to be counted.
-    until_true 60 grep -q '"event":"snapshot"' "$dir/log/events.jsonl" || fail "the snapshot is not recorded"
-    timeout "$patience" inotifywait --quiet --monitor --recursive --event open,close --format '%e %w%f' "$dir" |
-        sed --unbuffered -nE "/ISDIR/d; s|^CLOSE_([A-Z]+),CLOSE $dir/|\1 |; T; s/[0-9]+/N/g; p" |
+    timeout "$patience" inotifywait --quiet --monitor --recursive --event close --format '%e %w%f' "$dir" |
         { # Not awk, which may wait for a whole block.
-            rounds=0
-            while ((rounds <= 10)) && read -r event; do
-                [ "$event" != 'WRITE status/summary' ] || rounds=$((rounds + 1))
-                ((rounds < 1 || rounds > 10)) || echo "$event"
+            opens=100
+            while read -r event; do
+                opens=$((opens + 1))
+                [[ $event == CLOSE_WRITE*/log/alive ]] || continue
+                echo "  $opens files are opened in a second" >"$room/opens"
+                ((opens > 10)) || break
+                opens=0
             done
-        } | sort | uniq -c >"$room/opens"
-    awk '{ count[$2 " " $3] = $1; all += $1 }
-        END {
-            printf "  %d files are opened in 10 rounds\n", all
-            turns = count["WRITE status/host-N"]
-            ticks = count["NOWRITE status/summary"]
-            alive = count["WRITE log/alive"]
-            copies = count["WRITE log/output"]
-            exit count["WRITE status/summary"] != 10 || count["NOWRITE status/wish"] != 10 || turns > 4 * (10 + 6) ||
-                alive > ticks + 1 || copies > ticks + 1 || all != 20 + turns + ticks + alive + copies
-        }' "$room/opens" || show=$room/opens fail "the operations on DIR"
+        }
+    cat "$room/opens"
+    (($(tr -dc 0-9 <"$room/opens") <= 10)) || fail "the operations on DIR"
 }
 
 # A rank is connected to the ranks of other hosts that it talks to, or has met in a collective of

@@ -19,6 +19,7 @@
 #define PROBE_SECONDS  0.3 /* for a process that only tests the lock */
 #define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor to end */
 #define POLL_SECONDS   0.05
+#define STEP_SECONDS   5.0 /* between two renewals of a step's lease, since there may be many */
 #define BEAT_SECONDS   3.0 /* RUNDIR_ALIVE changes every second */
 #define BEAT_BYTES     128 /* of its start, which has the time */
 #define JOB_BYTES      200
@@ -154,12 +155,15 @@ static bool runs_without_lease(const char *dir, const char *path, const holder *
 }
 
 /* CAIRN_E_BUSY: it is held. CAIRN_E_AGAIN: it was held on another host, and may still be. */
-static cairn_status try_lock(cairn_dir_lock *lock, const char *dir, const holder *other, cairn_error *error)
+static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *options, const holder *other,
+                             cairn_error *error)
 {
     char job[JOB_BYTES];
-    const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT, .note = describe_own_job(job)};
+    const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT,
+                                        .period = options->step > 0 ? STEP_SECONDS : 0,
+                                        .note = describe_own_job(job)};
 
-    if (!lock->has_checked_heartbeat && runs_without_lease(dir, lock->path, other)) {
+    if (!lock->has_checked_heartbeat && runs_without_lease(options->dir, lock->path, other)) {
         return cairn_fail(error, CAIRN_E_BUSY, "%s: held; end that process", lock->path);
     }
     lock->has_checked_heartbeat = true;
@@ -189,7 +193,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
     double busy_since = started;
     cairn_status status;
 
-    while ((status = try_lock(lock, options->dir, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+    while ((status = try_lock(lock, options, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         other = read_holder(path);
         const bool is_orphaned = other.process.is_local && kill(other.process.pid, 0) != 0 && errno == ESRCH;
         const double now = cairn_monotonic();

@@ -53,7 +53,7 @@ int cairn_survey_stop_status(const char *step)
                                       sigismember(&pending, CAIRN_STEP_FORCE) == 1)) {
         return CAIRN_EXIT_STOPPED;
     }
-    const int signal = cairn_step_pass_signals(step, 0);
+    const int signal = cairn_step_poll_signals(step, 0);
 
     return signal != 0 ? cairn_step_verdict_on_signal(step, signal).exit_status : 0;
 }

@@ -18,9 +18,11 @@
 #include "foundation/os/file.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/config.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -482,9 +484,14 @@ static cairn_status detach_files(cairn_lock *lock, void *context, cairn_error *e
     return status == CAIRN_OK ? cairn_sync_directory(disk->folder, error) : status;
 }
 
+/* A script may have any number of steps, so the lease of an idle one rests. Only a successor of this
+ * rank contends for it, and fences it. */
 static cairn_status take_lock(posix_disk *disk, cairn_error *error)
 {
-    const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT, .fence = detach_files, .context = disk};
+    const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT,
+                                        .period = cairn_config_is_set(CONFIG_STEP) ? (double)INFINITY : 0,
+                                        .fence = detach_files,
+                                        .context = disk};
     char path[CAIRN_PATH_BYTES];
     cairn_error why;
     const cairn_status status =
