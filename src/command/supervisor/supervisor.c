@@ -13,6 +13,7 @@
 #include "command/supervisor/output/passed.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
+#include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/policy.h"
@@ -604,6 +605,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .reason = s->failure_count > 0 ? s->failure.text : first_reason,
         .elapsed = cairn_monotonic() - s->started,
         .lock = s->lock.file,
+        .past = cairn_experience_of(&s->console.record.events),
     };
     cairn_hosts_place(&s->hosts, options->dir, options->cores, &plan->placement);
 }
@@ -710,6 +712,7 @@ int cairn_supervise(const cairn_run_options *options)
         .started = cairn_monotonic(),
         .console = {.out = STDOUT_FILENO,
                     .err = STDERR_FILENO,
+                    .is_terminal = is_terminal,
                     .timestamps = in_allocation && !is_terminal && !is_step,
                     .diversion = {.is_on = is_step || (options->script && !is_terminal),
                                   .step = options->step,
@@ -719,7 +722,6 @@ int cairn_supervise(const cairn_run_options *options)
     };
 
     s.progress = (cairn_progress_display){.console = &s.console,
-                                          .is_terminal = is_terminal,
                                           .is_quiet = options->quiet,
                                           .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
@@ -757,6 +759,9 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_job_input_release(&s.input);
     if (s.lock.lease != NULL && !is_step) {
         cairn_input_remove_earlier(options->dir);
+    }
+    if (options->free_finished != NULL && exit_status == CAIRN_EXIT_OK && s.has_launched) {
+        options->free_finished(options->dir);
     }
     cairn_monitor_control_close(options->dir, s.lock.lease);
     if (is_step && exit_status == CAIRN_EXIT_OK) {
