@@ -89,7 +89,7 @@ whole_section() {
 
 bench_whole_lammps() {
     local limit_mib='' program=(lmp -log none -in "$work/melt.in")
-    whole_section 'A whole job: LAMMPS' 'The baseline is mpirun with lmp, and Cairn is the same line after cairn.' || return 0
+    whole_section 'A whole job: LAMMPS' 'The baseline is the same mpirun line without cairn.' || return 0
     command -v lmp >/dev/null || { not_measured all 'no lmp' && return; }
     write_melt 0
     cat >>"$work/melt.in" <<TEXT
@@ -109,9 +109,9 @@ TEXT
 bench_whole_full() {
     local mib=${CAIRN_BENCH_MIB:-128} limit_mib group program
     limit_mib=$((mib * 105 / 100 + 64))
-    whole_section 'A whole job: a full node' "A program changes all of its $mib MiB of noisy doubles about once a second.
+    whole_section 'A whole job: a full node' "A program changes all of its $mib MiB of noisy doubles in each lap.
         Each command has a control group of $limit_mib MiB, in which no whole copy of them fits." || return 0
-    group=$(new_memory_group 64 2>/dev/null) || { not_measured all 'needs the right to make a control group' && return; }
+    group=$(new_memory_group 64 2>/dev/null) || { not_measured all 'cannot make a control group' && return; }
     rmdir "$group"
     program=("$build/bin/mpi_memory" sweep "$mib" "$work/last")
     whole_rows 'a job that fills its memory limit'

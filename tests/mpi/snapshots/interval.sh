@@ -11,7 +11,8 @@ job=("$jobs/bank" --accounts 10 --transfers 1000000 --work 10000)
 is_planned() {
     "$cairn" status --json "$1" 2>/dev/null | tr -d '\n' | grep -o '"next_snapshot": *{[^}]*}' >"$room/plan" &&
         grep -q "$2" "$room/plan" && awk -F '[":, }]+' "{ for (i = 1; i < NF; i++) of[\$i] = \$(i + 1) + 0 }
-            END { cost = of[\"cost\"]; interval = of[\"interval\"]; seconds = of[\"seconds\"]; exit !($3) }" "$room/plan"
+            END { cost = of[\"cost\"]; interval = of[\"interval\"]; seconds = of[\"seconds\"]
+                  exit !($3) }" "$room/plan"
 }
 expect_plan() {
     until_true 30 is_planned "$@" || give_up "$what: the plan is $(cat "$room/plan")"
