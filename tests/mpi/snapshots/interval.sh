@@ -90,7 +90,7 @@ expect_text "$err" 'one takes [0-9.e-]+ s, so the interval is' "$what"
 what="after Slurm's SIGTERM, a rank completes a slow snapshot"
 echo "- $what"
 rm -rf "$dir"
-echo "1 blocked $dir/snapshots/" >"$room/stall"
+echo "0 blocked $dir/snapshots/" >"$room/stall"
 CAIRN_TERM=2 CAIRN_TERM_WAITS=1 STALL=$room/stall LD_PRELOAD=$tools/preload_stall.so \
     begin "$cairn" run -n 1 --dir "$dir" -- "${job[@]}"
 until_true 30 rank_shows "$dir" 0 'phase running.* done [1-9]' || give_up "$what: it does not run"
@@ -98,4 +98,5 @@ kill -TERM "$("$top/tests/heartbeats" "$dir" 0 | sed -n 's/.* pid \([0-9]*\) .*/
 finish
 expect_code 85 "$what"
 has_committed "$dir" || fail "$what: no last snapshot"
+[ ! -e "$room/stall" ] || fail "$what: no write was slow"
 report
