@@ -5,8 +5,8 @@
 #include "foundation/base/byte_source.h"
 
 #define CAIRN_PIECE_BYTES ((size_t)2 << 20) /* at most */
-/* Of buffers. On AMD's Zen 3 a copy takes 2.5 times as long if its target lies 1 to 31 bytes further
- * into a page than its source, as a large block of malloc does beside a whole page. */
+/* Of buffers. On AMD's Zen 3 a copy takes 2.5 times as long if its target lies 1 to 31 bytes
+ * further into a page than its source, as a large block of malloc does beside a whole page. */
 #define CAIRN_PIECE_ALIGNMENT 4096
 
 typedef struct cairn_pieces {

@@ -8,7 +8,7 @@
 #define RUN_CONTINUE (-1)       /* instead of an exit status */
 #define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
 
-/* The table does not store these: two may be repeated, and of the other two the later one counts. */
+/* The table does not store these: two may be repeated, and of the others the later one counts. */
 enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMENTAL };
 
 typedef struct run_settings {

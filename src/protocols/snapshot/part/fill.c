@@ -133,8 +133,8 @@ static cairn_status put_array(filler *fill, cairn_pieces *pieces, const cairn_bl
 
 /* ---------------------------------------------------------------- images */
 
-/* A block is copied first: its memory may change meanwhile, which zstd does not survive. The buffers
- * are placed so that no copy is slow (CAIRN_PIECE_ALIGNMENT). */
+/* A block is copied first: its memory may change meanwhile, which zstd does not survive. The
+ * buffers are placed so that no copy is slow (CAIRN_PIECE_ALIGNMENT). */
 typedef struct framer {
     _Alignas(CAIRN_PIECE_ALIGNMENT) char plain[CAIRN_BLOCK_BYTES_MAX];
     uint64_t first, end; /* the bytes of the image that are in `plain` */
