@@ -23,6 +23,12 @@ const cairn_usage_row *cairn_usage_option(const cairn_usage *usage, int id)
     return row;
 }
 
+bool cairn_usage_is_internal(const cairn_usage_row *row)
+{
+    return row->kind == USAGE_IS_OPTION && row->help == NULL && row->type != USAGE_UNTYPED &&
+           row->offset != row[-1].offset;
+}
+
 const char *cairn_usage_name(const cairn_usage *usage, int id)
 {
     return cairn_usage_option(usage, id)->name;

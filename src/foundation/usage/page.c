@@ -163,7 +163,7 @@ static void put_row(const cairn_usage_row *row)
         printf(" ");
         put_syntax(row->value);
     }
-    for (; next->kind == USAGE_IS_OPTION && next->help == NULL; next++) {
+    for (; next->kind == USAGE_IS_OPTION && next->help == NULL && !cairn_usage_is_internal(next); next++) {
         printf(", \\fB\\-\\-");
         put_name(next->name);
     }

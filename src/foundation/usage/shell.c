@@ -17,7 +17,7 @@ static const char *const value_names[] = {
 
 static bool is_option(const cairn_usage_row *row)
 {
-    return row->kind == USAGE_IS_OPTION || row->kind == USAGE_IS_HELP;
+    return (row->kind == USAGE_IS_OPTION && !cairn_usage_is_internal(row)) || row->kind == USAGE_IS_HELP;
 }
 
 /* The same name stands there already, for another form of what follows it. */

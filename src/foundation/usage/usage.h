@@ -161,6 +161,9 @@ const char *cairn_usage_words(const cairn_usage *usage, const char *name);
 /* The only first operand with which an option is taken; NULL: it always is. */
 const char *cairn_usage_part(const cairn_usage *usage, const char *name);
 
+/* Whether only Cairn itself gives this option: it has no text, and is no alias of the row before. */
+bool cairn_usage_is_internal(const cairn_usage_row *row);
+
 /* Follow --help, or --help=FORM (NULL: none was said). Returns the exit status. */
 int cairn_usage_help(const cairn_usage *usage, const char *form);
 
