@@ -1,7 +1,7 @@
 #include "command/supervisor/monitor/progress.h"
+
 #include "command/client/run_transfer.h"
 #include "command/supervisor/display/bar.h"
-
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
