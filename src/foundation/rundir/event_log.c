@@ -238,7 +238,8 @@ static bool is_idle(cairn_event_log *log, cairn_run_event progress)
     const uint64_t before = log->pulse_digest;
     cairn_pack text = {0};
 
-    progress.time = 0;
+    progress.time = progress.cost = 0;
+    progress.next = progress.next > 0; /* these drift all the time */
     pack_line(&text, &progress);
     log->pulse_digest = cairn_digest_of(text.data, text.bytes).low;
     free(text.data);

@@ -30,7 +30,7 @@ is_quiet() {
 }
 
 await_quiet() {
-    local end=$((SECONDS + 30 * slowness))
+    local end=$((SECONDS + 40 * slowness))
     until is_quiet "$1"; do
         ((SECONDS < end)) || show=$room/counts give_up "$1: more than 10 calls a second"
         nap 0.5

@@ -484,12 +484,14 @@ static cairn_status detach_files(cairn_lock *lock, void *context, cairn_error *e
     return status == CAIRN_OK ? cairn_sync_directory(disk->folder, error) : status;
 }
 
+#define RENEW_SECONDS 1.8 /* just within half the timeout, since a run has several logs */
+
 /* A script may have any number of steps, so the lease of an idle one rests. Only a successor of this
  * rank contends for it, and fences it. */
 static cairn_status take_lock(posix_disk *disk, cairn_error *error)
 {
     const cairn_lock_options options = {.timeout = CAIRN_LOCK_LOG_TIMEOUT,
-                                        .period = cairn_config_is_set(CONFIG_STEP) ? (double)INFINITY : 0,
+                                        .period = cairn_config_is_set(CONFIG_STEP) ? (double)INFINITY : RENEW_SECONDS,
                                         .fence = detach_files,
                                         .context = disk};
     char path[CAIRN_PATH_BYTES];
