@@ -17,7 +17,10 @@ import { table } from './table.js';
  * @property {number} [exit_status] at the end of a step
  */
 
-/** @typedef {{from: number, to: number, activity: keyof typeof ACTIVITIES, script_step?: number}} Period */
+/**
+ * @typedef {{from: number, to: number, script_step?: number}} Span
+ * @typedef {Span & {activity: keyof typeof ACTIVITIES}} Period
+ */
 
 /**
  * @typedef {object} Timeline All times are seconds since 1970.
@@ -27,7 +30,7 @@ import { table } from './table.js';
  * @property {number} to
  * @property {Period[]} periods
  * @property {Period[]} step_periods
- * @property {{from: number, to: number, count: number, last: string, script_step?: number}[]} snapshots
+ * @property {(Span & {count: number, last: string})[]} snapshots
  * @property {RunEvent[]} events newest first
  * @property {number} omitted older events of the range
  * @property {number} omitted_steps
