@@ -162,7 +162,13 @@ static void print_snapshot(const cairn_run_snapshot *snapshot, double now, cairn
 
 static void print_snapshots(const cairn_run_status *s, cairn_pack *out)
 {
+    const cairn_run_event *const end = cairn_run_events_last(&s->events, RUN_EVENT_END);
+
     cairn_pack_printf(out, LABEL, "snapshot");
+    if (s->state == RUN_FINISHED && s->shared_snapshot.number == 0 && end != NULL && end->snapshot > 0) {
+        cairn_pack_printf(out, "none: the run has finished, and its snapshots have been removed\n");
+        return;
+    }
     print_snapshot(&s->snapshot, s->now, out);
     if (s->snapshot.number != s->shared_snapshot.number) {
         cairn_pack_printf(out, "; in DIR: ");

@@ -37,8 +37,8 @@ void cairn_summary_resumed(const cairn_run *run)
 {
     const cairn_run_event *const end = cairn_run_events_last(&run->console->record.events, RUN_EVENT_END);
 
-    if (run->options->script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
-        end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
+    if (run->options->script && !run->options->is_one_step && run->newest_snapshot > 0 && end != NULL &&
+        end->state == RUN_FAILED && end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
         cairn_console_print(run->console, CAIRN_WARNING,
                             "this run had failed with exit status %llu, and the script resumes from its last "
                             "snapshot. Steps that "
@@ -238,6 +238,20 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
                                                                  : "start from the beginning",
                             cairn_run_repeat_command(options));
+    }
+}
+
+void cairn_summary_step_failed(const cairn_run *run, uint64_t step, int exit_status)
+{
+    cairn_console_forget(run->console);
+    if (run->options->is_one_step) {
+        cairn_console_print(run->console, CAIRN_ERROR,
+                            "the run has failed with exit status %d; --start-over begins a new one. To resume: %s",
+                            exit_status, cairn_run_repeat_command(run->options));
+    } else {
+        cairn_console_print(run->console, CAIRN_ERROR,
+                            "step %llu cannot continue, so the run has stopped. To resume: %s",
+                            (unsigned long long)step, run->options->resume_command);
     }
 }
 

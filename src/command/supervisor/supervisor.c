@@ -24,6 +24,7 @@
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/signals.h"
+#include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
@@ -425,17 +426,15 @@ static int stop(supervisor *s, const char *failure)
     const cairn_steps_outcome steps = cairn_steps_get_outcome(s->control.steps);
 
     if (steps.failed > 0) {
-        cairn_console_forget(&s->console);
-        cairn_console_print(&s->console, CAIRN_ERROR,
-                            "step %llu cannot continue, so the run has stopped. To resume: %s",
-                            (unsigned long long)steps.failed, s->options.resume_command);
+        cairn_summary_step_failed(&s->run, steps.failed, steps.exit_status);
         return steps.exit_status;
     }
     cairn_summary_stopped(&s->run, &s->control.shutdown, failure, steps.loss);
     return CAIRN_EXIT_STOPPED;
 }
 
-/* The program has failed by itself. A step's failure is final, unless a stop may have caused it. */
+/* The program has failed by itself. A step's failure is final, unless a stop may have caused it, or
+ * the step is the whole run and can be resumed. */
 static int fail_by_itself(supervisor *s, const cairn_verdict *verdict)
 {
     if (s->options.step == 0) {
@@ -445,6 +444,12 @@ static int fail_by_itself(supervisor *s, const cairn_verdict *verdict)
     }
     if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE && !verdict->is_requested) {
         return stop(s, verdict->text);
+    }
+    if (!verdict->is_requested && cairn_step_outlasts_failure(&s->run)) {
+        cairn_output_allow_repeats(s->output, false);
+        (void)sync_output(s, verdict->exit_status);
+        cairn_standin_await_output(s->options.step);
+        return verdict->exit_status;
     }
     const int exit_status = sync_output(s, CAIRN_EXIT_OK);
 
@@ -529,6 +534,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     blame_cluster(s, evidence, &verdict);
+    verdict = cairn_step_judge_tasks(&s->run, verdict);
     verdict.is_own = verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->output != NULL) {
         verdict.is_own = verdict.is_own ||

@@ -210,14 +210,20 @@ static json_t *json_local(const hosted *h, const cairn_local_entry *entry)
     return value;
 }
 
-static int print_rows(const row *rows, size_t count, const hosted *h, const char *dir, bool has_run, bool json)
+static const char *why_none(bool has_run, bool has_finished)
+{
+    return has_finished ? "the run has finished, and any snapshots that it took have been removed"
+           : has_run    ? "no snapshots yet"
+                        : "no snapshots yet, and no run.json: no job has run in this directory";
+}
+
+static int print_rows(const row *rows, size_t count, const hosted *h, const char *dir, const char *if_none, bool json)
 {
     json_t *array;
 
     if (!json) {
         if (count == 0) {
-            fprintf(stderr, "cairn: list: %s: no snapshots yet%s\n", dir,
-                    has_run ? "" : ", and no run.json: no job has run in this directory");
+            fprintf(stderr, "cairn: list: %s: %s\n", dir, if_none);
         } else {
             print_table(rows, count);
         }
@@ -279,7 +285,7 @@ static int list_remote(const char *url, bool json)
             rows[i].messages = -1;
         }
         (void)fill_rows(rows, all.entries, all.count, all.finished);
-        code = print_rows(rows, all.count, &(hosted){.count = 0}, url, true, json);
+        code = print_rows(rows, all.count, &(hosted){.count = 0}, url, why_none(true, all.finished), json);
     }
     free(rows);
     free(all.entries);
@@ -328,7 +334,7 @@ static int list(const char *dir, cairn_depth depth, bool json)
             dir);
     }
     find_local(record, depth, &here);
-    code = print_rows(rows, count, &here, dir, record != NULL, json);
+    code = print_rows(rows, count, &here, dir, why_none(record != NULL, record != NULL && record->finished), json);
 out:
     cairn_store_list_local_free(here.entries, here.count);
     free(rows);

@@ -121,7 +121,9 @@ static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)
 void cairn_restarts_suggest(const cairn_run *run, int exit_status)
 {
     const cairn_reach now = reach_of(run, NULL);
-    const uint64_t before = cairn_is_crash(exit_status - SIGNAL_STATUS) ? snapshot_before(run, &now) : 0;
+    /* --from does not take the number of a step's snapshot. */
+    const uint64_t before =
+        run->options->step == 0 && cairn_is_crash(exit_status - SIGNAL_STATUS) ? snapshot_before(run, &now) : 0;
 
     if (before != 0) {
         suggest(run, now.snapshot, before);

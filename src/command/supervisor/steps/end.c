@@ -64,6 +64,15 @@ bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verd
            (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
 }
 
+bool cairn_step_outlasts_failure(const cairn_run *run)
+{
+    const cairn_run_options *const options = run->options;
+
+    return options->step == 1 && options->is_one_step &&
+           (cairn_restart_point_of(options->dir, run->record->run).may_exist ||
+            (run->record->local != NULL && run->newest_snapshot > 0));
+}
+
 /* A launcher dies of the signals that it does not catch. */
 static int status_on_signal(cairn_launcher_family family, int signal)
 {
@@ -102,7 +111,7 @@ void cairn_step_report(const cairn_run *run, const char *failure)
 
 /* Tasks may have failed one by one. srun exits with their highest status, and names them. Hydra
  * combines the bits of all. */
-static int add_failed_tasks(const cairn_run *run, int result)
+static int add_failed_tasks(const cairn_run *run, int result, bool reports)
 {
     char path[CAIRN_PATH_BYTES];
     char text[NAME_BYTES];
@@ -117,7 +126,7 @@ static int add_failed_tasks(const cairn_run *run, int result)
         (void)cairn_rundir_numbered(path, run->options->dir, RUNDIR_TASK_STATUS, tasks[count], NULL);
         const int status = cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_u64(text, 1) : 1;
 
-        if (status != 0 && is_slurm) {
+        if (status != 0 && is_slurm && reports) {
             (void)snprintf(text, sizeof text, "task %llu ended with exit status %d", (unsigned long long)tasks[count],
                            status);
             cairn_step_report(run, text);
@@ -128,12 +137,25 @@ static int add_failed_tasks(const cairn_run *run, int result)
     return result;
 }
 
+cairn_verdict cairn_step_judge_tasks(const cairn_run *run, cairn_verdict verdict)
+{
+    const int status =
+        verdict.outcome == CAIRN_OUTCOME_DONE && cairn_step_outlasts_failure(run) ? add_failed_tasks(run, 0, false) : 0;
+
+    if (status != 0) {
+        verdict = cairn_verdict_failed(status, "a task ended with exit status %d", status);
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = true;
+    }
+    return verdict;
+}
+
 int cairn_step_end(cairn_run *run, int result)
 {
     const char *const step = run->options->dir;
     cairn_error error;
 
-    result = add_failed_tasks(run, result);
+    result = add_failed_tasks(run, result, true);
     if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
         cairn_console_print(run->console, CAIRN_ERROR, "its end cannot be recorded: %s", error.text);
         return CAIRN_EXIT_CANNOT_WRITE;
