@@ -182,6 +182,15 @@ cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn
     return has_failed ? CAIRN_OK : status;
 }
 
+void cairn_output_adopt_step(cairn_output *output, const char *dir)
+{
+    for (const cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->stream != NULL) {
+            cairn_output_slot_adopt_step(slot, dir);
+        }
+    }
+}
+
 void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt)
 {
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {

@@ -405,10 +405,16 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 : "it cannot be extended");
     }
     s->has_result = true;
-    if (s->options.step == 0 && cairn_run_finish(&s->run) && s->options.transparent) {
+    const bool is_finished = s->options.step == 0 && cairn_run_finish(&s->run);
+    cairn_error error;
+
+    if (is_finished && s->options.transparent) {
         cairn_transparent_finish(&s->run);
     }
     cairn_monitor_control_await_steps(&s->control, true);
+    if (cairn_transparent_correct_output(&s->run, s->output, &s->control, is_finished, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_IO);
+    }
     if (s->options.undo_files) { /* its journal stays, for `cairn resume --from` */
         cairn_undo_files_check_used(&s->run);
     }

@@ -218,6 +218,30 @@ static cairn_status show_all(cairn_output *output, cairn_monitor_control *contro
     return status;
 }
 
+static bool adopts_step(const cairn_run_options *options)
+{
+    return options->is_one_step && options->step == 0;
+}
+
+/* No snapshot fits the script's output afterwards, so the run must be unable to go back. */
+cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output *output,
+                                              cairn_monitor_control *control, bool is_finished, cairn_error *error)
+{
+    if (!adopts_step(run->options)) {
+        return CAIRN_OK;
+    }
+    if (is_finished && !cairn_store_has_kept(run->options->dir, run->record->run)) {
+        cairn_output_adopt_step(output, run->options->dir);
+    }
+    cairn_status status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, error);
+
+    if (status == CAIRN_E_STOPPED) {
+        return cairn_fail(error, CAIRN_E_IO, "standard output is not being read");
+    }
+    status = status == CAIRN_OK ? cairn_output_check_end(output, false, error) : status;
+    return status == CAIRN_OK ? cairn_output_sync(output, run->console, error) : status;
+}
+
 cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_control *control, cairn_verdict verdict)
 {
     const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
@@ -229,8 +253,10 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
     if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
+    const bool is_checked_later = verdict.outcome == CAIRN_OUTCOME_DONE && adopts_step(control->options);
+
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
-    if (status == CAIRN_OK && has_ended &&
+    if (status == CAIRN_OK && has_ended && !is_checked_later &&
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
         verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
         verdict.outcome = CAIRN_OUTCOME_ENDED;

@@ -68,6 +68,9 @@ expect_no_text "$out" 'a.sh begins' "$what"
 expect_freed
 typed status
 expect_text "$out" finished "$what"
+expect_text "$out" 'snapshots have been removed' "$what"
+typed list
+expect_text "$err" 'the run has finished, and .* removed' "$what"
 
 what="two scripts of one interpreter"
 echo "- $what run once, each in its DIR; cairn resume; an earlier default DIR"
@@ -100,7 +103,7 @@ expect_code 0 "$what, after the end"
 [ "$(wc -l <"$work/started-a.sh") $(wc -l <"$work/started-b.sh")" = "1 2" ] || fail "$what: started too often"
 
 what="a launcher that has failed"
-echo "- $what starts anew, also with other arguments"
+echo "- $what without a snapshot starts anew, also with other arguments"
 fresh
 typed mpirun -n 1 sh -c 'exit 7'
 expect_code 7 "$what"
@@ -108,6 +111,45 @@ expect_no_text "$err" 'to resume' "$what"
 typed WORD=one mpirun -n 1 sh -c 'echo "$WORD"'
 expect_code 0 "$what"
 expect_lines "$out" "$what" one
+
+# fails_and_resumes COPIES WORD...: the command fails after a snapshot, until its cause is cured.
+fails_and_resumes() {
+    local copies=$1 line
+    shift
+    what="cairn $*"
+    echo "- $what fails by itself, keeps its snapshot, and resumes with exact files and output"
+    write_scripts a.sh
+    cat >"$work/a.sh" <<EOF
+#!/bin/sh
+echo started >>starts-\$\$; $gated
+echo once >>file-\$\$
+[ -e '$room/cured' ] || { echo 'no space'; echo 'giving up' >&2; exit 7; }
+echo done
+EOF
+    chmod +x "$work/a.sh"
+    rm -f "$room/cured"
+    dir=$work/cairn-a.sh
+    begin "${as_user[@]}" cairn "$@"
+    await_text "$out" 'a.sh begins' "$copies"
+    "${as_user[@]}" cairn snapshot >/dev/null 2>&1 || fail "$what: cairn snapshot"
+    open_ranks
+    finish
+    expect_code 7 "$what"
+    expect_text "$out" 'no space' "$what"
+    expect_text "$err" 'giving up' "$what"
+    [ "$1" != mpirun ] || expect_text "$err" 'status 7; --start-over begins a new one. To resume: cairn ' "$what"
+    : >"$room/cured"
+    "${as_user[@]}" cairn "$@" >>"$out" 2>>"$err" </dev/null || fail "$what: the same line has failed"
+    for line in 'a.sh begins' 'a.sh ends' '^done'; do
+        [ "$(grep -c "$line" "$out")" -eq "$copies" ] || show=$out fail "$what: '$line' was to come $copies times"
+    done
+    expect_no_text "$out" 'no space' "$what"
+    expect_no_text "$err" 'giving up|differently' "$what"
+    [ "$(cat "$work"/starts-* "$work"/file-* | wc -l)" -eq $((2 * copies)) ] || fail "$what: its files are not exact"
+    expect_freed
+}
+fails_and_resumes 2 mpirun -n 2 sh a.sh
+fails_and_resumes 1 ./a.sh
 
 what="--kill without a launcher"
 echo "- $what"
