@@ -157,10 +157,10 @@ bool script_end_leftovers(companion *c)
             strcmp(name, CAIRN_KEEPER_NAME) == 0 || !cairn_pid_open(&handle, pids[i])) {
             continue;
         }
+        /* These are not awaited, or a stand-in would look as if the script had killed it. */
         if (!is_filter(c, pids[i]) && now > own->exited_at + LEFTOVER_SECONDS) {
             (void)cairn_pid_signal(&handle, SIGKILL);
-        }
-        if (now <= own->exited_at + FILTER_SECONDS) {
+        } else if (now <= own->exited_at + FILTER_SECONDS) {
             is_any_left = true;
         } else if (is_filter(c, pids[i])) {
             warn_of_filter(c, name);

@@ -17,7 +17,7 @@ void script_sample(companion *c, const pid_t *pids, size_t count);
 bool script_may_have_obeyed(const companion *c);
 
 /* The script has exited. Ends the processes that it has left, as a batch system does, but lets
- * those that read from a pipe pass their input on. Returns whether any is left. */
+ * those that read from a pipe pass their input on. Returns whether any is left to run. */
 bool script_end_leftovers(companion *c);
 
 #endif

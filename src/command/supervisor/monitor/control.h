@@ -13,7 +13,7 @@
 #include "foundation/os/lock.h"
 #include "protocols/heartbeat/launch_history.h"
 
-/* Between two ticks of the supervisor, unless its bell rings (lookout.h). */
+/* Between two ticks of the supervisor, unless its bell rings (polling/lookout.h). */
 #define CAIRN_TICK_SECONDS 0.2
 
 typedef enum cairn_shutdown_phase {

@@ -10,7 +10,7 @@
 #include "command/supervisor/monitor/hydra/watch.h"
 #include "command/supervisor/monitor/judge.h"
 #include "command/supervisor/monitor/launch_events.h"
-#include "command/supervisor/monitor/lookout.h"
+#include "command/supervisor/monitor/polling/lookout.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
@@ -399,8 +399,8 @@ static void tick(cairn_monitor *m, double now)
     if (lookout->has_far_news || lookout->is_round) {
         cairn_steps_ring(m->control->steps, lookout->has_far_news);
     }
-    cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
     cairn_steps_serve(m->control->steps, lookout->checks_unasked);
+    cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
     if (m->evidence.plan->options->step > 0) {
         pass_signals(m, now);
     }
