@@ -4,6 +4,7 @@
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/signals.h"
 #include "rank/membership/membership.h"
+#include "rank/runtime/idle.h"
 #include "transparent/companion/task.h"
 
 #include <inttypes.h>
@@ -39,6 +40,7 @@ void part_read_requests(companion *c)
 {
     cairn_enter(c->process);
     cairn_beat_read_request(c->process);
+    cairn_idle_make_due(c->process);
     cairn_exit_call(c->process);
 }
 
