@@ -11,7 +11,7 @@ enum { COUNT = 3, NONE = -1 };
 
 static cairn_run_options options;
 static cairn_program program;
-static cairn_shutdown shutdown;
+static cairn_shutdown ending;
 static cairn_heartbeat heartbeats[COUNT];
 static cairn_evidence evidence;
 
@@ -23,13 +23,13 @@ static void begin(cairn_phase phase, int exit_status, int launcher_status)
 
     options = (cairn_run_options){.ranks = COUNT, .launcher = &cairn_mpirun};
     program = (cairn_program){.name = "job", .kind = CAIRN_PROGRAM_NATIVE};
-    shutdown = (cairn_shutdown){0};
+    ending = (cairn_shutdown){0};
     for (int i = 0; i < COUNT; i++) {
         heartbeats[i] = (cairn_heartbeat){.pid = 1, .rank = i, .phase = phase, .result = NONE, .exit = exit_status};
     }
     cairn_report_free(&evidence.report);
     evidence = (cairn_evidence){.plan = &plan,
-                                .shutdown = &shutdown,
+                                .shutdown = &ending,
                                 .ranks = {.count = COUNT, .joined = COUNT, .of = heartbeats},
                                 .wait_status = W_EXITCODE(launcher_status, 0)};
     CU_ASSERT_FATAL(cairn_report_init(&evidence.report, COUNT, false));
@@ -136,7 +136,7 @@ static void a_failed_wrapper_while_failures_are_tolerated(void)
 static void leaving_early_on_a_signal_is_not_done(void)
 {
     begin(CAIRN_PHASE_FINISHED, 0, 0);
-    shutdown = (cairn_shutdown){.phase = CAIRN_SHUTDOWN_SENT, .by_signal = true};
+    ending = (cairn_shutdown){.phase = CAIRN_SHUTDOWN_SENT, .by_signal = true};
     heartbeats[0].early = CAIRN_EARLY_ON_SIGNAL;
     heartbeats[0].total = 10;
     heartbeats[0].done = 9;
