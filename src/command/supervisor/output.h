@@ -55,6 +55,8 @@ cairn_status cairn_output_sync(cairn_output *output, const cairn_console *consol
 /* After the run has ended, warns if what was shown is not its exact output. CAIRN_E_MISMATCH: that
  * was binary data, and the program has not failed. */
 cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn_error *error);
+/* Whether a sync leaves to a later one the file that the run has left for a pipe. */
+void cairn_output_defer_catch_up(cairn_output *output, bool is_deferred);
 /* For a finished script in `dir` that has printed nothing but the output of its only step. If that
  * has differed after a rollback, the script's output rolls back to its beginning, and becomes the
  * step's exact one. Show it again afterwards, which corrects a file. */

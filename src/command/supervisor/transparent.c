@@ -230,6 +230,7 @@ cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output
     if (!adopts_step(run->options)) {
         return CAIRN_OK;
     }
+    cairn_output_defer_catch_up(output, false);
     if (is_finished && !cairn_store_has_kept(run->options->dir, run->record->run)) {
         cairn_output_adopt_step(output, run->options->dir);
     }
@@ -250,11 +251,14 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
     cairn_status status =
         show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
 
-    if (status == CAIRN_OK && has_ended) {
+    /* The last words of a step that has ended the run may lack a newline. */
+    if (status == CAIRN_OK &&
+        (has_ended || (adopts_step(control->options) && cairn_steps_get_outcome(control->steps).failed > 0))) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
     const bool is_checked_later = verdict.outcome == CAIRN_OUTCOME_DONE && adopts_step(control->options);
 
+    cairn_output_defer_catch_up(output, is_checked_later);
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
     if (status == CAIRN_OK && has_ended && !is_checked_later &&
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
