@@ -2,6 +2,7 @@
 
 #include "command/supervisor/steps/standin.h"
 #include "foundation/os/host/bell.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
@@ -15,7 +16,10 @@
 
 cairn_lookout cairn_lookout_open(const cairn_run_options *options)
 {
-    return (cairn_lookout){.bell = cairn_news_bell(options->dir), .options = options, .has_rung = true};
+    return (cairn_lookout){.bell = cairn_news_bell(options->dir),
+                           .options = options,
+                           .may_cache = cairn_fs_type_at(options->dir) == CAIRN_FS_FUSE,
+                           .has_rung = true};
 }
 
 void cairn_lookout_listen(cairn_lookout *lookout)
@@ -47,14 +51,16 @@ static bool is_touched(cairn_lookout *lookout, double now)
 void cairn_lookout_tick(cairn_lookout *lookout, bool is_root_here, double now)
 {
     const bool is_step = lookout->options->step > 0;
+    const bool is_unasked = !is_step && cairn_look_is_due(&lookout->unasked, UNASKED_SECONDS);
 
-    lookout->has_far_news = !is_step && cairn_look_is_due(&lookout->far, FAR_SECONDS) && is_touched(lookout, now);
+    lookout->has_far_news = (!is_step && cairn_look_is_due(&lookout->far, FAR_SECONDS) && is_touched(lookout, now)) ||
+                            (is_unasked && lookout->may_cache);
     cairn_lookout_listen(lookout);
     lookout->is_round = !is_step && now - lookout->round_at >= ROUND_SECONDS;
     lookout->round_at = lookout->is_round ? now : lookout->round_at;
     lookout->has_news = lookout->has_rung || lookout->has_far_news || lookout->is_round || lookout->bell < 0 ||
                         (is_step && cairn_standin_is_released(lookout->options->step));
-    lookout->checks_unasked = (!is_step && cairn_look_is_due(&lookout->unasked, UNASKED_SECONDS)) || lookout->has_news;
+    lookout->checks_unasked = is_unasked || lookout->has_news;
     cairn_news_set(cairn_news_count() + (lookout->has_news || lookout->input != lookout->told_input),
                    is_root_here ? (double)INFINITY : 0);
     lookout->has_rung = false;

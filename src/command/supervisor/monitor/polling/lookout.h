@@ -19,6 +19,7 @@ typedef struct cairn_lookout {
 
     /* The rest is private. */
     const cairn_run_options *options;
+    bool may_cache; /* the file system may show a new time long before the new name */
     uint64_t told_input;
     double round_at, recheck_at;
     uint64_t requests_changed; /* the time of RUNDIR_SNAPSHOT_REQUESTS */
