@@ -314,8 +314,8 @@ ranks_of() {
 # --- heartbeats: only these functions know where they are ---
 
 # heartbeats DIR [RANK]: a line for each rank, or for one. Changes of phase and vote show at once.
-# A new attempt and the first step show for four ranks every 0.1 s. Later steps show ever more seldom:
-# 0.1 s late after 2 s, and 1 s late after 6 s (docs/internals/polling.md).
+# A new attempt and the first step show for four ranks every 0.1 s. Later steps show ever more
+# seldom: 0.1 s late after 2 s, and 1 s late after 6 s (docs/internals/polling.md).
 heartbeats() {
     "$top/tests/heartbeats" "$@"
 }
