@@ -118,7 +118,7 @@ none() {
     must_kill "$(program_pid)"
     await 'recovered in place'
     conclude
-    expect_text "$err" 'the last one: [0-9]+ B of' "$what"
+    expect_text "$err" 'the last one: ranks waited up to' "$what"
 }
 
 # The request is answered by the second attempt. Later the survivor loses its kept copy.
