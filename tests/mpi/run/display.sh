@@ -141,6 +141,21 @@ expect_count "$room/left" 'is protected' 1
 expect_text <(tail -n 1 "$room/left") \
     "0 restarts, last committed snapshot [0-9]+; $cost, frees $size and keeps [0-9.]+ (Ki)?B on disk$" "$what"
 
+what="a launcher on a terminal is protected only once its program is saved"
+fresh
+rm -f "$room/ration"
+on_terminal --dir "$dir" --interval off mpirun -n 1 sh -c 'echo one; until [ -e end ]; do sleep 0.1; done'
+await_text "$screen" '^one'
+expect_count "$screen" 'is protected' 0
+"${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null
+await_text "$screen" "$protected"
+stop_run
+touch "$work/end"
+on_terminal resume "$dir"
+finish
+expect_code 0 "$what"
+expect_text "$screen" '; since the resume, Cairn ' "$what"
+
 what="a step in a log"
 fresh
 ration 0 '*/steps/*/snapshots/*'

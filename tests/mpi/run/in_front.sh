@@ -111,6 +111,7 @@ expect_no_text "$err" 'to resume' "$what"
 typed WORD=one mpirun -n 1 sh -c 'echo "$WORD"'
 expect_code 0 "$what"
 expect_lines "$out" "$what" one
+expect_text "$err" 'failed before its program was saved; a new one starts' "$what"
 
 # fails_and_resumes COPIES WORD...: the command fails after a snapshot, until its cause is cured.
 fails_and_resumes() {

@@ -133,8 +133,7 @@ static int leave_failed_launcher(command_line *line)
     if (line->settings.is_in_front && !options->start_over && options->back_to == 0 && run_is_over(options->dir)) {
         options->start_over = true;
         if (!options->quiet) {
-            fprintf(stderr,
-                    "cairn: %s: the launcher of the run in %s has failed; a new run starts from the beginning\n",
+            fprintf(stderr, "cairn: %s: the earlier run in %s failed before its program was saved; a new one starts\n",
                     line->settings.usage->name, options->dir);
         }
     }

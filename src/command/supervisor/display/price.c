@@ -132,6 +132,16 @@ static uint64_t bytes_freed(const cairn_run *run)
     return bytes_below(snapshots) + bytes_below(mapped);
 }
 
+static bool is_resumed(const cairn_run_events *events, const cairn_run_event *start)
+{
+    for (size_t i = 0; start != NULL && &events->of[i] < start; i++) {
+        if (events->of[i].kind == RUN_EVENT_START) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run *run, double seconds)
 {
     const cairn_run_events *const events = &run->console->record.events;
@@ -160,7 +170,8 @@ const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run 
         (void)cairn_text_append(items, sizeof items, ", frees %s", cairn_format_bytes(size, freed));
     }
     text[0] = '\0';
-    (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "Cairn%s%s keeps %s on disk", items + (items[0] == ','),
+    (void)cairn_text_append(text, CAIRN_PRICE_TEXT_BYTES, "%sCairn%s%s keeps %s on disk",
+                            is_resumed(events, start) ? "since the resume, " : "", items + (items[0] == ','),
                             items[0] != '\0' ? " and" : "", cairn_format_bytes(size, used > freed ? used - freed : 0));
     return text;
 }

@@ -1,10 +1,12 @@
 #include "command/supervisor/display/snapshots.h"
 
+#include "command/supervisor/display/bar.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 
 #include <math.h>
 
+#define PROTECTED      "this run is protected: its state is saved "
 #define SHOWN_AFTER_MS 1000
 #define STALE_SECONDS  5.0 /* the root is silent */
 
@@ -86,12 +88,35 @@ static bool is_of_this_supervisor(const cairn_run_events *events, const cairn_ru
     return start != NULL && event > start;
 }
 
+/* The script of `cairn mpirun ...` is saved at once, but the program only by its step's snapshot. */
+static void announce_one_step(cairn_snapshot_display *display, const cairn_run_options *options, cairn_console *console)
+{
+    const cairn_run_events *const events = &console->record.events;
+
+    if (options->step > 0) {
+        const cairn_run_event *const newest = cairn_run_events_last(events, RUN_EVENT_SNAPSHOT);
+
+        display->has_announced = newest != NULL && newest->level == RUN_LEVEL_SHARED;
+        if (display->has_announced && is_of_this_supervisor(events, newest)) {
+            cairn_bar_report_saved(console);
+        }
+    } else if (console->has_saved_step && !options->quiet && !console->diversion.is_on &&
+               !cairn_console_is_mid_line(console)) {
+        display->has_announced = true;
+        cairn_console_print(console, CAIRN_NOTE, PROTECTED "in %s", options->dir);
+    }
+}
+
 /* The log of a script gets its diverted notes when the run fails, so it is not given this one. */
 void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cairn_run_options *options,
                                      cairn_console *console)
 {
     const cairn_run_events *const events = &console->record.events;
 
+    if (options->is_one_step && !display->has_announced) {
+        announce_one_step(display, options, console);
+        return;
+    }
     if (display->has_announced || options->quiet || console->diversion.is_on) {
         return;
     }
@@ -108,9 +133,9 @@ void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cair
         return;
     }
     if (first->level == RUN_LEVEL_SHARED) {
-        cairn_console_print(console, CAIRN_NOTE, "this run is protected: its state is saved in %s", options->dir);
+        cairn_console_print(console, CAIRN_NOTE, PROTECTED "in %s", options->dir);
     } else {
-        cairn_console_print(console, CAIRN_NOTE, "this run is protected: its state is saved %s",
+        cairn_console_print(console, CAIRN_NOTE, PROTECTED "%s",
                             first->level == RUN_LEVEL_LOCAL ? "on the hosts' disks" : "in the ranks' memory");
     }
 }
