@@ -223,7 +223,9 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
         (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
         return;
     }
-    if (own->pace.is_automatic && own->stats.committed > 0 && own->pace.measured > 0.0) {
+    /* A script's figures would be taken for those of its steps. */
+    if (own->pace.is_automatic && own->stats.committed > 0 && own->pace.measured > 0.0 &&
+        !cairn_config_is_set(CONFIG_SCRIPT_COMMAND)) {
         (void)snprintf(cost, sizeof cost, "; one takes %.3g s, so the interval is %.0f s", own->pace.measured,
                        own->pace.choice.seconds);
     }
