@@ -50,6 +50,7 @@ static void take_line(cairn_output *o)
         cairn_stream *const stream = o->slots[cairn_take_text(&at, CAIRN_OUTPUT_OF_ERRORS)].stream;
 
         if (stream != NULL) {
+            cairn_stream_set_near(stream, rank, cairn_take_text(&at, CAIRN_OUTPUT_IS_NEAR));
             cairn_stream_notice(stream, rank);
             cairn_destination_note_flow(cairn_stream_destination(stream));
         }

@@ -271,7 +271,9 @@ static int set_up(supervisor *s)
 
         return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
     }
-    cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+    if (options->step == 0) { /* a step's streams are files of DIR already */
+        cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+    }
     if (s->output == NULL) {
         cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
     }

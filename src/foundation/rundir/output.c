@@ -215,23 +215,34 @@ static int open_rollback(char path[CAIRN_PATH_BYTES], const char *directory, uin
     return open(path, access | O_CREAT | O_CLOEXEC, 0600);
 }
 
-cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, cairn_output_rollback *rollback,
-                                        cairn_error *error)
+cairn_status cairn_output_reread_rollback(const char *directory, uint32_t rank, int *fd,
+                                          cairn_output_rollback *rollback, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     stored_rollback stored = {0};
-    int fd = open_rollback(path, directory, rank, O_RDONLY);
-    const ssize_t bytes = fd < 0 ? -1 : cairn_read_all(fd, &stored, sizeof stored);
 
-    cairn_close(&fd);
-    if (bytes < 0) {
-        return cairn_fail_errno(error, errno, path, "read");
+    *fd = *fd >= 0 ? *fd : open_rollback(path, directory, rank, O_RDONLY);
+    if (*fd < 0 || cairn_pread_all(*fd, &stored, sizeof stored, 0) < 0) {
+        const int failure = errno;
+
+        (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);
+        return cairn_fail_errno(error, failure, path, "read");
     }
     const bool is_unused = memcmp(&stored, &(stored_rollback){0}, sizeof stored) == 0;
     const bool is_intact = is_unused || stored.checksum == cairn_digest_of(&stored, sizeof stored.rollback).low;
     *rollback =
         is_intact ? stored.rollback : (cairn_output_rollback){.epoch = EPOCH_DAMAGED, .previous_epoch = EPOCH_DAMAGED};
     return CAIRN_OK;
+}
+
+cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, cairn_output_rollback *rollback,
+                                        cairn_error *error)
+{
+    int fd = -1;
+    const cairn_status status = cairn_output_reread_rollback(directory, rank, &fd, rollback, error);
+
+    cairn_close(&fd);
+    return status;
 }
 
 cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, cairn_output_position to,
@@ -381,9 +392,10 @@ bool cairn_output_flush(const cairn_output_file *file)
 
 bool cairn_output_notify(const cairn_output_file *file, int launcher)
 {
-    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16 + sizeof CAIRN_OUTPUT_OF_ERRORS];
-    const int length = snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u%s\n", file->rank,
-                                file->is_errors ? CAIRN_OUTPUT_OF_ERRORS : "");
+    char notice[sizeof CAIRN_OUTPUT_NOTICE + 16 + sizeof CAIRN_OUTPUT_OF_ERRORS + sizeof CAIRN_OUTPUT_IS_NEAR];
+    const int length =
+        snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u%s%s\n", file->rank,
+                 file->is_errors ? CAIRN_OUTPUT_OF_ERRORS : "", file->is_near ? CAIRN_OUTPUT_IS_NEAR : "");
 
     if (poll(&(struct pollfd){.fd = launcher, .events = POLLOUT}, 1, 0) <= 0) {
         return false;

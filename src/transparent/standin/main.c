@@ -209,6 +209,7 @@ static void review(standin *self)
     section s;
 
     section_begin(&s, self->number);
+    cairn_close(&self->outputs[0].file); /* a review goes by the names, and so notices a lost file */
     if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
         self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
     } else if (!self->has_result) {
@@ -350,6 +351,8 @@ int main(int argc, char **argv)
     self.outputs[0].entry = RUNDIR_STEP_OUTPUT;
     self.outputs[1].fd = STDERR_FILENO;
     self.outputs[1].entry = RUNDIR_STEP_ERRORS;
+    self.outputs[0].file = self.outputs[1].file = -1;
+    cairn_agent_close_at_stops(&self.outputs[0].file);
     if (request_describe(&request, argv, &error) != CAIRN_OK ||
         broadcast_begin(&self.broadcast, &request, argc, argv, &error) != CAIRN_OK) {
         cairn_notify(CAIRN_ERROR, "%s: %s", program_invocation_short_name, error.text);

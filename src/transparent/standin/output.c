@@ -20,10 +20,10 @@
 #define SYNC_GAP_SECONDS 0.01
 #define SYNC_GAP_FACTOR  2.0
 
-static void sync_file(output *o, section *s, int fd, const char *path, uint64_t size)
+static void sync_file(output *o, section *s, const char *path, uint64_t size)
 {
     const double began = cairn_monotonic();
-    const int failure = cairn_sync_descriptor(fd);
+    const int failure = cairn_sync_descriptor(o->file);
     const double now = cairn_monotonic();
 
     if (failure != 0) {
@@ -33,10 +33,20 @@ static void sync_file(output *o, section *s, int fd, const char *path, uint64_t 
     o->next_sync = now + fmax(SYNC_GAP_SECONDS, SYNC_GAP_FACTOR * (now - began));
 }
 
+/* The step's supervisor is on this host. So a short read of the open file finds its end, without a
+ * request to a server. */
+static int64_t find_size(output *o, section *s)
+{
+    const bool may_read = o->file >= 0 && o->start == o->end;
+    const ssize_t got = may_read ? cairn_pread_all(o->file, o->buffer, OUTPUT_BYTES, o->offset) : -1;
+
+    return got >= 0 && got < OUTPUT_BYTES ? (int64_t)o->offset + got : section_size(s, o->entry);
+}
+
 void output_fetch(output *o, section *s, bool is_final)
 {
     char path[CAIRN_PATH_BYTES];
-    const int64_t size = section_size(s, o->entry);
+    const int64_t size = find_size(o, s);
 
     if (size < (int64_t)o->offset) {
         if (is_final && s->error.status == CAIRN_OK) { /* until then the step may supply the rest */
@@ -50,17 +60,17 @@ void output_fetch(output *o, section *s, bool is_final)
     if (!o->has_more || o->start < o->end || (o->offset == o->durable && cairn_monotonic() < o->next_sync)) {
         return;
     }
-    int fd = open(section_path(s, o->entry, path), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
+    (void)section_path(s, o->entry, path);
+    if (o->file < 0 && (o->file = open(path, O_RDONLY | O_CLOEXEC)) < 0) {
         (void)cairn_fail_errno(&s->error, errno, path, "open");
         return;
     }
     if (o->offset == o->durable) {
-        sync_file(o, s, fd, path, (uint64_t)size);
+        sync_file(o, s, path, (uint64_t)size);
     }
     o->start = 0;
     o->end = o->durable - o->offset < OUTPUT_BYTES ? (size_t)(o->durable - o->offset) : OUTPUT_BYTES;
-    (void)cairn_read_at(fd, o->buffer, o->end, o->offset, path, &s->error);
+    (void)cairn_read_at(o->file, o->buffer, o->end, o->offset, path, &s->error);
 
     /* Other jobs may append between two writes, so a full buffer ends with a line. */
     const char *const newline = o->end == OUTPUT_BYTES ? memrchr(o->buffer, '\n', o->end) : NULL;
@@ -68,7 +78,9 @@ void output_fetch(output *o, section *s, bool is_final)
     o->end = newline != NULL ? (size_t)(newline + 1 - o->buffer) : o->end;
     o->offset += o->end;
     o->has_more = (uint64_t)size > o->offset;
-    cairn_close(&fd);
+    if (is_final || o->fd != STDOUT_FILENO) {
+        cairn_close(&o->file);
+    }
 }
 
 /* Other processes share the descriptor, so it cannot be made non-blocking. But a pipe that polls as

@@ -19,7 +19,8 @@
 /* ---------------------------------------------------------------- dir.c */
 
 /* All work in DIR is done in sections, which no snapshot interrupts. So an image has neither an
- * open file of DIR nor a path that is still to be used, and DIR may be moved. */
+ * open file of DIR nor a path that is still to be used, and DIR may be moved. Only the step's
+ * standard output stays open between sections, and the agent closes it before a snapshot. */
 typedef struct section {
     const char *dir;
     char step[CAIRN_PATH_BYTES];
@@ -72,6 +73,7 @@ void broadcast_end(const broadcast *b, uint64_t number);
 typedef struct output {
     int fd;
     cairn_rundir_entry entry;
+    int file;                 /* that entry, or -1 */
     uint64_t offset, durable; /* in the step's file: read so far, and synced */
     double next_sync;
     bool has_more;       /* the file had more than was read */

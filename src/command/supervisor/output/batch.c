@@ -87,7 +87,7 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, uint64_t offset, c
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!cairn_proc_fd_path(fd, path)) {
+    if (log->is_private || !cairn_proc_fd_path(fd, path)) { /* a private file is always given again */
         path[0] = '\0';
     }
     header h = {.format = FORMAT,
@@ -111,19 +111,23 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, uint64_t offset, c
                   {text->data, h.text_bytes, h.body_start + h.path_bytes + h.state_bytes},
                   {&by, sizeof by, RECORDER_AT},
                   {&h, sizeof h, h.sequence % 2 * BLOCK_BYTES}};
-    int out = open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
-    cairn_status status = out < 0 ? cairn_fail_errno(error, errno, log->path, "open") : CAIRN_OK;
+
+    if (log->fd < 0) {
+        log->fd = open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
+    }
+    cairn_status status = log->fd < 0 ? cairn_fail_errno(error, errno, log->path, "open") : CAIRN_OK;
 
     for (size_t i = 0; status == CAIRN_OK && i < sizeof pieces / sizeof pieces[0]; i++) {
-        status = cairn_write_at(out, pieces[i].data, pieces[i].bytes, pieces[i].at, log->path, error);
+        status = cairn_write_at(log->fd, pieces[i].data, pieces[i].bytes, pieces[i].at, log->path, error);
     }
-    if (status == CAIRN_OK && fdatasync(out) != 0 && errno != EINVAL) {
+    if (status == CAIRN_OK && fdatasync(log->fd) != 0 && errno != EINVAL) {
         status = cairn_fail_errno(error, errno, log->path, "sync");
     }
-    cairn_close(&out);
     status = status == CAIRN_OK && log->sequence == 0 ? sync_name(log, error) : status;
     if (status == CAIRN_OK) {
         adopt(log, &h);
+    } else {
+        cairn_close(&log->fd);
     }
     return status;
 }
@@ -131,17 +135,17 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, uint64_t offset, c
 void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress, bool is_durable)
 {
     const mark m = {.sequence = log->sequence, .progress = progress, .host = cairn_place_host(), .place = log->place};
-    int fd = log->sequence > 0 ? open(log->path, O_WRONLY | O_CLOEXEC) : -1;
 
-    if (fd >= 0 && cairn_write_at(fd, &m, sizeof m, MARK_AT, log->path, NULL) == CAIRN_OK && is_durable) {
-        (void)fdatasync(fd);
+    if (cairn_write_at(log->fd, &m, sizeof m, MARK_AT, log->path, NULL) == CAIRN_OK && is_durable) {
+        (void)fdatasync(log->fd);
     }
-    cairn_close(&fd);
+    cairn_output_fd_flush(log->fd);
 }
 
 void cairn_batch_remove(cairn_batch_log *log)
 {
     log->sequence = 0;
+    cairn_close(&log->fd);
     if (unlink(log->path) == 0) {
         (void)sync_name(log, NULL);
     }
@@ -247,7 +251,7 @@ static int open_file(int destination, const char *path)
     return stat(path, &file) == 0 && S_ISREG(file.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 }
 
-/* No mark is lost while its host is up, or on NFS, where closing a file stores it. */
+/* No mark is lost while its host is up, or on NFS, where each is flushed to the server. */
 static bool was_not_begun(const cairn_batch_log *log, const inquiry *batch)
 {
     return batch->recorder.sequence == log->sequence && batch->mark.sequence < log->sequence &&

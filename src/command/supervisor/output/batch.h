@@ -13,10 +13,11 @@
 #include "foundation/base/pack.h"
 #include "foundation/os/path.h"
 
-/* Set the first two members, and leave the rest zero. */
+/* Set the first three members, and leave the rest zero. Close `fd` in the end. */
 typedef struct cairn_batch_log {
     char path[CAIRN_PATH_BYTES];
     bool is_private;               /* the file lies in DIR, so nothing else writes to it */
+    int fd;                        /* -1 at first; the log stays open between batches */
     uint64_t sequence;             /* of the newest batch; 0: the log does not exist */
     uint64_t body_start, body_end; /* of that batch, in the log */
     uint64_t offset;               /* in the file; its text begins there or later */
@@ -35,8 +36,8 @@ typedef enum cairn_batch_progress {
     CAIRN_BATCH_SYNCED
 } cairn_batch_progress;
 
-/* Notes what has become of the newest batch, and its place. The first mark must precede the write.
- * Marks matter if the file is moved or emptied later, and if others print the same. */
+/* Notes what has become of the batch just recorded, and its place. The first mark must precede the
+ * write. Marks matter if the file is moved or emptied later, and if others print the same. */
 void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress, bool is_durable);
 
 /* Appends the newest batch's state to `state`, and what its file lacks to `missing`. The rest of

@@ -106,7 +106,16 @@ static bool write_shown(cairn_destination *d, const void *data, size_t bytes, ui
         (void)cairn_fail_errno(&d->record_failure, errno, d->shown_path, "open");
         return false;
     }
+    d->owes_flush = true;
     return cairn_write_at(d->shown_file, data, bytes, offset, d->shown_path, &d->record_failure) == CAIRN_OK;
+}
+
+static void flush_shown(cairn_destination *d)
+{
+    if (d->owes_flush && d->shown_file >= 0) {
+        cairn_output_fd_flush(d->shown_file);
+    }
+    d->owes_flush = false;
 }
 
 /* A failure of the record is no reason to hold output back, which may explain it. */
@@ -202,6 +211,19 @@ static bool sync_text(cairn_destination *d)
     return d->failure.status == CAIRN_OK;
 }
 
+/* Only the console's two descriptors append to a step's file. So once a batch has moved one of them
+ * to the end, their positions tell the size, and the file system need not be asked. */
+static uint64_t next_offset(const cairn_destination *d)
+{
+    if (!d->only_grows || !d->has_appended) {
+        return cairn_output_fd_offset(d->fd);
+    }
+    const off_t own = lseek(d->fd, 0, SEEK_CUR);
+    const off_t errors = d->has_errors ? lseek(d->console->err, 0, SEEK_CUR) : 0;
+
+    return (uint64_t)(own > errors ? own : errors);
+}
+
 /* Writes the text under the file's lock, and sets its place. *file is as for cairn_output_fd_find. */
 static bool append_text(cairn_destination *d, bool is_recorded, int *file)
 {
@@ -211,11 +233,12 @@ static bool append_text(cairn_destination *d, bool is_recorded, int *file)
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_IN_DOUBT, false);
     }
-    const uint64_t before = cairn_output_fd_offset(d->fd);
+    const uint64_t before = next_offset(d);
 
     if (!write_text(d)) {
         return false;
     }
+    d->has_appended = true;
     d->log.place = cairn_output_fd_find(d->fd, d->text.data, d->text.bytes, before, file);
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_WRITTEN, false);
@@ -226,13 +249,15 @@ static bool append_text(cairn_destination *d, bool is_recorded, int *file)
 static void release(const cairn_destination *d, int *file)
 {
     cairn_close(file);
-    cairn_neighbours_unlock(d->fd);
+    if (!d->only_grows) {
+        cairn_neighbours_unlock(d->fd);
+    }
 }
 
 static void write_batch(cairn_destination *d)
 {
     const uint64_t first_piece = d->pieces.count;
-    const uint64_t expected = cairn_output_fd_offset(d->fd);
+    const uint64_t expected = next_offset(d);
 
     place_pieces(d, first_piece, expected);
     if (d->is_shared) { /* after a crash, only they tell this run's lines from those of others */
@@ -251,7 +276,7 @@ static void write_batch(cairn_destination *d)
     int file = -1; /* closing it releases the lock */
     const bool is_written = append_text(d, is_recorded, &file);
 
-    if (!cairn_neighbours_may_collide(d->fd) || !is_written) { /* otherwise the text must be stored first */
+    if (!d->may_collide || !is_written) { /* otherwise the text must be stored first */
         release(d, &file);
     }
     if (!is_written) {
@@ -269,7 +294,7 @@ static void write_batch(cairn_destination *d)
         cairn_batch_remove(&d->log);
     }
     release(d, &file);
-    cairn_close(&d->shown_file);
+    flush_shown(d);
 }
 
 static void set_timer(const cairn_destination *d, double seconds)
@@ -356,7 +381,7 @@ cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error)
     if (d->is_busy) {
         return CAIRN_OK;
     }
-    cairn_close(&d->shown_file);
+    flush_shown(d);
     if (d->text.bytes > 0) {
         pack_readers(d);
     }
@@ -490,10 +515,12 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
 {
     bool *const is_known = calloc(d->count, sizeof *is_known);
 
-    d->shown_file = -1;
+    d->shown_file = d->log.fd = -1;
     d->is_terminal = isatty(d->fd);
     d->is_file = cairn_output_fd_is_file(d->fd);
     d->is_shared = d->is_file && !d->only_grows && cairn_neighbours_may_append(d->fd);
+    d->may_collide = cairn_neighbours_may_collide(d->fd);
+    d->has_errors = cairn_output_fds_are_one(d->fd, d->console->err);
     d->log.is_private = d->only_grows;
     (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
     (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
@@ -540,6 +567,8 @@ void cairn_destination_close(cairn_destination *d)
 {
     (void)cairn_destination_wait(d, NULL);
     cairn_close(&d->timer);
+    cairn_close(&d->shown_file);
+    cairn_close(&d->log.fd);
     cairn_piece_list_close(&d->pieces);
     free(d->readers);
     free(d->agreed);

@@ -41,7 +41,9 @@ typedef struct cairn_destination {
     cairn_pack text;
     bool may_gather; /* the caller sets it: nobody waits for each line */
     bool is_terminal, is_file;
-    bool is_shared; /* cairn_neighbours_may_append */
+    bool is_shared;   /* cairn_neighbours_may_append */
+    bool may_collide; /* cairn_neighbours_may_collide */
+    bool has_errors;  /* the console's standard error is the same file */
 
     /* For rewind.h. */
     cairn_output_plan plan;
@@ -52,8 +54,9 @@ typedef struct cairn_destination {
     uint64_t first_size;     /* of the file; what precedes it was not written by this supervisor */
 
     char shown_path[CAIRN_PATH_BYTES];
-    int shown_file;        /* open only while it is written, so that a server of NFS gets it */
+    int shown_file;        /* open until the readers are settled, and flushed after writing */
     uint32_t stored_count; /* of readers in it */
+    bool owes_flush;
     bool has_warned_of_record;
     double flows_since, noticed_at; /* the ranks have printed all the time between these */
 
@@ -65,6 +68,7 @@ typedef struct cairn_destination {
     cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
     double gather_seconds;
     bool is_name_durable;
+    bool has_appended;
     bool has_missed_lock; /* the last wait for the file's lock was in vain, so the next does not wait */
     cairn_error failure;  /* of the file; it lasts, and a resumed run finds out what has arrived */
     cairn_error record_failure;

@@ -51,6 +51,13 @@ uint64_t cairn_output_fd_offset(int fd)
     return offset > 0 ? (uint64_t)offset : 0;
 }
 
+void cairn_output_fd_flush(int fd)
+{
+    int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+
+    cairn_close(&copy);
+}
+
 int cairn_output_fd_reopen(int fd)
 {
     char path[CAIRN_PATH_BYTES];

@@ -26,6 +26,10 @@ typedef struct rank_output {
     uint64_t skipped, skipped_binary; /* bytes in this epoch */
 } rank_output;
 
+typedef struct rank_files {
+    int output, rollback; /* -1: not open */
+} rank_files;
+
 struct cairn_stream {
     cairn_stream_setup setup;
     char directory[CAIRN_PATH_BYTES];
@@ -40,6 +44,9 @@ struct cairn_stream {
     uint32_t open_rank; /* its last line is shown in part */
     double open_until;
 
+    uint32_t near_rank;
+    rank_files near_files;
+
     uint32_t chunk_rank;
     size_t chunk_at, chunk_end; /* what is left to show */
     char chunk[CHUNK_BYTES];
@@ -53,6 +60,20 @@ void cairn_stream_notice(cairn_stream *stream, uint32_t rank)
     if (!stream->ranks[rank].is_queued) {
         stream->ranks[rank].is_queued = true;
         stream->queue[(stream->queue_start + stream->queue_length++) % stream->setup.ranks] = rank;
+    }
+}
+
+static void close_files(rank_files *files)
+{
+    cairn_close(&files->output);
+    cairn_close(&files->rollback);
+}
+
+void cairn_stream_set_near(cairn_stream *stream, uint32_t rank, bool is_near)
+{
+    if (is_near != (rank == stream->near_rank)) {
+        close_files(&stream->near_files);
+        stream->near_rank = is_near ? rank : NO_RANK;
     }
 }
 
@@ -79,6 +100,10 @@ cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, 
     uint64_t *ranks = NULL;
     size_t count = 0;
 
+    if (stream->near_rank != NO_RANK) { /* the listing would miss a file that was removed while it was open */
+        cairn_stream_notice(stream, stream->near_rank);
+        cairn_stream_set_near(stream, stream->near_rank, false);
+    }
     stream->phase = phase;
     cairn_destination_set_urgent(&stream->destination, phase != CAIRN_OUTPUT_RUNNING);
     if (phase == CAIRN_OUTPUT_RUNNING) {
@@ -192,11 +217,13 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
     const cairn_output_reader *const reader = &s->destination.readers[rank];
     char path[CAIRN_PATH_BYTES];
     cairn_output_rollback rollback;
+    rank_files once = {-1, -1};
+    rank_files *const files = rank == s->near_rank ? &s->near_files : &once;
 
     (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t got = fd < 0 ? -1 : cairn_pread_all(fd, s->chunk, wanted, reader->read.bytes);
-    cairn_close(&fd);
+    files->output = files->output >= 0 ? files->output : open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t got = files->output < 0 ? -1 : cairn_pread_all(files->output, s->chunk, wanted, reader->read.bytes);
+    close_files(&once);
     if (got < 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "read");
     }
@@ -206,8 +233,10 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
                             path);
     }
     /* The reader's epoch was read earlier, and no epoch returns. */
-    const cairn_status status = cairn_output_read_rollback(s->directory, rank, &rollback, error);
+    const cairn_status status = cairn_output_reread_rollback(s->directory, rank, &files->rollback, &rollback, error);
+    close_files(&once);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
+        close_files(files);
         follow(s, rank, &rollback);
     } else if (status == CAIRN_OK && got >= 0) {
         *bytes = (size_t)got;
@@ -382,7 +411,8 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
     s->setup.directory = s->directory;
     (void)cairn_path_format(s->directory, NULL, "%s", setup->directory);
     s->may_prompt = setup->step != NULL;
-    s->open_rank = NO_RANK;
+    s->open_rank = s->near_rank = NO_RANK;
+    s->near_files = (rank_files){-1, -1};
     s->ranks = calloc(setup->ranks, sizeof *s->ranks);
     s->queue = calloc(setup->ranks, sizeof *s->queue);
     s->destination = (cairn_destination){.console = setup->console,
@@ -412,6 +442,7 @@ void cairn_stream_close(cairn_stream *stream)
         return;
     }
     cairn_destination_close(&stream->destination);
+    close_files(&stream->near_files);
     free(stream->ranks);
     free(stream->queue);
     free(stream);

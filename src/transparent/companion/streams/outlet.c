@@ -22,14 +22,19 @@ static bool open_file(stream_outlet *o, cairn_error *error)
     return o->file.fd >= 0;
 }
 
-/* A companion that was taken for dead, and has been replaced, must not write to the file. Without
- * spares only a supervisor replaces it, and one on this host kills it first. */
+/* Without spares only a supervisor replaces a companion, and one on this host kills it first. */
+static bool is_near(void)
+{
+    return !cairn_config_is_set(CONFIG_SPARES) && cairn_news_is_trusted();
+}
+
+/* A companion that was taken for dead, and has been replaced, must not write to the file. */
 static bool owns_file(stream_outlet *o, cairn_error *error)
 {
     const double now = cairn_monotonic();
     cairn_output_rollback newest;
 
-    if (now - o->fenced_at > FENCE_SECONDS && (cairn_config_is_set(CONFIG_SPARES) || !cairn_news_is_trusted()) &&
+    if (now - o->fenced_at > FENCE_SECONDS && !is_near() &&
         cairn_output_read_rollback(o->file.directory, o->file.rank, &newest, error) == CAIRN_OK) {
         o->fenced_at = now;
         if (newest.epoch != o->file.epoch) {
@@ -113,6 +118,7 @@ void outlet_notify(stream_outlet *o, cairn_error *error)
 {
     outlet_flush(o, error);
     o->notified_at = cairn_monotonic();
+    o->file.is_near = is_near();
     o->owes_notice = !cairn_output_notify(&o->file, STDOUT_FILENO);
 }
 

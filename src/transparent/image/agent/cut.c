@@ -110,6 +110,13 @@ static void wait_stopped(cairn_thread_state *thread)
     }
 }
 
+static int *closed_at_stops;
+
+void cairn_agent_close_at_stops(int *fd)
+{
+    closed_at_stops = fd;
+}
+
 /* Returns whether the thread has been restored. */
 static bool stop(uint32_t slot, const ucontext_t *context)
 {
@@ -131,6 +138,10 @@ static bool stop(uint32_t slot, const ucontext_t *context)
         (void)atomic_compare_exchange_strong(&control->slots[slot], &wanted, wanted | CAIRN_SLOT_DECLINED);
         notify_owner();
         return false;
+    }
+    if (closed_at_stops != NULL && *closed_at_stops >= 0) {
+        (void)CAIRN_SYSTEM_CALL(SYS_close, *closed_at_stops);
+        *closed_at_stops = -1;
     }
     thread.context = context;
     thread.is_main = thread.shown.id == cairn_self.pid;
