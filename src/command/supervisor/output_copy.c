@@ -1,5 +1,6 @@
 #include "command/supervisor/output_copy.h"
 
+#include "command/supervisor/output/file.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
@@ -31,11 +32,34 @@ cairn_output_copy_start cairn_output_copy_read_start(int fd)
     return (cairn_output_copy_start){0};
 }
 
+static void close_file(cairn_output_copy *copy)
+{
+    if (copy->is_open) {
+        cairn_close(&copy->fd);
+    }
+    copy->is_open = false;
+}
+
+static bool open_file(cairn_output_copy *copy, const char *path)
+{
+    struct stat file;
+
+    copy->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    copy->is_open = copy->fd >= 0 && fstat(copy->fd, &file) == 0;
+    if (copy->is_open) {
+        copy->size = (uint64_t)file.st_size;
+    } else {
+        cairn_close(&copy->fd);
+    }
+    return copy->is_open;
+}
+
 void cairn_output_copy_begin(cairn_output_copy *copy, bool is_new_run)
 {
     char path[CAIRN_PATH_BYTES];
     struct rlimit limit; /* a write beyond it would raise SIGXFSZ */
 
+    close_file(copy);
     copy->has_begun = getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur >= CAIRN_OUTPUT_COPY_BYTES_MAX;
     if (is_new_run && cairn_rundir_path(path, copy->dir, RUNDIR_OUTPUT_COPY, NULL) == CAIRN_OK) {
         (void)unlink(path);
@@ -94,30 +118,33 @@ static bool replace(const cairn_output_copy *copy, const char *path, int fd, uin
 void cairn_output_copy_save(cairn_output_copy *copy, double now)
 {
     char path[CAIRN_PATH_BYTES];
-    struct stat file;
 
     if (!copy->has_begun || copy->pending.bytes == 0 || now < copy->due) {
         return;
     }
     copy->due = now + SAVE_SECONDS;
     (void)cairn_rundir_path(path, copy->dir, RUNDIR_OUTPUT_COPY, NULL);
-    int fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-
-    if (fd >= 0 && fstat(fd, &file) == 0) {
-        const uint64_t size = (uint64_t)file.st_size;
-        const bool fits = copy->skipped == 0 && size + copy->pending.bytes <= CAIRN_OUTPUT_COPY_BYTES_MAX;
-
-        if (fits ? append(copy, fd, size) : replace(copy, path, fd, size)) {
-            copy->pending.bytes = 0;
-            copy->skipped = 0;
-        }
+    if (!copy->is_open && !open_file(copy, path)) {
+        return;
     }
-    cairn_close(&fd);
+    const bool fits = copy->skipped == 0 && copy->size + copy->pending.bytes <= CAIRN_OUTPUT_COPY_BYTES_MAX;
+    const bool is_saved = fits ? append(copy, copy->fd, copy->size) : replace(copy, path, copy->fd, copy->size);
+
+    if (is_saved && fits && cairn_output_fd_flush(copy->fd)) {
+        copy->size += copy->pending.bytes;
+    } else {
+        close_file(copy);
+    }
+    if (is_saved) {
+        copy->pending.bytes = 0;
+        copy->skipped = 0;
+    }
 }
 
 void cairn_output_copy_end(cairn_output_copy *copy)
 {
     cairn_output_copy_save(copy, INFINITY);
+    close_file(copy);
     free(copy->pending.data);
     *copy = (cairn_output_copy){0};
 }

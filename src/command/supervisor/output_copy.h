@@ -4,7 +4,7 @@
  * It is plain text of at most CAIRN_OUTPUT_COPY_BYTES_MAX. Once its beginning has been dropped, its
  * first line is "cairn: the first N bytes of the output are not kept". Output is collected in
  * memory and saved at most once a second, so a program that prints gigabytes does not wait for DIR.
- * The file is closed each time, since NFS shows it to other hosts only then. */
+ * The file stays open, and is flushed each time so that NFS shows it to other hosts. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_COPY_H
 #define CAIRN_SUPERVISOR_OUTPUT_COPY_H
 
@@ -17,6 +17,9 @@
 typedef struct cairn_output_copy {
     const char *dir; /* NULL: no copy is kept */
     bool has_begun;
+    bool is_open;
+    int fd;
+    uint64_t size;      /* of the open file */
     cairn_pack pending; /* output that is not saved */
     uint64_t skipped;   /* bytes between the end of the file and `pending` */
     double due;         /* of the next save, by cairn_monotonic */

@@ -10,6 +10,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
+#include <math.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -233,6 +234,17 @@ void cairn_event_log_add(cairn_event_log *log, const cairn_run_event *event)
     }
 }
 
+/* The pause doubles, so the record of a step that is killed young has at least half of its time. */
+static bool is_renewal_due(cairn_look *renewals, double now)
+{
+    if (now - renewals->last < fmin(renewals->last - renewals->first, IDLE_SECONDS)) {
+        return false;
+    }
+    renewals->first = renewals->first > 0 ? renewals->first : now;
+    renewals->last = now;
+    return true;
+}
+
 static bool is_idle(cairn_event_log *log, cairn_run_event progress)
 {
     const uint64_t before = log->pulse_digest;
@@ -243,7 +255,7 @@ static bool is_idle(cairn_event_log *log, cairn_run_event progress)
     pack_line(&text, &progress);
     log->pulse_digest = cairn_digest_of(text.data, text.bytes).low;
     free(text.data);
-    return log->pulse_digest == before && !cairn_look_is_due(&log->idle, IDLE_SECONDS);
+    return log->pulse_digest == before && !is_renewal_due(&log->idle, log->pulsed_at);
 }
 
 void cairn_event_log_pulse(cairn_event_log *log, const cairn_run_event *progress)

@@ -21,8 +21,8 @@
 
 #define CAIRN_OUTPUT_FORMAT    ((cairn_directory_format){"output", 1})
 #define CAIRN_OUTPUT_NOTICE    "cairn-output " /* followed by the rank and a newline; */
-#define CAIRN_OUTPUT_OF_ERRORS " errors"       /* this comes between them if it is about RUNDIR_ERRORS, */
-#define CAIRN_OUTPUT_IS_NEAR   " near"         /* and then this if `is_near` is set in the writer's file */
+#define CAIRN_OUTPUT_OF_ERRORS " errors"       /* before the newline, if it is about RUNDIR_ERRORS */
+#define CAIRN_OUTPUT_IS_NEAR   " near"         /* after that, if the writer has set `is_near` */
 
 /* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
  * that this journal and output continue those of `served`, and holds that run's working directory.
@@ -67,8 +67,8 @@ typedef struct cairn_output_rollback {
 /* A damaged record reads as a rollback to the beginning, which costs the reader time only. */
 cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, cairn_output_rollback *rollback,
                                         cairn_error *error);
-/* The same through *fd, which is opened if it is -1, and which the caller closes. Only an open shows
- * what another host has written. */
+/* The same through *fd, which is opened if it is -1, and which the caller closes. Only an open
+ * shows what another host has written. */
 cairn_status cairn_output_reread_rollback(const char *directory, uint32_t rank, int *fd,
                                           cairn_output_rollback *rollback, cairn_error *error);
 /* Records a rollback to `to`, and returns its epoch. */

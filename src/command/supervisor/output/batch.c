@@ -139,7 +139,7 @@ void cairn_batch_mark(const cairn_batch_log *log, cairn_batch_progress progress,
     if (cairn_write_at(log->fd, &m, sizeof m, MARK_AT, log->path, NULL) == CAIRN_OK && is_durable) {
         (void)fdatasync(log->fd);
     }
-    cairn_output_fd_flush(log->fd);
+    (void)cairn_output_fd_flush(log->fd);
 }
 
 void cairn_batch_remove(cairn_batch_log *log)

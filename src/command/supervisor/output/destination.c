@@ -113,7 +113,7 @@ static bool write_shown(cairn_destination *d, const void *data, size_t bytes, ui
 static void flush_shown(cairn_destination *d)
 {
     if (d->owes_flush && d->shown_file >= 0) {
-        cairn_output_fd_flush(d->shown_file);
+        (void)cairn_output_fd_flush(d->shown_file);
     }
     d->owes_flush = false;
 }

@@ -51,11 +51,11 @@ uint64_t cairn_output_fd_offset(int fd)
     return offset > 0 ? (uint64_t)offset : 0;
 }
 
-void cairn_output_fd_flush(int fd)
+bool cairn_output_fd_flush(int fd)
 {
-    int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
-    cairn_close(&copy);
+    return copy >= 0 && close(copy) == 0;
 }
 
 int cairn_output_fd_reopen(int fd)

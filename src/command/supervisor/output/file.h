@@ -14,7 +14,7 @@ uint64_t cairn_output_fd_size(int fd);
 /* Where the next write will go. */
 uint64_t cairn_output_fd_offset(int fd);
 /* Does what closing would, and leaves it open: a server of NFS gets what was written. */
-void cairn_output_fd_flush(int fd);
+bool cairn_output_fd_flush(int fd);
 /* Opens the file again, without O_APPEND: for writing too if it may. Returns -1 with errno set. */
 int cairn_output_fd_reopen(int fd);
 

@@ -38,7 +38,7 @@ cairn_destination *cairn_stream_destination(cairn_stream *stream);
 /* A rank's file has grown. */
 void cairn_stream_notice(cairn_stream *stream, uint32_t rank);
 /* Whether only this host writes the rank's files in this launch. Those of one such rank stay open
- * between reads. All others are opened each time, since NFS shows another host's changes only then. */
+ * between reads. Others are opened each time, as NFS shows another host's changes only then. */
 void cairn_stream_set_near(cairn_stream *stream, uint32_t rank, bool is_near);
 /* output.h describes these. */
 cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error);

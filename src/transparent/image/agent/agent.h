@@ -18,8 +18,8 @@
 void cairn_agent_defer(void);
 void cairn_agent_allow(void);
 
-/* Whenever the calling thread is stopped, *fd is closed and set to -1 first, so no image has it. Use
- * *fd only between the two calls above. This is for one variable of a process with one thread. */
+/* Whenever the calling thread is stopped, *fd is closed and set to -1 first, so no image has it.
+ * Use *fd only between the two calls above. It serves one variable, in a process of one thread. */
 void cairn_agent_close_at_stops(int *fd);
 
 /* How often this process has been restored. */
