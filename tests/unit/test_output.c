@@ -110,12 +110,13 @@ static void print_unnoticed(uint32_t rank, const char *text)
     cairn_close(&fd);
 }
 
+/* Rank 0 is on the supervisor's host, so its files stay open. */
 static void print(uint32_t rank, const char *text)
 {
     char notice[40];
 
     print_unnoticed(rank, text);
-    (void)snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u\n", rank);
+    (void)snprintf(notice, sizeof notice, CAIRN_OUTPUT_NOTICE "%u%s\n", rank, rank == 0 ? CAIRN_OUTPUT_IS_NEAR : "");
     cairn_output_take_notices(output, notice, strlen(notice));
 }
 
@@ -540,6 +541,37 @@ static void other_output_of_the_launcher_is_passed_on(void)
     end();
 }
 
+/* Like another host's change on NFS, this shows only when the file is opened. */
+static void replace_rank_file(uint32_t rank, const char *text)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_RANK_OUTPUT, rank, NULL);
+    CU_ASSERT_EQUAL(unlink(path), 0);
+    print(rank, text);
+}
+
+static void only_the_file_of_a_near_rank_stays_open(void)
+{
+    const char far[] = CAIRN_OUTPUT_NOTICE "0\n";
+
+    begin();
+    print(0, "a\n");
+    print(1, "b\n");
+    CU_ASSERT(shows("a\nb\n"));
+    replace_rank_file(0, "c\n");
+    replace_rank_file(1, "d\n");
+    CU_ASSERT(shows("d\n"));
+    cairn_output_take_notices(output, far, strlen(far));
+    CU_ASSERT(shows("c\n"));
+    print(0, "e\n");
+    CU_ASSERT(shows("e\n"));
+    replace_rank_file(0, "f\n");
+    CU_ASSERT_EQUAL(cairn_output_enter(output, CAIRN_OUTPUT_PAUSED, NULL), CAIRN_OK); /* the launch has ended */
+    CU_ASSERT(shows("f\n"));
+    end();
+}
+
 static void a_slow_or_lost_reader_loses_nothing(void)
 {
     cairn_pack all = {0};
@@ -859,6 +891,7 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"a failed program", a_failed_program_repeats_its_message}, {"damaged records", damaged_records_lose_nothing},
           {"damaged output", damage_to_durable_output_is_reported},
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
+          {"a near rank", only_the_file_of_a_near_rank_stays_open},
           {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing},
           {"binary data", binary_data_that_differs_is_a_failure},
           {"old positions", positions_of_earlier_releases_are_no_difference},

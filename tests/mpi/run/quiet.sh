@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
-# Between snapshots a run makes at most 10 calls a second on DIR, in every mode, and still acts on
-# requests. A stopped rank is named without hiding the ranks below it in the tree.
+# Between snapshots a run makes at most 10 calls a second on DIR, in every mode and while its steps
+# print, and still acts on requests. A stopped rank is named without hiding the ranks below it in
+# the tree.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
@@ -22,10 +23,17 @@ computes() {
     grep -q '"computing"' "$base/$1/log/events.jsonl"
 }
 
-# Over the last two periods of its lease. A slow machine can only lower the rate.
+# has_printed STEP LINES
+has_printed() {
+    (($(grep -cx "step $1" "$room/script.log") >= $2))
+}
+
+# Over the last two periods of its lease. A slow machine can only lower the rate. The syncs of
+# printed output are left out: they are needed, and it takes 100 s until they are rare.
 is_quiet() {
     "$top/tests/operations" count "$room/$1.trace" "$base/$1" 2 >"$room/counts" &&
-        awk '$2 == "seconds" { seconds = $1; next } { calls += $1 }
+        awk '$2 == "seconds" { seconds = $1; next }
+            $2 !~ /sync/ || $3 !~ /\/(batch|stdout)$/ { calls += $1 }
             END { printf "%.1f\n", calls / seconds; exit calls > 10 * seconds }' "$room/counts" >"$room/rate"
 }
 
@@ -46,12 +54,12 @@ end_run() {
 }
 
 check_operations() {
-    local name typed far
+    local name step typed far
     # Neither its standard input nor that of its last step ever ends.
     mkfifo "$room/typed"
     exec {typed}<>"$room/typed"
     cat >"$room/job.sh" <<EOF
-for step in 1 2 3; do mpirun -n 1 sleep 1000 & done
+for step in 1 2 3; do mpirun -n 1 sh -c "while echo step \$step; do sleep 0.5; done" & done
 mpirun -n 2 sh -c 'if read -r line; then echo "got \$line"; fi'
 kill %1 %2 %3
 wait
@@ -65,6 +73,9 @@ EOF
     done
     for name in named transparent script; do
         await_quiet "$name"
+    done
+    for step in 1 2 3; do
+        until_true 30 has_printed "$step" 4 || show=$room/script.log give_up "step $step does not print"
     done
 
     # The steps and the stand-ins look at nothing unasked, so only rings bring these about.
