@@ -68,6 +68,22 @@ expect_text "$out" '^TERM: 1$' "$what"
 expect_text "$err" 'warning: the script has ended without waiting for step 4' "$what"
 expect_none_left "$what"
 
+what="a step that is killed just before its record"
+fresh
+write_job <<<"mpirun -n 1 sh -c 'until [ -e go ]; do sleep 0.1; done; echo over'"
+begin_transparent --interval off -- "$job"
+await_step 1
+kill_job
+rm "$(step_dir 1)/run.json"
+run_transparent -- "$job"
+expect_text "$err" 'step 1 cannot continue: .*run.json' "$what: a record that is lost later"
+find "$(step_dir 1)"/{consensus,log/events.jsonl} -delete
+find "$(step_dir 1)"/transparent/*/* -mindepth 1 -delete
+touch "$work/go"
+run_transparent -- "$job"
+expect_code 0 "$what"
+expect_lines "$out" "$what" over
+
 what="--kill"
 fresh
 write_job <<<"mpirun -n 2 $program $gates 2"

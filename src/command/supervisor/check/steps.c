@@ -63,7 +63,16 @@ static void check_streams(const checked_step *step)
     }
 }
 
-/* A rank makes its journal after the record is written. Other files of the step may precede that. */
+static bool is_empty(const char *dir)
+{
+    cairn_dir listing = cairn_dir_open(dir);
+    const bool has_entry = cairn_dir_next(&listing);
+
+    cairn_dir_close(&listing);
+    return !has_entry && listing.error == 0;
+}
+
+/* The supervisor makes the journal's directory before the record, and a rank fills it afterwards. */
 static bool was_launched(const checked_step *step)
 {
     char all[CAIRN_PATH_BYTES];
@@ -71,7 +80,7 @@ static bool was_launched(const checked_step *step)
 
     CAIRN_DIR_EACH(entry, path_of(all, step, RUNDIR_TRANSPARENT)) {
         if (cairn_rundir_of_run(journal, step->dir, entry.name, RUNDIR_JOURNAL, NULL) == CAIRN_OK &&
-            access(journal, F_OK) == 0) {
+            access(journal, F_OK) == 0 && !is_empty(journal)) {
             return true;
         }
     }
@@ -129,16 +138,6 @@ static bool is_unfinished_run(const char *dir)
     return is_unfinished;
 }
 
-/* The script has rolled back to before it requested such a step. */
-static bool is_empty(const char *dir)
-{
-    cairn_dir listing = cairn_dir_open(dir);
-    const bool has_entry = cairn_dir_next(&listing);
-
-    cairn_dir_close(&listing);
-    return !has_entry && listing.error == 0;
-}
-
 static cairn_status check_step(const checked_step *step, bool has_inventory, cairn_error *error)
 {
     const checked_part *const script = step->script;
@@ -166,7 +165,8 @@ static cairn_status check_step(const checked_step *step, bool has_inventory, cai
     if (has_ended) {
         return CAIRN_OK;
     }
-    /* An empty result says that a step has ended, and that its status is lost. */
+    /* An empty result says that a step has ended, and that its status is lost. An empty directory
+     * is that of a step which the script requested before a rollback. */
     if (access(step->dir, F_OK) != 0 || (is_over && !is_empty(step->dir) && !is_unfinished_run(step->dir))) {
         check_add_repair(step->check, path_of(path, step, RUNDIR_STEP_RESULT), 0);
         return CAIRN_OK;
