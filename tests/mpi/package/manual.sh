@@ -47,7 +47,9 @@ script_of() {
         }
         /^ *```/ { if (kind == "file") print "END OF FILE" > (base ".sh"); inside = 0; next }
         # A busy machine must not come to the kill before there is a snapshot.
-        inside && kind == "sh" && /cairn (run |-).*--kill/ && !/--survive/ { printf "CAIRN_KILL_WAITS=1 " > (base ".sh") }
+        inside && kind == "sh" && /cairn (run |-).*--kill/ && !/--survive/ {
+            printf "CAIRN_KILL_WAITS=1 " > (base ".sh")
+        }
         inside && kind == "output" { print substr($0, indent + 1) > file; next }
         inside && kind != "" { print substr($0, indent + 1) > (base ".sh") }' "$1"
 }

@@ -83,7 +83,8 @@ EOF
     end_run script 0
     expect_text "$room/script.log" '^got hello' "a quiet step reads and prints"
     for name in named transparent; do
-        timeout "$patience" "$cairn" snapshot "$base/$name" >"$room/out" 2>&1 || show=$room/out fail "$name: no snapshot"
+        timeout "$patience" "$cairn" snapshot "$base/$name" >"$room/out" 2>&1 ||
+            show=$room/out fail "$name: no snapshot"
     done
     # As from a released version, which does not ring.
     : >"$base/named/stop"
