@@ -84,10 +84,10 @@ run_transparent -- "$job"
 expect_code 0 "$what"
 expect_lines "$out" "$what" over
 
-what="--kill"
+what="--kill before the step has started"
 fresh
 write_job <<<"mpirun -n 2 $program $gates 2"
-begin_transparent --kill 1@2 -- "$job"
+begin_transparent --kill 1@0.01 -- "$job"
 await_step 1 && await "the kill" has_step_events 1 failure 1 && touch "$gates/2" && finish
 expect_code 0 "$what"
 [ "$(step_events 0 launch)" = 1 ] || fail "$what: the script was killed"

@@ -5,9 +5,10 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 
+#include <math.h>
 #include <unistd.h>
 
-static void add_options(cairn_strings *words, const cairn_run_options *options, double elapsed)
+static void add_options(cairn_strings *words, const cairn_run_options *options, double elapsed, bool is_first)
 {
     const cairn_strings *const remembered = &options->invocation->options;
 
@@ -18,14 +19,14 @@ static void add_options(cairn_strings *words, const cairn_run_options *options, 
         cairn_strings_add(words, "--ignore-cpu-features");
     }
     for (uint32_t i = 0; i < options->kill_count; i++) {
-        if (options->kills[i].at > elapsed) {
-            cairn_strings_add(words, "--kill=%u@%.3f", options->kills[i].rank, options->kills[i].at - elapsed);
+        if (options->kills[i].at > elapsed || is_first) {
+            cairn_strings_add(words, "--kill=%u@%.3f", options->kills[i].rank, fmax(options->kills[i].at - elapsed, 0));
         }
     }
 }
 
-cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,
-                              pid_t *pid, cairn_error *error)
+cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, bool is_first,
+                              int notices, pid_t *pid, cairn_error *error)
 {
     char self[CAIRN_PATH_BYTES];
     cairn_strings words = {0};
@@ -38,7 +39,7 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     cairn_strings_add(&words, "%s", cairn_program_name());
     cairn_strings_add(&words, CAIRN_STEP_COMMAND);
     cairn_strings_add(&words, "%s", step);
-    add_options(&words, options, elapsed);
+    add_options(&words, options, elapsed, is_first);
     const cairn_child child = {
         .argv = (const char *const *)words.items,
         .program = cairn_proc_path(self, getpid(), "exe"), /* even if Cairn was installed anew */

@@ -14,8 +14,9 @@
 /* Ends a stop at once. No other signal does, since Slurm's may arrive after the parent's. */
 #define CAIRN_STEP_FORCE SIGQUIT
 
-/* `options` are the script's, whose supervisor has run for `elapsed` seconds. */
-cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,
-                              pid_t *pid, cairn_error *error);
+/* `options` are the script's, whose supervisor has run for `elapsed` seconds. The first step
+ * that it starts also gets the orders of --kill whose time has passed. */
+cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, bool is_first,
+                              int notices, pid_t *pid, cairn_error *error);
 
 #endif

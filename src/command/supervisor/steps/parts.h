@@ -33,6 +33,7 @@ struct cairn_steps {
     const cairn_run_options *options;
     cairn_console *console;
     double started;
+    bool has_started_one;
     int notices[2];
 
     step *of; /* without those that are forgotten, so that old steps cost nothing */
