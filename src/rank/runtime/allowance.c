@@ -14,6 +14,7 @@
 #define HUGE_BYTES      ((size_t)2 << 20)
 #define PAGE_BYTES      4096
 #define SUPPLY_EVERY_US 50000
+#define SUPPLY_SKIPS    20
 /* More than a program fills before its rank has noticed, and offered its copy to the kernel. */
 #define PLENTY_A_RANK ((uint64_t)512 << 20)
 
@@ -157,6 +158,12 @@ size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const a
     return smaller(present, bytes);
 }
 
+/* A reading takes 0.2 ms. It holds for longer if the ranks need longer to fill what is spare. */
+static uint64_t microseconds_of_plenty(uint64_t spare)
+{
+    return SUPPLY_EVERY_US * smaller(spare / ((own.ranks > 0 ? own.ranks : 1) * PLENTY_A_RANK), SUPPLY_SKIPS);
+}
+
 cairn_memory_supply cairn_allowance_supply(void)
 {
     const uint64_t now = cairn_now_us();
@@ -172,7 +179,8 @@ cairn_memory_supply cairn_allowance_supply(void)
         atomic_store(&own.supply, spare.is_short ? CAIRN_MEMORY_SHORT
                                   : is_plentiful ? CAIRN_MEMORY_PLENTIFUL
                                                  : CAIRN_MEMORY_SUFFICIENT);
-        atomic_store(&own.supply_until, now + SUPPLY_EVERY_US);
+        atomic_store(&own.supply_until,
+                     now + (is_plentiful ? microseconds_of_plenty(spare.resident) : SUPPLY_EVERY_US));
     }
     return atomic_load(&own.supply);
 }
