@@ -224,11 +224,16 @@ static void review(standin *self)
 }
 
 /* Only a rank knows how much input the step has taken, and it cannot signal this process. */
+static bool awaits_reader(const standin *self)
+{
+    return !self->input.has_ended && !input_is_wanted(&self->input);
+}
+
 static bool is_review_due(const standin *self, double now)
 {
-    const bool awaits_reader = !self->input.has_ended && !input_is_wanted(&self->input);
-    const double pause =
-        self->is_told && !awaits_reader ? TOLD_SECONDS : fmin(UNTOLD_SHARE * (now - self->moved_at), UNTOLD_SECONDS);
+    const double pause = self->is_told && !awaits_reader(self)
+                             ? TOLD_SECONDS
+                             : fmin(UNTOLD_SHARE * (now - self->moved_at), UNTOLD_SECONDS);
 
     return self->has_result || now - self->reviewed_at >= pause;
 }
@@ -284,8 +289,20 @@ static bool move_bytes(standin *self)
     return has_moved;
 }
 
-static void await_streams(const standin *self, double seconds)
+/* Whether a signal or a descriptor announces all that may happen next, other than a restore. */
+static bool expects_only_events(const standin *self)
 {
+    return self->is_told && !awaits_reader(self) && !self->has_result && !self->outputs[0].has_more &&
+           !self->outputs[1].has_more;
+}
+
+/* Signals are blocked until the wait begins, so that none comes between the check and the wait. */
+static void await_events(const standin *self)
+{
+    const double quiet_since = expects_only_events(self) ? -(double)INFINITY : self->moved_at;
+    const struct timespec pause = cairn_timespec(pause_after(quiet_since));
+    sigset_t all;
+    sigset_t before;
     struct pollfd events[3] = {{.fd = input_is_wanted(&self->input) ? STDIN_FILENO : -1, .events = POLLIN}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
@@ -293,7 +310,12 @@ static void await_streams(const standin *self, double seconds)
 
         events[1 + i] = (struct pollfd){.fd = o->start < o->end ? o->fd : -1, .events = POLLOUT};
     }
-    (void)poll(events, CAIRN_COUNT_OF(events), (int)(seconds * 1000));
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, &before);
+    if (!has_step_news && !has_output_news && (signals.received == signals.delivered || self->has_lost_reader)) {
+        (void)ppoll(events, CAIRN_COUNT_OF(events), &pause, &before);
+    }
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 /* After a rollback, the input that the step got is consumed again, or the script would read it. */
@@ -328,8 +350,8 @@ static int await_step(standin *self)
         }
         if (has_moved) {
             self->moved_at = cairn_monotonic();
-        } else if (!has_step_news && !has_output_news) {
-            await_streams(self, pause_after(self->moved_at));
+        } else {
+            await_events(self);
         }
     }
 }
