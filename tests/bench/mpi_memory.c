@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define PAUSE_MIN_SECONDS 0.008
-#define REPEATS           24 /* so that two such jobs do not compete for the memory bus */
+#define REPEATS           16 /* so that a lap of 128 MiB takes about a second */
 
 static double time_of_day(void)
 {
@@ -83,10 +83,15 @@ static void sweep(double *numbers, size_t bytes, const char *path)
         numbers[i] = 1 / (2 + numbers[i]);
     }
     for (unsigned long lap = 1; lap <= last_lap(path); lap++) {
+        double value = numbers[length - 1];
+
+        /* One chain of operations runs at the same speed whatever the core's other thread does. */
         for (size_t i = 0; i < length; i++) {
+            value = (value + numbers[i]) / 2;
             for (int repeat = 0; repeat < REPEATS; repeat++) {
-                numbers[i] *= 3.99 * (1 - numbers[i]);
+                value *= 3.99 * (1 - value);
             }
+            numbers[i] = value;
         }
         MPI_Barrier(MPI_COMM_WORLD);
         printf("lap %lu\n", lap);

@@ -56,7 +56,8 @@ whole_round() {
     while sleep 2 && kill -0 "$ours" 2>/dev/null && ((snapshots < 3 && SECONDS < until)); do
         snapshots=$(whole_snapshots)
     done
-    last=$(($(whole_lap "$dir"/{plain,cairn}/out) + 3))
+    # Cairn's standard output is some seconds behind the rank's own file.
+    last=$(($(whole_lap "$dir"/plain/out "$dir"/cairn/*/steps/*/transparent/*/output/rank-*) + 3))
     whole_set_last "$last"
     wait "$plain" && wait "$ours" || exit
     if [ "$(whole_lap "$dir/plain/out") $(whole_lap "$dir/cairn/out")" != "$last $last" ]; then
