@@ -62,11 +62,14 @@ try srun -n 99 ./tell
 grep -c 'More processors' errors
 try mpirun --map-by node ./where KEPT
 JOB
-    launch '--nodes=2 --ntasks-per-node=2' "./job.sh >plain && $checkpointed -- ./job.sh >checkpointed"
+    launch '--nodes=2 --ntasks-per-node=2' "./job.sh >plain && $checkpointed -- ./job.sh >checkpointed &&
+        srun ./tell | sort >alone && cairn srun ./tell | sort >in-front"
     completes "srun and mpirun as without Cairn"
     expect_text "$work/plain" '^3 of 4, 1 on 1 ' "the script without Cairn"
     diff "$work/plain" "$work/checkpointed" >"$work/differences" ||
         show=$work/differences fail "the steps differ from plain ones"
+    expect_text "$work/in-front" '^3 of 4, 1 on 1 ' "cairn srun"
+    cmp -s "$work/alone" "$work/in-front" || show=$work/in-front fail "cairn srun differs from srun"
 }
 
 # Hydra takes its hosts from the allocation, and starts its proxies with srun.

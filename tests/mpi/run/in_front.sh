@@ -53,6 +53,11 @@ await_text "$out" 'a.sh begins' 2
 for command in snapshot status list show verify; do
     "${as_user[@]}" cairn "$command" >"$room/said" 2>&1 || show=$room/said fail "$what: cairn $command"
 done
+typed status
+expect_text "$out" '^  ranks  *2 on 1 host' "$what"
+expect_no_text "$out" 'script itself' "$what"
+typed list
+expect_text "$out" '^\* [0-9]* .* 2 .* yes$' "$what"
 stop_run
 line=$(advice 'To resume: ' "$out")
 [ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"

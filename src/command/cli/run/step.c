@@ -62,17 +62,6 @@ static void inherit(run_settings *settings)
     options->spares = options->in_place ? options->spares : 0;
 }
 
-/* Whether the run in DIR is `cairn mpirun ...`, or the like. */
-static bool is_one_step(const char *dir)
-{
-    cairn_invocation invocation = {0};
-    const bool is_one = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK && invocation.in_front != 0 &&
-                        invocation.job.count > 0 && run_is_launcher((const char *const *)invocation.job.items);
-
-    cairn_invocation_free(&invocation);
-    return is_one;
-}
-
 /* The run's options are meant for its large steps. */
 static void fit_to_ranks(cairn_run_options *options)
 {
@@ -190,7 +179,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->resume_command = cairn_shell_command(resume_command, "resume", dir);
         options->dir = step;
         options->step = (uint32_t)number;
-        options->is_one_step = is_one_step(dir);
+        options->is_one_step = run_is_one_step(dir);
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
                          cairn_translate_paths(step, &request, &error) == CAIRN_OK
