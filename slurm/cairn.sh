@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Read by the batch scripts of this folder: runs a job under `cairn run`, has a last snapshot taken before the time limit, and
-# hands the job in again until it is done. docs/slurm.md says what may be set from outside.
+# hands the job in again until it is done. docs/reference/slurm.md says what may be set from outside.
 
 # One line for each decision, with its time.
 cairn_log() {

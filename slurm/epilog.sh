@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # For administrators, in slurm.conf: Epilog=/usr/share/cairn/slurm/epilog.sh. At the end of each job
 # Slurm runs it on every node, as root. It removes what the job has left in the node's memory: local
-# snapshots, and the shared memory of killed ranks. See docs/administrators.md.
+# snapshots, and the shared memory of killed ranks. See docs/reference/administrators.md.
 # CAIRN_LOCAL_FOLDERS: the directories to clean, separated by blanks (default /dev/shm).
 set -u
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin

@@ -1,13 +1,13 @@
 #!/bin/sh
 # The recipes in packaging/ say the same as what they build: the version, CMake's options, and what
-# Cairn needs. docs/install.md is held to the same facts.
+# Cairn needs. docs/reference/install.md is held to the same facts.
 # usage: recipes.sh SOURCE_DIR BUILD_DIR
 set -eu
 cd "$1"
 cache=$2/CMakeCache.txt
 easybuild=$(ls packaging/easybuild/*.eb)
 spack=packaging/spack/spack_repo/cairn/packages/cairn/package.py
-manual=docs/install.md
+manual=docs/reference/install.md
 needs=src/package/Dependencies.cmake
 wrong=0
 fail() {

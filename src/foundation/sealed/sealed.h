@@ -22,7 +22,7 @@
 
 #if !H5_VERSION_GE(1, 10, 7) || (H5_VERSION_GE(1, 11, 0) && !H5_VERSION_GE(1, 12, 1))
 /* These versions lock their files unless the environment has HDF5_USE_FILE_LOCKING=FALSE. That
- * matters only on a file system without locks (docs/install.md). */
+ * matters only on a file system without locks (docs/reference/install.md). */
 #define H5Pset_file_locking(list, use, ignore_when_disabled) ((herr_t)0)
 #endif
 

@@ -1,4 +1,4 @@
-/* What docs/reference.md has too, in the same words: tests/mpi/package/pages.sh compares them. */
+/* What docs/reference/environment.md has too, in the same words: tests/mpi/package/pages.sh compares them. */
 #include "foundation/usage/usage.h"
 
 #include "foundation/base/invariant.h"

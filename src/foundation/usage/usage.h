@@ -7,7 +7,7 @@
  *   shell.c   --help=bash: what completion.bash reads
  *   nearest.c what was meant by a name that does not exist
  *   common.c  exit statuses and the environment of the processes, for the page of `cairn`;
- *             docs/reference.md says the same
+ *             docs/reference/environment.md says the same
  *
  * Texts are paragraphs, parted by line breaks; lines are broken where they are printed. `code` is
  * put in backquotes. */

@@ -1,4 +1,4 @@
-/* Reports mistakes in the program's use of MPI (docs/mpi-checks.md). When the launch has ended,
+/* Reports mistakes in the program's use of MPI (docs/reference/mpi-checks.md). When the launch has ended,
  * `cairn run` prints
  *
  *     mistake (KIND): TEXT

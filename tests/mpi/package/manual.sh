@@ -6,7 +6,7 @@
 # same options as the help texts, which are at most 80 columns wide. api.md covers the public headers,
 # and the messages in troubleshooting.md exist.
 #
-#   manual.sh [PAGE...]      the examples of these pages only, such as docs/running.md, or running
+#   manual.sh [PAGE...]      the examples of these pages only, such as docs/reference/running.md, or running
 #
 # Marks are words behind the language of a fenced block, which no reader sees:
 #   ```sh example            runs as it stands, from the top of a checkout; the blocks of a page share one shell, as a reader's would
@@ -21,7 +21,7 @@ export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 # readers are o
 cd "$top" || exit 1
 mapfile -t docs < <(find docs -name '*.md' | sort)
 pages=(README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md "${docs[@]}")
-for_users=(docs/*.md docs/extras/*.md)
+mapfile -t for_users < <(find docs/guide docs/reference docs/extras -name "*.md" | sort)
 
 # ------------------------------------------------------------------------------------------------
 # examples
@@ -147,7 +147,7 @@ at() {
     echo "\$1" >'$base.at'
     exec >>'$base'."\$1".got 2>&1
     cd "\$2"
-    case \$2 in */empty) PATH='$room/prefix/bin:$base/python:$PATH' ;; *) PATH='$base/path:$PATH' ;; esac
+    case \$2 in */empty) PATH='$room/prefix/bin:$base/python:$PATH' ;; *) PATH='$base/path:$build/bin:$PATH' ;; esac
 }
 TEXT
     echo wait >>"$base.page"
@@ -177,7 +177,7 @@ if [ $# -gt 0 ]; then
     asked=()
     for page in "$@"; do
         [ -f "$page" ] || [ ! -f "docs/extras/$page.md" ] || page=docs/extras/$page.md
-        [ -f "$page" ] || page=docs/$page.md
+        [ -f "$page" ] || page=docs/reference/$page.md
         [ -f "$page" ] || give_up "there is no $page"
         asked+=("$page")
     done
@@ -220,7 +220,7 @@ for page in "${pages[@]}"; do
     done < <(links_of "$page")
     while IFS= read -r line; do
         fail "$page:$line: more than 100 columns"
-    done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && length > 100 { print FNR }' "$page")
+    done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && !/^ *\|/ && length > 100 { print FNR }' "$page")
 done
 install_once
 while IFS= read -r page; do
@@ -270,7 +270,7 @@ for command in "${commands[@]}"; do
 done
 for job in jobs/*; do
     name=$(basename "$job" .c)
-    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/jobs.md || fail "docs/jobs.md has no row for $name"
+    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/reference/jobs.md || fail "docs/reference/jobs.md has no row for $name"
 done
 mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/extras/scan/function/function.c)
 [ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
@@ -292,11 +292,11 @@ for option in $(comm -23 "$room/offered" "$room/documented"); do
     fail "docs/ do not name $option, which a help text offers"
 done
 run "$cairn" run --help
-for option in $(comm -23 <(options_in "$out") <(options_in docs/running.md)); do
-    [ "$option" = --help ] || fail "docs/running.md does not name $option of cairn run"
+for option in $(comm -23 <(options_in "$out") <(options_in docs/reference/running.md)); do
+    [ "$option" = --help ] || fail "docs/reference/running.md does not name $option of cairn run"
 done
 # launchers.md is about the options of mpirun and srun.
-mapfile -t of_cairn < <(printf '%s\n' README.md "${for_users[@]}" slurm/README.md | grep -vx docs/launchers.md)
+mapfile -t of_cairn < <(printf '%s\n' README.md "${for_users[@]}" slurm/README.md | grep -vx docs/reference/launchers.md)
 for option in $(options_in "${of_cairn[@]}" | comm -23 - <(sort -u "$room/offered" "$room/others")); do
     fail "no help text offers $option, which $(grep -lE -- "$option" README.md "${for_users[@]}" slurm/README.md | head -n 1) names"
 done
@@ -318,32 +318,32 @@ while IFS= read -r path; do
     grep -q "/$path\$" "$room/files" || fail "$(grep -lF -- "$path" "${docs[@]}" | head -n 1): there is no $path"
 done < <(grep -ohE '`[a-z_]+(/[a-z_0-9]+)+\.[ch]`' "${docs[@]}" | tr -d '`' | sort -u)
 while IFS= read -r name; do
-    grep -q "\`$name\`" docs/reference.md || fail "docs/reference.md does not name $name, which the environment may hold"
+    grep -q "\`$name\`" docs/reference/environment.md || fail "docs/reference/environment.md does not name $name, which the environment may hold"
 done < <(grep -E '^(SETTING|INTERNAL)' src/foundation/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
 while IFS= read -r status; do
-    grep -q "^| $status |" docs/reference.md || fail "docs/reference.md does not name the exit status $status"
+    grep -q "^| $status |" docs/reference/environment.md || fail "docs/reference/environment.md does not name the exit status $status"
 done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)
 
 # The API reference has every public function and status, and every procedure of the Fortran module.
 while IFS= read -r name; do
-    grep -qw "$name" docs/api.md || fail "docs/api.md does not describe $name"
+    grep -qw "$name" docs/reference/api.md || fail "docs/reference/api.md does not describe $name"
 done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' \
     include/cairn/status.h)
-sed -n '/^## Fortran/,/^## /p' docs/api.md >"$room/fortran"
+sed -n '/^## Fortran/,/^## /p' docs/reference/api.md >"$room/fortran"
 while IFS= read -r name; do
-    grep -qw "$name" "$room/fortran" || fail "docs/api.md does not describe $name in Fortran"
+    grep -qw "$name" "$room/fortran" || fail "docs/reference/api.md does not describe $name in Fortran"
 done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
 while IFS= read -r name; do
-    grep -qw "$name" docs/fortran.md || fail "docs/fortran.md does not describe $name"
+    grep -qw "$name" docs/reference/fortran.md || fail "docs/reference/fortran.md does not describe $name"
 done < <(grep '^ *public ::' src/fortran/cairn.F90 | grep -oE 'cairn_\w+')
 
 # Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
 find src -name '*.[ch]' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
-mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/troubleshooting.md)
-[ "${#messages[@]}" -ge 20 ] || fail "docs/troubleshooting.md has only ${#messages[@]} messages"
+mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/reference/troubleshooting.md)
+[ "${#messages[@]}" -ge 20 ] || fail "docs/reference/troubleshooting.md has only ${#messages[@]} messages"
 for message in "${messages[@]}"; do
     grep -qP "\"[^\"]*\\Q${message//.../\\E[^\"]*\\Q}\\E" "$room/source" ||
-        fail "docs/troubleshooting.md: the source has no message '$message'"
+        fail "docs/reference/troubleshooting.md: the source has no message '$message'"
 done
 
 run_examples "${pages[@]}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # wide
 # The man pages, what bash completes, and --help say the same of each command and job, and
-# docs/reference.md says it too. No mpirun.
+# docs/reference/environment.md says it too. No mpirun.
 . "$(dirname "$0")/../common.sh"
 pages=$build/share/man/man1
 completion=$build/share/bash-completion/completions/cairn
@@ -59,9 +59,9 @@ done
 grep -lE 'struct option [a-z_]+\[\]' "$top"/src/command/cli/*.c "$top"/jobs/*.c "$top"/jobs/*/*.c >"$room/others"
 [ ! -s "$room/others" ] || show=$room/others fail "options outside of the tables of src/foundation/usage"
 
-echo "- exit statuses and environment are those of docs/reference.md"
+echo "- exit statuses and environment are those of docs/reference/environment.md"
 reference() {
-    sed -n "/^## $1/,/^## /p" "$top/docs/reference.md" | sed -nE "s/\[([^]]*)\]\([^)]*\)/\1/g; s/\`//g; s/^\| ($2) \| (.*) \|$/\1 \2/p" | xargs -d '\n'
+    sed -n "/^## $1/,/^## /p" "$top/docs/reference/environment.md" | sed -nE "s/\[([^]]*)\]\([^)]*\)/\1/g; s/\`//g; s/^\| ($2) \| (.*) \|$/\1 \2/p" | xargs -d '\n'
 }
 for pair in 'ENVIRONMENT|Environment|CAIRN_[A-Z_]+' 'EXIT STATUS|Exit statuses|[0-9]+'; do
     IFS='|' read -r section title names <<<"$pair"
@@ -69,7 +69,7 @@ for pair in 'ENVIRONMENT|Environment|CAIRN_[A-Z_]+' 'EXIT STATUS|Exit statuses|[
     reference "$title" "$names" >"$room/reference"
     [ "$(wc -w <"$room/page")" -gt 50 ] || fail "$section: no text"
     diff <(tr ' ' '\n' <"$room/reference") <(tr ' ' '\n' <"$room/page") >"$room/differ" ||
-        show=$room/differ fail "$section of cairn(1) is not that of docs/reference.md"
+        show=$room/differ fail "$section of cairn(1) is not that of docs/reference/environment.md"
 done
 
 echo "- bash completes commands, options, their values, jobs and what these take"

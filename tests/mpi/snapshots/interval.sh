@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The default interval and grace period follow the cost of a snapshot (docs/interval.md).
+# The default interval and grace period follow the cost of a snapshot (docs/reference/interval.md).
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
