@@ -1,6 +1,9 @@
 # How the ranks of Cairn's own MPI are launched (command/supervisor/launcher/carrier.h);
 # src/CMakeLists.txt includes this file. Open MPI's mpirun is found when Cairn runs.
 
+set(CAIRN_CARRIER_PREFIX "" CACHE STRING "for packaging/archive: where its Open MPI will be, relative to bin")
+mark_as_advanced(CAIRN_CARRIER_PREFIX)
+
 add_executable(cairn_rank_program EXCLUDE_FROM_ALL command/rank/main.c)
 target_link_libraries(cairn_rank_program PRIVATE cairn_serial)
 target_link_options(cairn_rank_program PRIVATE LINKER:--as-needed)
@@ -10,6 +13,14 @@ set_target_properties(cairn_rank_program PROPERTIES OUTPUT_NAME cairn-rank
 if(NOT cairn_mpi_family STREQUAL mpich)
   set_source_files_properties(command/supervisor/launcher/carrier.c PROPERTIES COMPILE_DEFINITIONS
                               CAIRN_BUILT_ON_MPICH=0)
+  if(CAIRN_CARRIER_PREFIX)
+    set_property(SOURCE command/supervisor/launcher/carrier.c APPEND PROPERTY COMPILE_DEFINITIONS
+                 CAIRN_BUILT_PREFIX="${CAIRN_CARRIER_PREFIX}")
+    file(RELATIVE_PATH carrier ${CMAKE_INSTALL_FULL_LIBEXECDIR}/cairn/transparent
+         ${CMAKE_INSTALL_FULL_BINDIR}/${CAIRN_CARRIER_PREFIX})
+    set_property(SOURCE transparent/fabric/provider.c APPEND PROPERTY COMPILE_DEFINITIONS
+                 CAIRN_BUILT_LIBRARIES="$ORIGIN/${carrier}/lib")
+  endif()
   return()
 endif()
 

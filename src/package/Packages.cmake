@@ -1,12 +1,12 @@
-# cpack: cairn-VERSION-linux-PROCESSOR.tar.gz with everything, and for Debian
+# cpack: cairn-VERSION-files-PROCESSOR.tar.gz with all that is installed but no dependency,
+# and for Debian
 #   cairn_VERSION_ARCHITECTURE.deb         the command, the jobs, Slurm's scripts, examples, data
 #   libcairn-dev_VERSION_ARCHITECTURE.deb  what programs are built with
-string(TOLOWER "${CMAKE_SYSTEM_NAME}-${CMAKE_SYSTEM_PROCESSOR}" machine)
 set(CPACK_PACKAGE_NAME cairn)
 set(CPACK_PACKAGE_VENDOR "the Cairn project")
 set(CPACK_PACKAGE_CONTACT "the Cairn project")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "${PROJECT_DESCRIPTION}")
-set(CPACK_PACKAGE_FILE_NAME cairn-${PROJECT_VERSION}-${machine})
+set(CPACK_PACKAGE_FILE_NAME cairn-${PROJECT_VERSION}-files-${CMAKE_SYSTEM_PROCESSOR})
 set(CPACK_RESOURCE_FILE_LICENSE ${PROJECT_SOURCE_DIR}/LICENSE)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_VERBATIM_VARIABLES ON)

@@ -105,19 +105,32 @@ static bool find(void *handle, const char *name, void *function)
     return symbol != NULL;
 }
 
-cairn_status endpoint_load(cairn_error *error)
+static cairn_status load(const char *name, cairn_error *error)
 {
-    set_variables();
-    void *handle = dlopen(LIBRARY, RTLD_NOW);
+    void *handle = dlopen(name, RTLD_NOW);
 #define FIND(name) find(handle, "fi_" #name, (void *)&library.name)
     if (!handle || !FIND(version) || !FIND(getinfo) || !FIND(dupinfo) || !FIND(freeinfo) || !FIND(fabric) ||
         !FIND(strerror))
         return cairn_fail(error, CAIRN_E_IO, "%s", dlerror());
     uint32_t version = library.version();
-    if (version < FI_VERSION(1, 11))
+    if (version < FI_VERSION(1, 11)) {
+        (void)dlclose(handle);
         return cairn_fail(error, CAIRN_E_IO, "libfabric %u.%u is older than 1.11", FI_MAJOR(version),
                           FI_MINOR(version));
+    }
     return CAIRN_OK;
+}
+
+cairn_status endpoint_load(cairn_error *error)
+{
+    set_variables();
+    const cairn_status status = load(LIBRARY, error);
+
+#ifdef CAIRN_BUILT_LIBRARIES /* of the archive. The site's libfabric comes first, since it knows the network. */
+    if (status != CAIRN_OK)
+        return load(CAIRN_BUILT_LIBRARIES "/" LIBRARY, error);
+#endif
+    return status;
 }
 
 bool provider_failed(long result, const char *call, cairn_error *error)

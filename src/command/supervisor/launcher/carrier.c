@@ -16,6 +16,9 @@ const cairn_carrier_mpi cairn_carrier = {
     .family = CAIRN_CARRIER_OPEN_MPI,
     .tolerates_failures = true,
     .hydra = "",
+#ifdef CAIRN_BUILT_PREFIX
+    .prefix = CAIRN_BUILT_PREFIX,
+#endif
     .srun_plugins = {"pmix"},
     .network_advice = "--mpirun-args '--mca btl_tcp_if_include NAME'",
 };

@@ -15,6 +15,7 @@ typedef struct cairn_carrier_mpi {
     bool is_mpich;
     bool tolerates_failures;     /* its ranks can continue without a failed one */
     const char *hydra;           /* the path of its mpiexec when Cairn was built; "": it has none */
+    const char *prefix;          /* relative to `cairn`, if it comes with Cairn (openmpi/archive.h); or NULL */
     const char *srun_plugins[3]; /* of `srun --mpi`, the best first; ends with NULL */
     const char *network_advice;  /* how to choose the network between the hosts */
 } cairn_carrier_mpi;

@@ -1,6 +1,7 @@
 /* The environment through which the supervisor configures the ranks. */
 #include "command/supervisor/launcher/launcher.h"
 
+#include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
@@ -172,6 +173,7 @@ static void admit_preloading(cairn_command *command)
 
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command)
 {
+    cairn_archive_environment(plan, command);
     pass_options(plan->options, command);
     describe_launch(plan, command);
     /* UCX would print its warnings among the job's results. From standard error they reach the log. */

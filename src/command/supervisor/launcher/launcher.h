@@ -13,6 +13,7 @@
 typedef struct cairn_launcher_traits {
     const struct cairn_openmpi *openmpi; /* for mpirun.c */
     char path[CAIRN_PATH_BYTES];         /* of the launcher; "": the one in PATH */
+    char own_mpi[CAIRN_PATH_BYTES];      /* the prefix of the archive's MPI, if the ranks use that; or "" */
     bool is_local;                       /* all ranks are known to run on this host */
     /* One more rank is launched, which only waits: mpirun ends a job when the last rank that it
      * launched has ended, even if ranks that were spawned later still run. */

@@ -1,6 +1,7 @@
 /* Slurm's srun as the launcher. The ranks find each other through the plugin of Slurm that
  * the carrier speaks. */
 #include "command/supervisor/launcher/carrier.h"
+#include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/paths.h"
@@ -42,8 +43,10 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
     char path[CAIRN_PATH_BYTES];
     char *output = NULL;
 
-    (void)program;
     *traits = (cairn_launcher_traits){0};
+    if (cairn_archive_probe(program, traits, error) != CAIRN_OK) {
+        return error->status;
+    }
     if (!cairn_find_in_path("srun", path)) {
         return cairn_fail(error, CAIRN_E_NOT_FOUND, "srun: not found in PATH");
     }

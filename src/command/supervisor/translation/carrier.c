@@ -3,6 +3,7 @@
  * tasks. */
 #include "command/supervisor/translation/parts.h"
 
+#include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
@@ -68,8 +69,9 @@ static bool is_for_own_mpi(const cairn_translation *t, const cairn_step_task *ta
 {
     const uint32_t major = CAIRN_OPEN_MPI_MAJOR;
 
-    return major > 0 && (t->call.dialect->is_slurm ||
-                         (t->call.dialect == &cairn_dialect_mpirun && translation_is_orte(task) == (major < 5)));
+    return major > 0 && cairn_carrier.prefix == NULL &&
+           (t->call.dialect->is_slurm ||
+            (t->call.dialect == &cairn_dialect_mpirun && translation_is_orte(task) == (major < 5)));
 }
 
 static bool is_export(const cairn_call_option *option)

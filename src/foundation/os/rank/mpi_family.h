@@ -31,6 +31,10 @@ typedef enum cairn_mpi_family {
 /* Whether a program's output has the words with which Open MPI or MPICH rejects that value. */
 bool cairn_shows_bypass(const char *text, size_t bytes);
 
+/* A variable that is kept from the archive's MPI reaches the companion with this before its name,
+ * since mpirun forwards all that begin with OMPI_. The prefix alone is set, too. */
+#define CAIRN_HELD_PREFIX "OMPI_HELD_"
+
 typedef bool cairn_symbol_test(const void *library, const char *name);
 
 /* The family of a library, loaded or in a file. `defines` tells whether it defines a symbol. */

@@ -47,6 +47,10 @@ static const char *const hidden[] = {
     "OMPI_PARENT_PORT=",
 };
 
+/* With the archive's MPI as the carrier these are the carrier's, and the user's own are held. */
+static const char *const of_archive[] = {"OMPI_MCA_",        "OMPI_VERSION=",           "OMPI_TOOL_NAME=",
+                                         "OMPI_LIBDIR_LOC=", "OPAL_USER_PARAMS_GIVEN=", CAIRN_HELD_PREFIX "="};
+
 typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
 
 /* Those of mpirun and of Hydra are always set, since the program's MPI is not known yet. The others
@@ -119,6 +123,17 @@ static bool is_kept(const char *variable)
     return !cairn_starts_with(variable, PRELOAD) && !is_of_cairn(variable);
 }
 
+/* Returns the variable as the user has set it, or NULL if it is the carrier's. */
+static const char *release(const char *variable)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(of_archive); i++) {
+        if (cairn_starts_with(variable, of_archive[i])) {
+            return NULL;
+        }
+    }
+    return variable + (cairn_starts_with(variable, CAIRN_HELD_PREFIX) ? strlen(CAIRN_HELD_PREFIX) : 0);
+}
+
 /* Returns the list and its strings, each of which ends with a NUL in `text`, as one block. */
 static char **to_list(const cairn_pack *text)
 {
@@ -150,11 +165,14 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
                                [LOCAL_SIZE] = relay->local_count};
     const char *preloaded = find(original, PRELOAD);
     const bool is_step = cairn_config_is_set(CONFIG_STEP);
+    const bool has_held = find(original, CAIRN_HELD_PREFIX "=") != NULL;
     cairn_pack text = {0};
 
     for (const char *const *at = original; *at != NULL; at++) {
-        if (is_kept(*at)) {
-            cairn_pack_bytes(&text, *at, strlen(*at) + 1);
+        const char *const variable = has_held ? release(*at) : *at;
+
+        if (variable != NULL && is_kept(variable)) {
+            cairn_pack_bytes(&text, variable, strlen(variable) + 1);
         }
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {

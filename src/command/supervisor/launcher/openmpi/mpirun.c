@@ -1,6 +1,7 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
 #include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/launcher/openmpi/archive.h"
 #include "command/supervisor/launcher/openmpi/light_start.h"
 #include "command/supervisor/launcher/openmpi/no_sigterm.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
@@ -16,12 +17,12 @@
 
 #define VARIABLE_BYTES 128
 
-static bool is_in_environment(const char *prefix, const char *parameter)
+static bool is_in_environment(const cairn_launcher_traits *traits, const char *prefix, const char *parameter)
 {
     char variable[VARIABLE_BYTES];
 
     (void)snprintf(variable, sizeof variable, "%s%s", prefix, parameter);
-    return getenv(variable) != NULL;
+    return getenv(variable) != NULL && !cairn_archive_withholds(traits, variable);
 }
 
 static bool is_in_arguments(const cairn_run_options *options, const char *text)
@@ -30,10 +31,10 @@ static bool is_in_arguments(const cairn_run_options *options, const char *text)
 }
 
 /* Whether the user has set this parameter or option. */
-static bool is_set(const cairn_run_options *options, const cairn_openmpi *openmpi, const char *name)
+static bool is_set(const cairn_run_options *options, const cairn_launcher_traits *traits, const char *name)
 {
-    return is_in_environment("OMPI_MCA_", name) || is_in_environment(openmpi->launcher_prefix, name) ||
-           is_in_arguments(options, name);
+    return is_in_environment(traits, "OMPI_MCA_", name) ||
+           is_in_environment(traits, traits->openmpi->launcher_prefix, name) || is_in_arguments(options, name);
 }
 
 /* ---------------------------------------------------------------- probing */
@@ -115,18 +116,33 @@ static cairn_status find_mpirun(const cairn_program *program, cairn_launcher_tra
     return status;
 }
 
+static cairn_status find_archives_mpirun(cairn_launcher_traits *traits, cairn_error *error)
+{
+    char *const version = read_version(cairn_path_join(traits->path, traits->own_mpi, "bin/mpirun"), error);
+
+    if (version != NULL && (traits->openmpi = cairn_openmpi_of_version(version)) == NULL) {
+        (void)cairn_fail(error, CAIRN_E_INVALID, "%s does not work: %s", traits->path, version);
+    }
+    free(version);
+    return traits->openmpi != NULL ? CAIRN_OK : error->status;
+}
+
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error)
 {
     *traits = (cairn_launcher_traits){0};
-    const cairn_status status = find_mpirun(program, traits, error);
+    cairn_status status = cairn_archive_probe(program, traits, error);
+
+    if (status == CAIRN_OK) {
+        status = traits->own_mpi[0] != '\0' ? find_archives_mpirun(traits, error) : find_mpirun(program, traits, error);
+    }
     const cairn_openmpi *const openmpi = traits->openmpi;
 
     if (openmpi == NULL) {
         return status;
     }
-    const bool has_other_hosts =
-        is_in_arguments(options, "host") || is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile);
+    const bool has_other_hosts = is_in_arguments(options, "host") ||
+                                 is_in_environment(traits, openmpi->launcher_prefix, openmpi->default_hostfile);
 
     traits->is_local = options->hostfile == NULL && !cairn_in_batch_job() && !has_other_hosts;
     /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
@@ -138,7 +154,7 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
      * The ranks need mpirun and its daemons for a last snapshot in between. */
     traits->blocks_sigterm = options->allocation.nodes.count > 0 && cairn_no_sigterm_prefix(traits->no_sigterm);
     /* A user who sets the verbosity may have turned the reports off. */
-    traits->reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports);
+    traits->reports_rank_ends = !is_set(options, traits, openmpi->end_reports);
     return CAIRN_OK;
 }
 
@@ -152,7 +168,7 @@ typedef struct builder {
 
 static bool user_sets(const builder *b, const char *name)
 {
-    return is_set(b->plan->options, b->openmpi, name);
+    return is_set(b->plan->options, b->plan->traits, name);
 }
 
 /* Adds the arguments unless `keyword` is NULL or shows that the user has made this choice. */
@@ -337,8 +353,13 @@ static void set_environment(const builder *b)
         cairn_command_default_env(b->command, "EVENT_NOEPOLL", "1");
         agent = agent == NULL && !traits->is_local ? openmpi->agent_without_epoll : agent;
     }
-    if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
-        (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
+    (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
+    if (traits->own_mpi[0] != '\0' && !user_sets(b, openmpi->launch_agent)) {
+        /* By its prefix, mpirun would find the daemon through PATH and LD_LIBRARY_PATH, which the ranks inherit. */
+        cairn_command_add(b->command, CAIRN_ARGV("--noprefix"));
+        cairn_command_setenv(b->command, variable, "%s %s/bin/prted",
+                             traits->blocks_sigterm ? traits->no_sigterm : "env", traits->own_mpi);
+    } else if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
         cairn_command_setenv(b->command, variable, "%s%s", traits->blocks_sigterm ? traits->no_sigterm : "", agent);
     }
     /* Otherwise Slurm ends all daemons when one host is lost, and mpirun cannot tell which. */

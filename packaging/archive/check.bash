@@ -1,0 +1,34 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of make.sh and collect.bash
+# Refuses a $tree that would not run on another machine, or would bring libraries into a user's program.
+
+check_file() {
+    local name=${1#"$tree"/} library newest paths path
+    newest=$(readelf -V "$1" | sed -n 's/.*Name: GLIBC_\([^ ]*\).*/\1/p' | sort -V | tail -n 1)
+    [ "$(printf '%s\n' "$newest" 2.28 | sort -V | tail -n 1)" = 2.28 ] || die "$name needs GLIBC_$newest"
+    paths=$(readelf -d "$1" | sed -n 's/.*(RPATH).*\[\(.*\)\]$/\1/p')
+    for library in $(needed "$1"); do
+        case ${name##*/}:$library in
+        libcairn-front-openmpi.so:libmpi.so.40) continue ;; # the program has loaded it
+        libcairn-front-*:libgcc_s.so.1)                     # a process must have only one, and glibc needs it too
+            ! readelf -V "$1" | grep -E 'Name: GCC_([89]|[1-9][0-9])\.' >&2 || die "$name needs a newer $library"
+            continue
+            ;;
+        esac
+        for path in ${paths//:/ }; do
+            [ ! -f "${1%/*}${path#\$ORIGIN}/$library" ] || continue 2
+        done
+        die "$name needs $library, which is neither glibc's nor in its RPATH ($paths)"
+    done
+}
+
+check() {
+    local file
+    for file in $(elf_files "$tree"); do
+        check_file "$file"
+    done
+    for file in libcairn-front-{openmpi,mpich}.so cairn-fabric; do
+        [ -f "$tree/libexec/cairn/transparent/$file" ] || die "$file was not built"
+    done
+    [ "$(ls "$tree/bin")" = cairn ] || die "bin has more than cairn"
+    ! grep -rlF -e "$work/" -e "$top/src/" "$tree" >&2 || die "these files name a directory of this machine"
+}
