@@ -15,7 +15,7 @@ class Cairn(CMakePackage):
 
     license("Apache-2.0")
 
-    version("0.2.0")
+    version("0.3.0")
 
     variant("shared", default=False, description="Build a shared libcairn")
     variant(
