@@ -23,6 +23,12 @@ set(left_out)
 
 # foundation
 cairn_module(foundation/base LIBCAIRN USES ${xxhash} ${jansson})
+set(commit_file ${CMAKE_CURRENT_BINARY_DIR}/commit.c)
+add_custom_target(cairn_find_commit BYPRODUCTS ${commit_file} VERBATIM COMMENT "Checking the commit"
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DTO=${commit_file}
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/package/Commit.cmake)
+target_sources(cairn_foundation_base PRIVATE ${commit_file})
+add_dependencies(cairn_foundation_base cairn_find_commit)
 cairn_module(foundation/os LIBCAIRN WITHOUT cpu USES ${xxhash})
 set_source_files_properties(foundation/os/rank/mpi_family.c PROPERTIES COMPILE_DEFINITIONS
   CAIRN_OWN_MPI=CAIRN_MPI_$<IF:$<STREQUAL:${cairn_mpi_family},mpich>,MPICH,OPEN_MPI>)

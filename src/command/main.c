@@ -8,6 +8,7 @@
 #include "command/supervisor/modules.h"
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/array.h"
+#include "foundation/base/build.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
 
@@ -188,7 +189,7 @@ int main(int argc, char **argv)
         return cairn_cli_slurm_job(argc - 1, argv + 1);
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
-        printf("cairn %s\n", cairn_version());
+        printf("cairn %s (commit %s)\n", cairn_version(), cairn_source_commit);
         return finish("version", CAIRN_EXIT_OK);
     }
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 || (strcmp(argv[1], "help") == 0 && argc == 2)) {

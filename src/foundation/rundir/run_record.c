@@ -1,5 +1,6 @@
 #include "foundation/rundir/run_record.h"
 
+#include "foundation/base/build.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
 #include "foundation/base/json.h"
@@ -8,6 +9,7 @@
 #include "foundation/rundir/checked/text.h"
 #include "foundation/rundir/paths.h"
 
+#include <cairn/version.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -212,9 +214,10 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     for (uint32_t i = 0; i < record->argument_count && good; i++) {
         good = json_array_append_new(arguments, cairn_json_text(record->arguments[i])) == 0;
     }
-    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format",
+    root = json_pack("{s:i, s:s, s:b, s:I, s:s, s:s, s:O}", "format",
                      record->transparent > 0 ? TRANSPARENT_FORMAT : RECORD_FORMAT, "run", record->run, "finished",
-                     record->finished ? 1 : 0, "launches", (json_int_t)record->launches, "arguments", arguments);
+                     record->finished ? 1 : 0, "launches", (json_int_t)record->launches, "cairn", cairn_version(),
+                     "commit", cairn_source_commit, "arguments", arguments);
     if (root != NULL && record->local != NULL) {
         good = good && json_object_set_new(root, "local", cairn_json_text(record->local)) == 0;
     }

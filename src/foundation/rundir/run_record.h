@@ -4,7 +4,10 @@
  *
  * The members "local", "input", "program", "previous", "from", "back" and "script" are optional. A
  * string that is not UTF-8 is stored as the array of its bytes. Only a record with the member
- * "transparent" has format 2, so that earlier releases refuse it and still read the others. */
+ * "transparent" has format 2, so that earlier releases refuse it and still read the others.
+ *
+ * "cairn" and "commit" name the build that wrote the record last. They are for people: nothing reads
+ * them, and releases before 0.3.0 neither write nor keep them. */
 #ifndef CAIRN_RUNDIR_RUN_RECORD_H
 #define CAIRN_RUNDIR_RUN_RECORD_H
 
