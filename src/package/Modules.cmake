@@ -4,6 +4,9 @@
 # would keep package/PrefixSymbols.cmake from hiding the other names in the static one.
 function(cairn_library_objects name)
   target_compile_options(${name} PRIVATE -fno-lto)
+  if(CMAKE_C_FLAGS MATCHES -ffunction-sections) # conda sets it, but Libraries.cmake renames .text as a whole
+    target_compile_options(${name} PRIVATE -fno-function-sections)
+  endif()
   set_target_properties(${name} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF
                         EXCLUDE_FROM_ALL ON)
 endfunction()
