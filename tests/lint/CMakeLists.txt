@@ -9,8 +9,10 @@ function(cairn_lint name)
   set_tests_properties(lint.${name} PROPERTIES TIMEOUT 3600 LABELS lint)
 endfunction()
 
-add_test(NAME lint.report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report_test.sh)
-set_tests_properties(lint.report PROPERTIES LABELS lint)
+foreach(name report dev release)
+  add_test(NAME lint.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.sh)
+  set_tests_properties(lint.${name} PROPERTIES LABELS lint)
+endforeach()
 
 get_property(pure GLOBAL PROPERTY CAIRN_PURE_OBJECTS)
 cairn_lint(core_symbols ${CAIRN_NM} ${pure})

@@ -7,6 +7,7 @@ cd "$1"
 cache=$2/CMakeCache.txt
 easybuild=$(ls packaging/easybuild/*.eb)
 spack=packaging/spack/spack_repo/cairn/packages/cairn/package.py
+conda=packaging/conda/recipe.yaml
 manual=docs/reference/install.md
 needs=src/package/Dependencies.cmake
 wrong=0
@@ -21,12 +22,13 @@ toolchain=$(sed -n "s/^toolchain = {'name': '\(.*\)', 'version': '\(.*\)'}$/\1-\
     fail "$easybuild is not named after version $version and toolchain $toolchain"
 grep -qF "eb $easybuild" "$manual" || fail "$manual does not name $easybuild"
 grep -qx "version = '$version'" "$easybuild" || fail "$easybuild: not version $version"
-grep -qx "    version(\"$version\")" "$spack" || fail "$spack: not version $version"
+grep -q "^    version(\"$version\"[,)]" "$spack" || fail "$spack: not version $version"
+grep -qx "  version: \"$version\"" "$conda" || fail "$conda: not version $version"
 grep -q "cairn-$version.tar.gz" "$manual" || fail "$manual: no archive of version $version"
 
 # Options: those of the recipes are in the manual, and those of the manual are CMake's.
-options=$(grep -ohE -- '-D[A-Z0-9_]+=|define(_from_variant)?\("[A-Z0-9_]+"' "$easybuild" "$spack" |
-    sed 's/^-D//' | grep -oE '[A-Z][A-Z0-9_]+')
+options=$(grep -ohE -- '-D[A-Z0-9_]+=|define(_from_variant)?\("[A-Z0-9_]+"' "$easybuild" "$spack" "$conda" |
+    sed '/^-DCMAKE_/d; s/^-D//' | grep -oE '[A-Z][A-Z0-9_]+')
 [ "$(echo "$options" | wc -l)" -ge 5 ] || fail "no options were found in the recipes"
 for option in $options; do
     grep -q "^| .*\`$option\`" "$manual" || fail "$manual does not know the option $option"
@@ -68,12 +70,16 @@ needs_row cmake | grep -qF "| $least |" || fail "$manual: not CMake $least"
 sed -n 's/^  \([a-z0-9-]*\): {buildable: false.*}$/\1/p' packaging/spack/debian12.yaml | sort | diff "$2/recipes.txt" - ||
     fail "packaging/spack/debian12.yaml does not name what $spack needs"
 
-# What the manual does not call optional, EasyBuild has as a dependency. MPI is its toolchain's.
+# What the manual does not call optional, EasyBuild and conda have as a dependency, and ./dev advises.
 needs_of_manual=$(sed -n '/^## What it needs/,/^## Building/p' "$manual" | grep -vE 'optional|tests only|MPI' |
     sed -n 's/^| \([A-Za-z0-9]*\) .*-dev |$/\1/p')
 [ "$(echo "$needs_of_manual" | wc -l)" -ge 5 ] || fail "no libraries were found in $manual"
+advised=$(sed -n 's/^ *local packages="\(.*\)"$/\1/p' dev)
+tr -d '\\\n' <"$manual" | tr -s ' ' | grep -qF "$advised" || fail "$manual does not have ./dev's list for conda"
 for need in $needs_of_manual; do
     grep -qi "^    ('$need', " "$easybuild" || fail "$easybuild does not depend on $need"
+    grep -qiE "^    - (lib)?$need( |$)" "$conda" || fail "$conda does not depend on $need"
+    echo "$advised" | grep -qiE " (lib)?$need( |$)" || fail "./dev does not advise $need"
 done
 
 # What installed programs load: libmicrohttpd.so.12 is in a package libmicrohttpd12 or libmicrohttpd-12.

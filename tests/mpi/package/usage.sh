@@ -18,7 +18,7 @@ says() {
 echo "- commands and options that do not exist"
 run "$cairn" version
 expect_code 0 version
-expect_text "$out" '^cairn [0-9]+\.[0-9]+' version
+expect_text "$out" '^cairn [0-9]+\.[0-9]+\.[0-9]+ \(commit ([0-9a-f]{12}(-dirty)?|unknown)\)$' version
 says 2 'lsit: no such command; did you mean '"$cairn list?" lsit
 says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
 says 2 'stat: no such command; did you mean '"$cairn status?" stat

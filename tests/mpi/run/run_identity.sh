@@ -62,6 +62,14 @@ expect_text "$err" 'restarted from snapshot' "--other-input"
 expect_no_text "$err" 'rebuilt' "the program has not changed again"
 stop "--other-input"
 
+# The record names the build that `cairn --version` names.
+expect_this_build() {
+    local named
+    named=$(tr -d '\n' <"$dir/run.json" | sed -E 's/.*"cairn": "([^"]*)", *"commit": "([^"]*)".*/cairn \1 (commit \2)/')
+    [ "$named" = "$("$cairn" --version)" ] || fail "$1: run.json names another build: $named"
+}
+expect_this_build "cairn run"
+
 echo "- a run.json of a newer version is refused; one of an earlier version, without checksums, resumes"
 cp "$dir/run.json" "$room/run.json"
 sed -i 's/"format": 1/"format": 2/' "$dir/run.json"
@@ -71,7 +79,7 @@ expect_code 66 "a newer run.json"
 expect_text "$err" 'run.json.*newer' "a newer run.json"
 expect_no_text "$err" 'damaged|restore an intact copy' "a newer run.json"
 cmp -s "$dir/run.json" "$room/newer.json" || fail "a newer run.json has changed"
-tr -d '\n' <"$room/run.json" | sed -E 's/, *"(input|program)": "[0-9a-f]+"//g; s/"checksum": "[0-9a-f]+",//' >"$dir/run.json"
+tr -d '\n' <"$room/run.json" | sed -E 's/, *"(input|program|cairn|commit)": "[^"]+"//g; s/"checksum": "[0-9a-f]+",//' >"$dir/run.json"
 touch "$room"/{hold,go}
 with "$room/one"
 expect_code 0 "an earlier run.json"
@@ -98,6 +106,7 @@ expect_text "$err" "restarted from snapshot $((10#$last)) " "--from-finished"
 echo "- the same under a plain mpirun"
 CAIRN_DIR=$dir OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 run mpirun "${raw[@]}" -n 1 "${job[@]}"
 expect_code 0 "a plain mpirun"
+expect_this_build "a plain mpirun"
 expect_text "$err" 'was finished; a new run starts from the beginning' "a plain mpirun"
 expect_text "$dir/run.json" "\"previous\": $((10#$last))\$" "a plain mpirun"
 

@@ -1,0 +1,109 @@
+#!/usr/bin/env bash
+# What `./dev build` decides on machines of several kinds. Each machine is a PATH with a few real
+# tools, and with stand-ins that note their calls. Nothing is installed or compiled.
+set -eu
+top=$(cd "$(dirname "$0")/../.." && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+mkdir -p tree/.ci tree/build basic
+cp "$top/dev" tree && cp "$top/.ci/install" tree/.ci
+for tool in bash cat cut dirname env grep nproc sed; do
+    ln -s "$(command -v $tool)" basic
+done
+
+# tool DIRECTORY/NAME [CODE]
+tool() {
+    mkdir -p "${1%/*}"
+    printf '#!/bin/sh\necho "%s $*" >>%s/calls\n%s\n' "${1##*/}" "$work" "${2-}" >"$1"
+    chmod +x "$1"
+}
+
+# machine WHAT [TOOL...]: an ordinary user's Debian, whose sudo wants a password.
+machine() {
+    what=$1
+    rm -rf bin conda tree/build/*
+    tool bin/id 'echo 1000'
+    tool bin/apt-get
+    tool bin/sudo 'exit 1'
+    for name in "${@:2}"; do
+        tool "$name"
+    done
+}
+
+fail() {
+    echo "FAILED: $what: $*"
+    cat calls out
+    exit 1
+}
+
+# dev STATUS COMMAND [VARIABLE=VALUE...]
+dev() {
+    local status=0
+    : >calls
+    env -i PATH="$work/conda/bin:$work/bin:$work/basic" "${@:3}" tree/dev "$2" >out 2>&1 </dev/null || status=$?
+    [ "$status" -eq "$1" ] || fail "status $status"
+    ! grep '^sudo' calls | grep -qv '^sudo -n ' || fail "sudo may ask for a password"
+}
+
+has() {
+    grep -qE -- "$2" "$1" || fail "$1 lacks: $2"
+}
+
+lacks() {
+    ! grep -qE -- "$2" "$1" || fail "$1 has: $2"
+}
+
+machine "nothing is there"
+for command in build demo; do
+    dev 1 $command
+    has out '^  conda create -n cairn .*conda-forge .*hdf5.* && conda activate cairn$'
+    has out '^  sudo apt-get install '
+    lacks out 'cunit|mpich|microhttpd'
+    lacks calls apt-get
+done
+dev 1 test
+has out '^  sudo apt-get install .*strace'
+
+machine "CMake misses a library in an active environment" bin/{micromamba,pkg-config}
+tool bin/cmake 'echo no jansson; exit 1'
+dev 1 build CONDA_PREFIX="$work/conda" CONDA_DEFAULT_ENV=mine
+has out '^no jansson$'
+has out '^  micromamba install .* zlib$'
+
+machine "modules, without Ninja or zlib" bin/{cmake,mpicc}
+tool bin/pkg-config 'exit 1'
+dev 0 build CC=icx
+has calls '^cmake --preset local -G Unix Makefiles -DBUILD_TESTING=OFF -DCAIRN_SCAN=OFF -DCAIRN_VIEWERS=OFF'
+has calls '^cmake --build build'
+lacks calls 'sudo|apt-get|rm -rf'
+
+what="the same tools again, and then another compiler"
+grep -o 'CAIRN_DEV_TOOLS.*,' calls >tree/build/CMakeCache.txt
+dev 0 build CC=icx
+lacks calls 'rm -rf'
+dev 0 build CC=clang
+has calls '^cmake -E rm -rf build/CMakeCache.txt'
+
+machine "a conda environment" conda/bin/{cc,mpicc,ninja,pkg-config}
+tool conda/bin/cmake "echo \"in \$CMAKE_PREFIX_PATH and \$PKG_CONFIG_LIBDIR\" >>$work/calls"
+dev 0 build CONDA_PREFIX="$work/conda"
+has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=OFF -DCAIRN_DEV'
+has calls "^in $work/conda and $work/conda/lib/pkgconfig"
+lacks calls sudo
+
+machine "sudo without a password, and a newer compiler" bin/{cmake,ninja,pkg-config,sudo}
+tool bin/gcc 'echo 99'
+dev 0 build
+has calls '^sudo -n .*apt-get install .*libopenmpi-dev'
+has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=ON'
+
+if grep -qsE '^1[23][.]' /etc/debian_version; then
+    what="root, with the compiler of CI"
+    tool bin/id 'echo 0'
+    tool bin/gcc "/usr/bin/gcc \"\$@\""
+    dev 0 build
+    has calls '^apt-get install '
+    has calls '^cmake --preset release '
+    lacks calls sudo
+fi
