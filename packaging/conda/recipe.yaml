@@ -30,7 +30,7 @@ requirements:
     - git # to ask a clone for its commit
     - ninja
     - pkg-config
-    - mpich 4.* # only its mpi.h, for programs of MPICH's family
+    - mpich 4.3.* # only its mpi.h, for programs of MPICH's family
   host:
     - openmpi 5.0.*
     - hdf5 * nompi*
@@ -40,7 +40,7 @@ requirements:
     - libxml2-devel # hwloc.pc names it
     - zlib
     - zstd
-    - libfabric
+    - libfabric <2.6 # the package of 2.6.0 has no headers
     - liburing
     - libmicrohttpd
     - libcurl

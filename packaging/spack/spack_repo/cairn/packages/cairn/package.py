@@ -55,8 +55,8 @@ class Cairn(CMakePackage):
 
     # The other front is compiled with that family's mpi.h, and uses the program's own library.
     depends_on("mpich@3.3:", type="build", when="+other_front ^[virtuals=mpi] openmpi")
-    for provider in ("mpich", "mvapich", "mvapich2", "intel-oneapi-mpi", "cray-mpich"):
-        depends_on("openmpi@4.1:5.0", type="build", when=f"+other_front ^[virtuals=mpi] {provider}")
+    for name in ("mpich", "mvapich", "mvapich2", "intel-oneapi-mpi", "cray-mpich"):
+        depends_on("openmpi@4.1:5.0", type="build", when=f"+other_front ^[virtuals=mpi] {name}")
 
     depends_on("hdf5@1.10.5:")
     depends_on("xxhash@0.8:")
