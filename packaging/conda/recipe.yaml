@@ -40,13 +40,17 @@ requirements:
     - libxml2-devel # hwloc.pc names it
     - zlib
     - zstd
-    - libfabric <2.6 # the package of 2.6.0 has no headers
+    - libfabric 1.22.0 # later builds of this package have no headers
     - liburing
     - libmicrohttpd
     - libcurl
     - elfutils
+    - liblzma-devel # libdw.pc names it
   run:
     - openmpi <5.1
+    - libfabric
+  ignore_run_exports:
+    from_package: [libfabric, liblzma-devel, libxml2-devel] # none of them is linked
 
 tests:
   - package_contents:
