@@ -40,7 +40,7 @@ requirements:
     - libxml2-devel # hwloc.pc names it
     - zlib
     - zstd
-    - libfabric 1.22.0 # later builds of this package have no headers
+    - libfabric 1.22.* # later builds of this package have no headers
     - liburing
     - libmicrohttpd
     - libcurl
