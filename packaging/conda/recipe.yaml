@@ -14,6 +14,7 @@ build:
   number: 0
   skip: not linux
   script: |
+    export PKG_CONFIG_PATH=$PREFIX/lib/pkgconfig:$BUILD_PREFIX/lib/pkgconfig
     cmake -B build -G Ninja $CMAKE_ARGS -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS_RELEASE="-O2 -DNDEBUG" \
       -DCMAKE_INSTALL_PREFIX="$PREFIX" -DCMAKE_INSTALL_LIBDIR=lib -DBUILD_TESTING=OFF \
       -DMPI_C_COMPILER="$PREFIX/bin/mpicc" -DCAIRN_MPICH_INCLUDE="$BUILD_PREFIX/include" \
@@ -30,7 +31,9 @@ requirements:
     - git # to ask a clone for its commit
     - ninja
     - pkg-config
-    - mpich 4.3.* # only its mpi.h, for programs of MPICH's family
+    # Of these two only the headers are used. The packages of libfabric 2 have none.
+    - mpich 4.*
+    - libfabric 1.22.*
   host:
     - openmpi 5.0.*
     - hdf5 * nompi*
@@ -40,7 +43,6 @@ requirements:
     - libxml2-devel # hwloc.pc names it
     - zlib
     - zstd
-    - libfabric 1.22.* # later builds of this package have no headers
     - liburing
     - libmicrohttpd
     - libcurl
@@ -48,9 +50,9 @@ requirements:
     - liblzma-devel # libdw.pc names it
   run:
     - openmpi <5.1
-    - libfabric
+    - libfabric # loaded at run time
   ignore_run_exports:
-    from_package: [libfabric, liblzma-devel, libxml2-devel] # none of them is linked
+    from_package: [liblzma-devel, libxml2-devel] # neither is linked
 
 tests:
   - package_contents:
