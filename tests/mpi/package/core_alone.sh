@@ -1,20 +1,29 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
-# The core builds from a source tree without src/extras, installs, and recovers a killed rank: with
-# named state and with --transparent. What was left out says so.
+# The archive of `./dev package` is made from a source tree without src/extras, so the core builds
+# alone, and against glibc 2.28. It recovers a killed rank: with named state, and of a program of
+# this machine's MPI (archive/user.sh). What was left out says so.
 . "$(dirname "$0")/../common.sh"
+[ "$(uname -m)" = x86_64 ] || skip "the archive is for x86-64"
+command -v micromamba >/dev/null || skip "micromamba is not installed"
 cd "$room" || exit
 
 echo "- building"
-mkdir source
-cp -R "$top"/{CMakeLists.txt,LICENSE,include,src,jobs,docs,slurm,data} "$top"/*.md source
+mkdir source installed
+cp -R "$top"/{CMakeLists.txt,LICENSE,include,src,jobs,docs,slurm,data,packaging} "$top"/*.md source
 rm -r source/src/extras
-run cmake -S source -B core -G Ninja -DCMAKE_BUILD_TYPE=None -DCAIRN_WERROR=ON -DCAIRN_WITH_FORTRAN=OFF \
-    -DCAIRN_{SCAN,TABLES,VIEWERS,SERVE}=OFF -DCMAKE_INSTALL_PREFIX="$room/installed"
-expect_code 0 "cmake"
-cmake --build core --parallel 2 --target install >"$err" 2>&1 || give_up "the core does not build"
+show=$room/err
+archive=$(source/packaging/archive/make.sh made -DCMAKE_BUILD_TYPE=None -DCAIRN_WERROR=ON 2>"$show") ||
+    give_up "the archive cannot be made"
+nm made/archive/build/src/libcairnmpi.so >symbols
+rm -r source made/archive # the archive must not need them
+tar -xf "$archive" -C installed --strip-components=1
 core=$room/installed/bin/cairn
+for file in man/man1/cairn.1 bash-completion/completions/cairn cairn/examples/nbody.c doc/cairn/copyright \
+    doc/cairn/licenses/{PACKAGES.txt,openmpi/LICENSE,libgcc/COPYING3}; do
+    [ -s "installed/share/$file" ] || fail "the archive has no share/$file"
+done
 
 echo "- named state"
 heat=(heat --size 64 --steps 400 --work 1000)
@@ -27,11 +36,7 @@ for spares in '' --spares=1; do
     grep checksum "$out" | cmp -s - expected || fail "heat $spares: another answer"
 done
 
-if [ -d core/libexec/cairn ]; then
-    echo "- --transparent"
-    ln -s "$tools" core/tests
-    CAIRN_BUILD=$room/core bash "$top/tests/mpi/transparent/transparent_recover.sh" || fail "--transparent"
-fi
+bash "$top/tests/mpi/package/archive/user.sh" "$archive" || fail "a user of the archive"
 
 echo "- what was left out"
 for pair in scan:SCAN data:SCAN kv:TABLES lab:TABLES trace:VIEWERS scale:VIEWERS serve:SERVE; do
@@ -42,7 +47,6 @@ for pair in scan:SCAN data:SCAN kv:TABLES lab:TABLES trace:VIEWERS scale:VIEWERS
     "$core" --help >"$out"
     expect_no_text "$out" "^  $name " "cairn --help"
 done
-nm "$room"/installed/lib*/libcairnmpi.so >"$out"
-expect_text "$out" ' cairn_coord_open$' "the store"
-expect_no_text "$out" ' (cairn_tables?|tb)_' "libcairnmpi"
+expect_text symbols ' cairn_coord_open$' "the store"
+expect_no_text symbols ' (cairn_tables?|tb)_' "libcairnmpi"
 report

@@ -1,27 +1,18 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
-# What cpack makes, on a bare Debian 12: its .deb is installed there by dpkg, its .tar.gz unpacked
-# in a folder, and both run the job of the demo. That Debian has the packages that the .deb
+# What cpack makes, on a bare Debian 12: its .deb is installed there by dpkg, and runs the job
+# of the demo. That Debian has the packages that the .deb
 # depends on, and nothing else of this machine: they are copied from where they are installed here,
 # in some seconds and without a network. The script runs again in it (--root).
 if [ "${1-}" = --root ]; then
     set -u
     query=(--group-by origin --agg 'count,mean(delay),max(delay)')
     dpkg -i /cairn.deb >/dev/null || exit 1
-    mkdir -p /opt/any && tar -xf /cairn.tar.gz -C /opt/any --strip-components=1 || exit 1
-    for prefix in /usr /opt/any; do
-        cd $prefix/share/cairn || exit 1
-        echo "- $prefix/bin/cairn" >&2
-        CAIRN_KILL_WAITS=1 $prefix/bin/cairn run -n 4 --interval 0.3 --kill 2@50% --dir /tmp/dir -- \
-            scan --read-rate 300K "${query[@]}" data/flights >/tmp/answer || exit 1
-        cat /tmp/answer
-        rm -r /tmp/dir
-        if [ "$(uname -m)" = x86_64 ]; then
-            [ "$($prefix/bin/cairn run --transparent -n 1 --dir /tmp/dir -- cat <<<input)" = input ] || exit 1
-            rm -r /tmp/dir
-        fi
-    done
+    cd /usr/share/cairn || exit 1
+    CAIRN_KILL_WAITS=1 cairn run -n 4 --interval 0.3 --kill 2@50% --dir /tmp/scan -- \
+        scan --read-rate 300K "${query[@]}" data/flights || exit 1
+    [ "$(uname -m)" != x86_64 ] || [ "$(cairn run --transparent -n 1 --dir /tmp/cat -- cat <<<input)" = input ]
     exit
 fi
 . "$(dirname "$0")/../common.sh"
@@ -36,7 +27,7 @@ run cpack --config "$build/CPackConfig.cmake" -B "$room/packages"
 expect_code 0 "cpack"
 show=$out
 deb=$(echo "$room"/packages/cairn_*.deb)
-archive=$(echo "$room"/packages/cairn-*.tar.gz)
+archive=$(echo "$room"/packages/cairn-*-files-*.tar.gz)
 [ -f "$deb" ] && [ -f "$archive" ] && [ -f "$(echo "$room"/packages/libcairn-dev_*.deb)" ] || give_up "cpack made no packages"
 
 echo "- nothing in them names a folder of this machine"
@@ -63,7 +54,6 @@ awk 'BEGIN { RS = ""; ORS = "\n\n" } NR == FNR { split($0, names, "\n"); for (i 
     "$room/packages.txt" /$state/status >"$root/$state/status"
 cp /etc/{passwd,group} "$root/etc"
 cp "$deb" "$root/cairn.deb"
-cp "$archive" "$root/cairn.tar.gz"
 cp "$0" "$root/test.sh"
 [ ! -e "$root/usr/bin/gcc" ] && [ ! -e "$root$top" ] || fail "that Debian is not bare"
 
@@ -74,8 +64,8 @@ run setpriv --pdeathsig KILL unshare --mount --pid --ipc --fork --kill-child bas
         exec chroot "$1" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 FI_PROVIDER=tcp bash /test.sh --root' \
     space "$root"
 expect_code 0 "the demo's job in that Debian"
-[ "$(grep -c 'restarted from snapshot' "$err")" -eq 2 ] || fail "they were not both restarted from a snapshot"
+[ "$(grep -c 'restarted from snapshot' "$err")" -eq 1 ] || fail "it was not restarted from a snapshot"
 cp "$out" "$room/answers"
 run "$cairn" run -n 2 --dir "$room/dir" -- "$jobs/scan" --group-by origin --agg 'count,mean(delay),max(delay)' "$top/data/flights"
-cat "$out" "$out" | cmp -s - "$room/answers" || fail "their answers are others than here"
+cmp -s "$out" "$room/answers" || fail "its answer is another than here"
 report

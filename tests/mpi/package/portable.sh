@@ -3,7 +3,8 @@
 # wide
 # The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8), and
 # for aarch64, there without the parts of --transparent. The old headers come from conda-forge, and are
-# kept in ~/.cache/cairn/portable.
+# kept in ~/.cache/cairn/portable. core_alone.sh builds the core against glibc 2.28, so here that is
+# done only for the rest.
 . "$(dirname "$0")/../common.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/portable
 err=$room/err show=$room/err
@@ -36,7 +37,7 @@ grep -Ev "^$transparent" "$room/all" >"$room/portable"
 compiles() {
     echo "- $1"
     grep -Ev "$only_mpich" "$2" | xargs -n 50 -P 2 "${@:3}" "${flags[@]}" "${open_mpi[@]}" 2>"$err" || fail "$1"
-    grep -E "$only_mpich" "$2" | xargs "${@:3}" "${flags[@]}" "${mpich[@]}" 2>"$err" || fail "$1, with MPICH"
+    grep -E "$only_mpich" "$2" | xargs -r "${@:3}" "${flags[@]}" "${mpich[@]}" 2>"$err" || fail "$1, with MPICH"
 }
 
 echo "- a build with CAIRN_TRANSPARENT=OFF needs none of its parts, also for its tests"
@@ -71,7 +72,12 @@ else
     flags+=("${hdf5[@]/#-I/-isystem}")
 fi
 if [ "$(uname -m)" = x86_64 ] && from_conda glibc-2.28 sysroot_linux-64=2.28; then
-    compiles "glibc 2.28" "$room/all" gcc -DCAIRN_HAVE_TRANSPARENT=1 \
+    # The archive has a newer HDF5, and the pass for aarch64 leaves out the parts of --transparent.
+    {
+        grep -E '^src/extras/|^jobs/(scan|counter|examples)' "$room/all"
+        xargs -a "$room/all" grep -lE 'CAIRN_HAVE_CURL|\bH5[A-Z]'
+    } | sort -u >"$room/rest"
+    compiles "glibc 2.28" "$room/rest" gcc -DCAIRN_HAVE_TRANSPARENT=1 \
         -nostdinc -isystem "$(gcc -print-file-name=include)" \
         -isystem "$cache/glibc-2.28/x86_64-conda-linux-gnu/sysroot/usr/include"
 else
