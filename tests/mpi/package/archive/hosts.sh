@@ -22,6 +22,7 @@ if [ "$2" = slurm ]; then
 else
     remote_user=(setpriv --reuid=65534 --regid=65534 --clear-groups)
     touch "$room/slurm.conf" && add_user
+    remote_user+=(env OMPI_MCA_btl=self,vader,tcp,openib) # as by a module in .bashrc
     hosts_with_ssh stone moss
     chmod 777 "$room/remote"
 fi
@@ -29,14 +30,14 @@ user_directory "$work"
 log=$work/run/steps/000001/log/mpirun.log
 if [ "$2" = slurm ]; then
     printf '#!/bin/sh\n#SBATCH -N2 --ntasks-per-node=1 -o output -e errors\nmpirun ./steps gates 3\n' >job.sh
-    begin as_cluster_user "$work" cairn --dir run --interval 0.5 sbatch --wait job.sh
+    begin as_cluster_user "$work" cairn sbatch --cairn-dir=run --cairn-interval=0.5 --wait job.sh
     output=$work/output
 else
     begin as_cluster_user "$work" cairn --dir run --interval 0.5 mpirun --host stone,moss -n 2 ./steps gates 3
     output=$out
 fi
 await() {
-    until_true 30 "$@" || { tail -n 20 errors run/log/mpirun.log "$log"; give_up "waited in vain for: $*"; }
+    until_true 15 "$@" || { tail -n 20 errors run/log/mpirun.log "$log"; give_up "waited in vain for: $*"; }
 }
 : >gates/1
 await grep -q '^phase 2:' "$output"

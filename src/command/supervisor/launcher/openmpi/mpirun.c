@@ -355,8 +355,6 @@ static void set_environment(const builder *b)
     }
     (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
     if (traits->own_mpi[0] != '\0' && !user_sets(b, openmpi->launch_agent)) {
-        /* By its prefix, mpirun would find the daemon through PATH and LD_LIBRARY_PATH, which the ranks inherit. */
-        cairn_command_add(b->command, CAIRN_ARGV("--noprefix"));
         cairn_command_setenv(b->command, variable, "%s %s/bin/prted",
                              traits->blocks_sigterm ? traits->no_sigterm : "env", traits->own_mpi);
     } else if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
