@@ -71,12 +71,14 @@ replace_prefix() {
 
 # Open MPI's parts find their files by location.c. The other libraries read the system's /etc.
 relocate() {
-    local file library=libcairn-location.so
-    echo 'getenv cairn_carrier_getenv' >"$work/renames"
+    local file library=libcairn-carrier.so
     for file in $(elf_files "$tree/$carrier"); do
         case ${file##*/} in
         mpirun | prte | prted | ompi_info | libmpi.* | libopen-pal.* | libprrte.* | libpmix.*)
             replace_prefix "$file" /carrier
+            echo 'getenv cairn_carrier_getenv' >"$work/renames"
+            [[ $file != */libprrte.* && $file != */bin/prte ]] ||
+                echo 'PMIx_Argv_free cairn_carrier_argv_free' >>"$work/renames"
             patchelf --clear-symbol-version getenv "$file"
             patchelf --rename-dynamic-symbols "$work/renames" "$file"
             patchelf --add-needed $library "$file"
@@ -84,7 +86,8 @@ relocate() {
         *) ! grep -qF "$conda" "$file" || replace_prefix "$file" '' ;;
         esac
     done
-    "$cc" -std=c11 -O2 -s -Wall -Wextra -shared -fPIC "$here/location.c" -ldl -o "$tree/$carrier/lib/$library"
+    "$cc" -std=c11 -O2 -s -Wall -Wextra -shared -fPIC "$here"/{location,late_free}.c -ldl \
+        -o "$tree/$carrier/lib/$library"
 }
 
 # DT_RPATH takes precedence over LD_LIBRARY_PATH, unlike DT_RUNPATH. What runs in the user's program

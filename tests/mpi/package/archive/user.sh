@@ -21,8 +21,12 @@ run "$mpicc" -O1 "$top/tests/mpi/transparent/plain_steps.c" -o steps
 [ "$code" -eq 0 ] || give_up "$mpicc does not work"
 echo "$(cairn --version); $(ldd --version | head -n 1); $("${mpirun[0]}" --version | grep -m 1 '[0-9]')"
 
+holds_or_ended() {
+    "$@" || ! still_lives "$pid"
+}
+
 await() {
-    until_true "$limit" "$@" || give_up "waited in vain for: $*"
+    until_true "$limit" holds_or_ended "$@" && "$@" || give_up "waited in vain for: $*"
 }
 
 # start DIRECTORY COMMAND...: runs the program there, with all gates shut.
