@@ -71,7 +71,7 @@ replace_prefix() {
 
 # Open MPI's parts find their files by location.c. The other libraries read the system's /etc.
 relocate() {
-    local file library=libcairn-carrier.so
+    local file library=libcarrier.so # with libcairn in its name, programs would seem to name their state
     for file in $(elf_files "$tree/$carrier"); do
         case ${file##*/} in
         mpirun | prte | prted | ompi_info | libmpi.* | libopen-pal.* | libprrte.* | libpmix.*)

@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/preload.h"
 
 #include "command/supervisor/companion.h"
+#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/report.h"
 #include "foundation/base/array.h"
@@ -194,6 +195,12 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
     const bool is_presumed = fits == FIT_UNKNOWN && options->watch != NULL && cairn_is_interpreted(executable);
 
     cairn_elf_close(&library);
+    if (cairn_carrier.prefix != NULL && is_required(options) && fits != FIT_LINKED) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "these options need libcairnmpi in %s, and the archive of Cairn has none: add --transparent, "
+                          "or build Cairn from source with the program's MPI",
+                          program->name);
+    }
     program->may_be_serial = fits == FIT_UNKNOWN || fits == FIT_STATIC;
     program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced || is_presumed);
     cairn_status status =

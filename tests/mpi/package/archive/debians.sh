@@ -9,7 +9,8 @@ archive=$(realpath "$1") mirror=$2 status=0
 
 make_root() {
     rm -rf --one-file-system "$root"
-    debootstrap --variant=minbase "${suite%:*}" "$root" "$mirror" &&
+    # An older debootstrap does not know the newest suite, and all have the same script.
+    debootstrap --variant=minbase "${suite%:*}" "$root" "$mirror" sid &&
         DEBIAN_FRONTEND=noninteractive chroot "$root" \
             apt-get install -y --no-install-recommends gcc libc6-dev "${packages[@]}" &&
         touch "$root.ready"

@@ -105,6 +105,11 @@ else
     expect_text protected.files "^$prefix/libexec/cairn/carrier/lib/libfabric" "the archive's libfabric"
 fi
 
+echo "- without libcairnmpi the spares would be ranks"
+run "${user[@]}" cairn run -n 1 --spares 1 --dir refused -- ./steps gates 1
+expect_code 2 "--spares without --transparent"
+expect_text "$err" 'the archive of Cairn has none: add --transparent' "--spares without --transparent"
+
 echo "- settings and libraries of another MPI"
 mkdir other .openmpi
 touch other/lib{mpi.so.40,pmix.so.2,hwloc.so.15,hdf5.so.310,xxhash.so.0,fabric.so.1}
