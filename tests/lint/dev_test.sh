@@ -85,11 +85,11 @@ lacks calls 'rm -rf'
 dev 0 build CC=clang
 has calls '^cmake -E rm -rf build/CMakeCache.txt'
 
-machine "a conda environment" conda/bin/{cc,mpicc,ninja,pkg-config}
-tool conda/bin/cmake "echo \"in \$CMAKE_PREFIX_PATH and \$PKG_CONFIG_LIBDIR\" >>$work/calls"
+machine "a conda environment" conda/bin/{cc,x86_64-conda-linux-gnu-cc,mpicc,ninja,pkg-config}
+tool conda/bin/cmake "echo \"\$CC in \$CMAKE_PREFIX_PATH and \$PKG_CONFIG_LIBDIR\" >>$work/calls"
 dev 0 build CONDA_PREFIX="$work/conda"
 has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=OFF -DCAIRN_DEV'
-has calls "^in $work/conda and $work/conda/lib/pkgconfig"
+has calls "^$work/conda/bin/x86_64-conda-linux-gnu-cc in $work/conda and $work/conda/lib/pkgconfig"
 lacks calls sudo
 
 machine "sudo without a password, and a newer compiler" bin/{cmake,ninja,pkg-config,sudo}
