@@ -67,9 +67,10 @@ seen() {
         /^cairn: run: rank [0-9]+ died; the job is relaunched unless /d' "$1"
 }
 
-# A sign and a plural vary with their number.
+# A sign, a plural and the unit of a time or a size vary with their number.
 without_numbers() {
-    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ -N/ N/g; s/ +/ /g; s/N ([a-z]+[^s ])s\b/N \1/g'
+    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ -N/ N/g; s/ +/ /g; s/N ([a-z]+[^s ])s\b/N \1/g
+        s/N (us|ms|min N s|min)\b/N s/g; s/N [KMG]iB/N B/g'
 }
 
 compare() {
