@@ -42,10 +42,18 @@ like_sbatch() {
     took "$what"
 }
 
+# The job script of the guide. In the place of its program, one waits until the gate is opened.
+write_script_of_guide() {
+    sed -n '/^```sh file=job.sh$/,/^```$/{/^```/!p}' "$top/docs/guide/cluster.md" >"$work/job.sh"
+    printf '%s\n' '#!/bin/sh' '[ "$OMPI_COMM_WORLD_RANK" = 0 ] || exit 0' 'echo point >"$1"; echo waiting' \
+        "until [ -L $work.gate ]; do sleep 0.5; done" 'echo point >>"$1"; echo step done' >"$work/nbody"
+    chmod 755 "$work/nbody"
+}
+
 requeued_script() {
-    begin_case "a script is requeued, cancelled and resumed"
-    write_gated_script '#SBATCH -N2 --ntasks-per-node=1 --open-mode=truncate'
-    submit_script --hold job.sh
+    begin_case "the guide's script is requeued, cancelled and resumed"
+    write_script_of_guide
+    submit_script --hold --time=60 --open-mode=truncate job.sh
     user cairn status "$id" | grep -q "job $id is PENDING" || fail "$what: the status of a pending job"
     on head scontrol release "$id"
     await 60 "$what" says waiting || return
@@ -65,7 +73,7 @@ requeued_script() {
     open_gate
     expect_end COMPLETED
     sed -i '/cancelled. To resume/d; /CANCELLED AT [^ ]* \*\*\*/d' "$log"
-    expect_log before waiting "step done" after
+    expect_log starting waiting "step done" "the orbit has 2 points"
     took "$what"
 }
 
