@@ -2,18 +2,22 @@
 # timeout: 240
 # wide
 # The manual is true: README.md and the pages under docs/. Its examples run and print what the page
-# shows, its links work, also installed, its lines fit, what it names of the code is there, and it has the
-# same options as the help texts, which are at most 80 columns wide. api.md covers the public headers,
-# and the messages in troubleshooting.md exist.
+# shows, its links work once it is installed, what it names of the code is there, and it has the same
+# options as the help texts, which are at most 80 columns wide. api.md covers the public headers, and
+# the messages in troubleshooting.md exist.
 #
-#   manual.sh [PAGE...]      the examples of these pages only, such as docs/reference/running.md, or running
+#   manual.sh PAGE...   only the examples of these pages, as docs/reference/running.md or running
+#   manual.sh --fast    only links, anchors, line lengths and sizes: docs/site/check, which needs no
+#                       build and runs nothing
 #
 # Marks are words behind the language of a fenced block, which no reader sees:
-#   ```sh example            runs as it stands, from the top of a checkout; the blocks of a page share one shell, as a reader's would
-#   ```sh example installed  the same in an empty directory, with Cairn installed
+#   ```sh example            runs from the top of a checkout; the blocks of a page share one shell
+#   ```sh example installed  runs in an empty directory, with Cairn installed
 #   ```c file=pi.c           is that file, where the next example runs
-#   ```text output           is what the example before it prints, whole; a line "..." stands for any lines, "..." at an end for the rest
-#   ```text output varies    the same, but for its numbers
+#   ```text output           is all that the example before it prints; a line "..." stands for any
+#                            lines, and "..." at the end of a line for the rest of that line
+#   ```text output varies    is compared likewise, except for its numbers
+[ "${1-}" != --fast ] || exec "$(dirname "$0")/../../../docs/site/check"
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
@@ -188,53 +192,11 @@ fi
 # ------------------------------------------------------------------------------------------------
 # links and lines
 
-# The anchors of a page, as GitHub makes them of its headings.
-anchors_of() {
-    awk '/^ *```/ { inside = !inside } !inside && /^#+ / { sub(/^#+ +/, ""); print tolower($0) }' "$1" |
-        sed -E 's/\[([^]]*)\]\([^)]*\)/\1/g; s/[^[:alnum:] _-]//g; s/ /-/g'
-}
-
-# LINE TARGET of the links of a page, outside of code. A reference [`LABEL`] that no line
-# "[`LABEL`]: TARGET" defines has the target "undefined".
-links_of() {
-    awk '/^\[`.*`\]: / { print NR, $NF; defined[substr($0, 1, index($0, "]"))] = 1; next }
-        match($0, /\[`[^`]*`\]( |$)/) { label = substr($0, RSTART, RLENGTH); sub(/ $/, "", label); used[label] = NR }
-        END { for (label in used) if (!(label in defined)) print used[label], "undefined" }
-        /^ *```/ { inside = !inside } !inside { gsub(/`[^`]*`/, ""); while (match($0, /\]\([^) ]+\)/)) {
-        print NR, substr($0, RSTART + 2, RLENGTH - 3); $0 = substr($0, RSTART + RLENGTH) } }' "$1"
-}
-
-show=
-for page in "${pages[@]}"; do
-    while read -r line target; do
-        case $target in http*) continue ;; esac
-        file=${target%%#*}
-        file=${file:+$(dirname "$page")/$file}
-        file=${file:-$page}
-        if [ ! -e "$file" ]; then
-            fail "$page:$line: there is no $target"
-        elif [[ $target == *'#'* ]] && ! anchors_of "$file" | grep -qxF -- "${target#*#}"; then
-            fail "$page:$line: $file has no heading for #${target#*#}"
-        fi
-        realpath --relative-to=. "$file" >>"$room/linked"
-    done < <(links_of "$page")
-    while IFS= read -r line; do
-        fail "$page:$line: more than 100 columns"
-    done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && !/^ *\|/ && length > 100 { print FNR }' "$page")
-done
+run docs/site/check
+[ "$code" -eq 0 ] || show=$out fail "docs/site/check"
 install_once
-while IFS= read -r page; do
-    while read -r line target; do
-        [[ $target == http* ]] || [ -e "$(dirname "$page")/${target%%#*}" ] ||
-            fail "installed ${page#"$room/prefix/"}:$line: there is no $target"
-    done < <(links_of "$page")
-done < <(find "$room/prefix/share/doc" -name '*.md')
-# Both are read from their first to their last line.
-[ "$(wc -l <README.md)" -le 110 ] || fail "README.md: more than 110 lines"
-[ "$(wc -l <ARCHITECTURE.md)" -le 150 ] || fail "ARCHITECTURE.md: more than 150 lines"
-for page in "${docs[@]}"; do
-    grep -qxF "$page" "$room/linked" || fail "$page: no page leads there"
-done
+run docs/site/check "$room/prefix/share/doc/cairn"
+[ "$code" -eq 0 ] || show=$out fail "the links of the installed manual"
 
 # ------------------------------------------------------------------------------------------------
 # help texts and options
