@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# Read by the batch scripts of this folder: runs a job under `cairn run`, has a last snapshot taken before the time limit, and
-# hands the job in again until it is done. docs/reference/slurm.md says what may be set from outside.
+# The batch scripts of this directory source this file. It runs a job under `cairn run`, has a last
+# snapshot taken before the time limit, and requeues the job until it is done.
+# docs/reference/batch-scripts.md describes the settings.
 
 # One line for each decision, with its time.
 cairn_log() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The coordination service on three nodes, for cairn kv, until cairn stop; at its time limit it comes back.
 #   sbatch slurm/coord.sbatch
-# What it is to do with interruptions is in docs/reference/slurm.md. Options of sbatch on its command line count before these:
+# docs/reference/batch-scripts.md describes the settings. Options of sbatch override these:
 #SBATCH --job-name=coord
 #SBATCH --nodes=3
 #SBATCH --ntasks-per-node=1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The heat equation on several nodes; arguments are those of heat.
 #   sbatch slurm/heat.sbatch [--size N] [--steps T] ...
-# What it is to do with interruptions is in docs/reference/slurm.md. Options of sbatch on its command line count before these:
+# docs/reference/batch-scripts.md describes the settings. Options of sbatch override these:
 #SBATCH --job-name=heat
 #SBATCH --nodes=2
 #SBATCH --ntasks-per-node=2

@@ -1,4 +1,5 @@
-/* Checkpointing for C++11 programs that link libcairnmpi; docs/reference/cxx.md has examples and the rules.
+/* Checkpointing for C++11 programs that link libcairnmpi; docs/reference/cxx.md has examples and
+ * the rules.
  *
  *     cairn::state state;
  *     state.protect("field", field);

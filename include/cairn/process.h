@@ -15,8 +15,8 @@ CAIRN_API_BEGIN
  * One of Cairn's threads calls MPI. A job that calls MPI too must either initialize it first with
  * MPI_THREAD_MULTIPLE (and finalize it), or use cairn_mpi_begin and cairn_mpi_end.
  *
- * Reads the environment that `cairn run` sets (docs/reference/environment.md); without it, no snapshots are
- * taken. On error, *out is NULL and the reason is printed on stderr. */
+ * Reads the environment that `cairn run` sets (docs/reference/environment.md); without it, no
+ * snapshots are taken. On error, *out is NULL and the reason is printed on stderr. */
 CAIRN_MUST_CHECK cairn_status cairn_init(cairn_process **out, int *argc, char ***argv);
 
 /* Leave the job. Collective: waits for all ranks and for a snapshot in progress, finalizes MPI if

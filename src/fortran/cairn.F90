@@ -1,5 +1,5 @@
-! The Fortran module of Cairn; docs/reference/fortran.md describes it. It needs Fortran 2018 and the C
-! preprocessor, and is linked with the C files beside it and libcairnmpi.
+! The Fortran module of Cairn; docs/reference/fortran.md describes it. It needs Fortran 2018 and the
+! C preprocessor, and is linked with the C files beside it and libcairnmpi.
 !
 ! A procedure that takes the program's data is an interface to C, without a Fortran wrapper. Only
 ! then does gfortran pass particles%x as it is, with its stride, and not as a temporary copy.

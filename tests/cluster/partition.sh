@@ -16,7 +16,8 @@ nothing_is_left() {
 
 # Whoever is not with the majority cannot write to the store, however slow this machine is.
 # This is the command of docs/extras/concepts.md.
-grep -qF "lab partition '3|2' --for 4 --keys 2000" "$top/docs/extras/concepts.md" || fail "the manual has another command"
+grep -qF "lab partition '3|2' --for 4 --keys 2000" "$top/docs/extras/concepts.md" ||
+    fail "the manual has another command"
 "$cairn" lab partition '3|2' --for 4 --keys 2000 >"$room/cut" 2>"$room/why" || show=$room/why fail "a mode did not keep its word"
 [ "$(grep -c 'equal after' "$room/cut")" -eq 4 ] || show=$room/cut fail "copies were not compared"
 grep -Eq '^lazy, any +[1-9][0-9]{2,} +0 ' "$room/cut" || show=$room/cut fail "keys of both sides are not there"

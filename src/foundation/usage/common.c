@@ -1,4 +1,5 @@
-/* What docs/reference/environment.md has too, in the same words: tests/mpi/package/pages.sh compares them. */
+/* docs/reference/environment.md repeats these texts word for word, and tests/mpi/package/pages.sh
+ * compares the two. */
 #include "foundation/usage/usage.h"
 
 #include "foundation/base/invariant.h"

@@ -1,5 +1,5 @@
-/* Reports mistakes in the program's use of MPI (docs/reference/mpi-checks.md). When the launch has ended,
- * `cairn run` prints
+/* Reports mistakes in the program's use of MPI (docs/reference/mpi-checks.md). When the launch has
+ * ended, `cairn run` prints
  *
  *     mistake (KIND): TEXT
  *       ranks 1, 3-7: MPI_Recv at halo.c:17 in exchange

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with common.sh
-# The tasks of docs/reference/long-runs.md in batch jobs, with the commands typed on a login node. Each answer
-# is that of one undisturbed run.
+# The tasks of docs/reference/long-runs.md in batch jobs, with the commands typed on a login node.
+# Each answer is that of one undisturbed run.
 
 # at_login COMMAND [ARGUMENT...]: that command of cairn for the run.
 at_login() {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A run as its user sees it (docs/reference/long-runs.md): start, status, snapshot, keep, a killed rank, stop,
-# resume, go back, branch, finish and extend. Each answer is that of one undisturbed run.
+# A run as its user sees it (docs/reference/long-runs.md): start, status, snapshot, keep, a killed
+# rank, stop, resume, go back, branch, finish and extend. Each answer is that of one undisturbed
+# run.
 # timeout: 120
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh

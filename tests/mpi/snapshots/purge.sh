@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A purge of old files while a job script is stopped is never silent (docs/reference/administrators.md).
+# A purge of old files while a job script is stopped is never silent
+# (docs/reference/administrators.md).
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

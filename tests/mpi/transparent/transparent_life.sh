@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The tasks of docs/reference/long-runs.md with --transparent: status, snapshot, keep, a killed rank, stop, go
-# back and resume. The output and the files are those of an undisturbed run.
+# The tasks of docs/reference/long-runs.md with --transparent: status, snapshot, keep, a killed
+# rank, stop, go back and resume. The output and the files are those of an undisturbed run.
 # timeout: 120
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash

@@ -1,5 +1,6 @@
 /* Turns a step's request, which is a command line of mpirun, mpiexec or srun with its environment,
- * into the options of a transparent run. docs/reference/launchers.md has the rules, and parts.h a map. */
+ * into the options of a transparent run. docs/reference/launchers.md has the rules, and parts.h a
+ * map. */
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 #define CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 

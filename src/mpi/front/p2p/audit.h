@@ -1,5 +1,6 @@
-/* The checks of --watch on point-to-point messages and on requests (docs/reference/mpi-checks.md). None of their
- * state is in a snapshot: a message that the front has restored has no label, so its type is not checked.
+/* The checks of --watch on point-to-point messages and on requests (docs/reference/mpi-checks.md).
+ * None of their state is in a snapshot: a message that the front has restored has no label, so its
+ * type is not checked.
  *
  * With --watch mpi a standard send is strict: it is synchronous, as MPI allows. A program that relies on
  * buffering then deadlocks, and the deadlock detector reports it. */
