@@ -12,7 +12,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${doc} COMPONENT runtime
 foreach(page README CHANGELOG ARCHITECTURE CONTRIBUTING)
   install(FILES ${PROJECT_SOURCE_DIR}/${page}.md DESTINATION ${doc} COMPONENT runtime)
 endforeach()
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${doc} COMPONENT runtime)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${doc} COMPONENT runtime REGEX "/docs/site$" EXCLUDE)
 foreach(directory data slurm) # the manual links to these
   install(FILES ${PROJECT_SOURCE_DIR}/${directory}/README.md DESTINATION ${doc}/${directory} COMPONENT runtime)
 endforeach()
