@@ -9,6 +9,7 @@ extra:
   generator: false
 theme:
   name: material
+  custom_dir: theme
   font: false # the theme would load its fonts from another host
   features: [navigation.tabs, navigation.tabs.sticky, navigation.top, search.highlight]
   palette:
@@ -22,4 +23,4 @@ theme:
       toggle: { icon: material/weather-sunny, name: Light colours }
 plugins:
   - search:
-      separator: '[\s\-,:;=()"/]+'
+      separator: '[\s,:;=()"/]+' # not the hyphen, so that an option is one word
