@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
-# The manual is true: README.md and the pages under docs/. Its examples run and print what the page
-# shows, its links work once it is installed, what it names of the code is there, and it has the same
-# options as the help texts, which are at most 80 columns wide. api.md covers the public headers, and
-# the messages in troubleshooting.md exist.
+# The examples of the manual run, and print what their page shows. Its links work, also once it is
+# installed. manual_names.sh compares the manual with the code.
 #
 #   manual.sh PAGE...   only the examples of these pages, as docs/reference/running.md or running
 #   manual.sh --fast    only links, anchors, line lengths and sizes: docs/site/check, which needs no
@@ -23,12 +21,6 @@ in_memory=yes
 
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 # readers are ordinary users
 cd "$top" || exit 1
-mapfile -t docs < <(find docs -name '*.md' | sort)
-pages=(README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md "${docs[@]}")
-mapfile -t for_users < <(find docs/guide docs/reference docs/extras -name "*.md" | sort)
-
-# ------------------------------------------------------------------------------------------------
-# examples
 
 # A page becomes a script, page.sh, which notes in page.at the block that it is at, and the outputs
 # that are expected: page.N.expected.
@@ -181,8 +173,9 @@ run_examples() {
 if [ $# -gt 0 ]; then
     asked=()
     for page in "$@"; do
-        [ -f "$page" ] || [ ! -f "docs/extras/$page.md" ] || page=docs/extras/$page.md
-        [ -f "$page" ] || page=docs/reference/$page.md
+        for file in docs/{reference,guide,extras}/"$page".md; do
+            [ -f "$page" ] || [ ! -f "$file" ] || page=$file
+        done
         [ -f "$page" ] || give_up "there is no $page"
         asked+=("$page")
     done
@@ -190,124 +183,12 @@ if [ $# -gt 0 ]; then
     report
 fi
 
-# ------------------------------------------------------------------------------------------------
-# links and lines
-
 run docs/site/check
 [ "$code" -eq 0 ] || show=$out fail "docs/site/check"
 install_once
 run docs/site/check "$room/prefix/share/doc/cairn"
 [ "$code" -eq 0 ] || show=$out fail "the links of the installed manual"
 
-# ------------------------------------------------------------------------------------------------
-# help texts and options
-
-help_of() {
-    run "$@" --help
-    expect_code 0 "$(basename "$1") ${*:2} --help"
-    [ -s "$out" ] || fail "$(basename "$1") ${*:2} --help: no text"
-    awk -v name="$(basename "$1") ${*:2}" 'length > 80 { print name " --help: line " FNR " has " length " columns" }' "$out" >>"$room/wide"
-    cat "$out" >>"$room/help"
-}
-
-options_in() {
-    grep -ohE -- '(^|[^[:alnum:]-])--[a-z][a-z-]*[a-z]' "$@" | grep -oE -- '--.*' | sort -u
-}
-
-help_of "$cairn"
-mapfile -t commands < <(sed -n '/^Commands.*:$/,/^$/s/^  \([a-z]\+\) .*/\1/p' "$out")
-for command in "${commands[@]}"; do
-    [[ $command =~ ^(help|version)$ ]] || help_of "$cairn" "$command"
-done
-for job in "$jobs"/*; do
-    [ ! -f "$job" ] || [ ! -x "$job" ] || help_of "$job"
-done
-show=
-while IFS= read -r line; do
-    fail "$line"
-done <"$room/wide"
-
-# What can be run or asked for has its place in the manual.
-for command in "${commands[@]}"; do
-    [[ $command =~ ^(help|version)$ ]] || grep -q "cairn $command" "${for_users[@]}" || fail "docs/ do not name cairn $command"
-done
-for job in jobs/*; do
-    name=$(basename "$job" .c)
-    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/reference/jobs.md || fail "docs/reference/jobs.md has no row for $name"
-done
-mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/extras/scan/function/function.c)
-[ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
-for function in "${functions[@]}"; do
-    grep -q "\`${function}[(\`]" docs/extras/scan.md || fail "docs/extras/scan.md does not name the aggregate $function"
-done
-
-# Options of others, which the pages name too.
-tr ' ' '\n' >"$room/others" <<'TEXT'
---array
---block-signal --build --cflags --config --cpus-per-task --data --data-binary --data-urlencode --exclusive --export --gpus-per-node --inject-checksums --robot --try-toolchain --install --libs --map-by --mca --mpi --no-kill --nodes --ntasks-per-node --open-mode
---bind-to --constraint --contain --containall --filesetdf --input --ntasks --pid --resume --variable --viscosity --wrap
---chdir --dependency --gres --host --jobid --mem --send-libs --no-requeue --parsable --test-only --wait
---output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket --with-ft
-TEXT
-options_in "$room/help" >"$room/offered"
-options_in "${for_users[@]}" >"$room/documented"
-for option in $(comm -23 "$room/offered" "$room/documented"); do
-    fail "docs/ do not name $option, which a help text offers"
-done
-run "$cairn" run --help
-for option in $(comm -23 <(options_in "$out") <(options_in docs/reference/running.md)); do
-    [ "$option" = --help ] || fail "docs/reference/running.md does not name $option of cairn run"
-done
-# launchers.md is about the options of mpirun and srun.
-mapfile -t of_cairn < <(printf '%s\n' README.md "${for_users[@]}" slurm/README.md | grep -vx docs/reference/launchers.md)
-for option in $(options_in "${of_cairn[@]}" | comm -23 - <(sort -u "$room/offered" "$room/others")); do
-    fail "no help text offers $option, which $(grep -lE -- "$option" README.md "${for_users[@]}" slurm/README.md | head -n 1) names"
-done
-
-# ------------------------------------------------------------------------------------------------
-# names of the code
-
-grep -rhoE '(cairn|CAIRN)_[A-Za-z0-9_]+' include src jobs slurm tests packaging CMakeLists.txt | sort -u >"$room/names"
-while IFS= read -r name; do
-    [[ $name == *_NAME ]] || grep -q "^$name" "$room/names" || fail "$(grep -lF -- "$name" "${pages[@]}" | head -n 1): there is no $name"
-done < <(grep -ohE '(cairn|CAIRN)_[A-Za-z][A-Za-z0-9_]*[A-Za-z0-9]' "${pages[@]}" | sort -u)
-while IFS= read -r path; do
-    [[ $path =~ [A-Z]{3} ]] || compgen -G "$path" >/dev/null || fail "$(grep -lF -- "$path" "${pages[@]}" | head -n 1): there is no $path"
-done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
-# A page may leave out the first directories of a source file.
-find src tests jobs include -type f -printf '/%p\n' >"$room/files"
-while IFS= read -r path; do
-    [[ $path != *heatdis* ]] || continue # files of other projects
-    grep -q "/$path\$" "$room/files" || fail "$(grep -lF -- "$path" "${docs[@]}" | head -n 1): there is no $path"
-done < <(grep -ohE '`[a-z_]+(/[a-z_0-9]+)+\.[ch]`' "${docs[@]}" | tr -d '`' | sort -u)
-while IFS= read -r name; do
-    grep -q "\`$name\`" docs/reference/environment.md || fail "docs/reference/environment.md does not name $name, which the environment may hold"
-done < <(grep -E '^(SETTING|INTERNAL)' src/foundation/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
-while IFS= read -r status; do
-    grep -q "^| $status |" docs/reference/environment.md || fail "docs/reference/environment.md does not name the exit status $status"
-done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)
-
-# The API reference has every public function and status, and every procedure of the Fortran module.
-while IFS= read -r name; do
-    grep -qw "$name" docs/reference/api.md || fail "docs/reference/api.md does not describe $name"
-done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' \
-    include/cairn/status.h)
-sed -n '/^## Fortran/,/^## /p' docs/reference/api.md >"$room/fortran"
-while IFS= read -r name; do
-    grep -qw "$name" "$room/fortran" || fail "docs/reference/api.md does not describe $name in Fortran"
-done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
-while IFS= read -r name; do
-    grep -qw "$name" docs/reference/fortran.md || fail "docs/reference/fortran.md does not describe $name"
-done < <(grep '^ *public ::' src/fortran/cairn.F90 | grep -oE 'cairn_\w+')
-
-# Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
-find src -name '*.[ch]' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
-mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/reference/troubleshooting.md)
-[ "${#messages[@]}" -ge 20 ] || fail "docs/reference/troubleshooting.md has only ${#messages[@]} messages"
-for message in "${messages[@]}"; do
-    grep -qP "\"[^\"]*\\Q${message//.../\\E[^\"]*\\Q}\\E" "$room/source" ||
-        fail "docs/reference/troubleshooting.md: the source has no message '$message'"
-done
-
+mapfile -t pages < <(grep -rlE --include='*.md' '^ *```sh example' ./*.md slurm data docs | sed 's,^\./,,' | sort)
 run_examples "${pages[@]}"
 report

@@ -1,0 +1,132 @@
+#!/usr/bin/env bash
+# wide
+# The manual agrees with the code. It has the options of the help texts, which are at most 80
+# columns wide, and no others. The functions, variables and files that it names exist, and so do the
+# messages of troubleshooting.md. api.md covers the public headers.
+in_memory=yes
+. "$(dirname "$0")/../common.sh"
+
+cd "$top" || exit 1
+mapfile -t docs < <(find docs -name '*.md' | sort)
+pages=(README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md "${docs[@]}")
+mapfile -t for_users < <(find docs/guide docs/reference docs/extras -name "*.md" | sort)
+
+# ------------------------------------------------------------------------------------------------
+# help texts and options
+
+help_of() {
+    run "$@" --help
+    expect_code 0 "$(basename "$1") ${*:2} --help"
+    [ -s "$out" ] || fail "$(basename "$1") ${*:2} --help: no text"
+    ! grep '.\{81\}' "$out" >"$room/wide" || show=$room/wide fail "${1##*/} ${*:2} --help: more than 80 columns"
+    cat "$out" >>"$room/help"
+}
+
+options_in() {
+    grep -ohE -- '(^|[^[:alnum:]-])--[a-z][a-z-]*[a-z]' "$@" | grep -oE -- '--.*' | sort -u
+}
+
+help_of "$cairn"
+mapfile -t commands < <(sed -n '/^Commands.*:$/,/^$/s/^  \([a-z]\+\) .*/\1/p' "$out")
+for command in "${commands[@]}"; do
+    [[ $command =~ ^(help|version)$ ]] || help_of "$cairn" "$command"
+done
+for job in "$jobs"/*; do
+    [ ! -f "$job" ] || [ ! -x "$job" ] || help_of "$job"
+done
+show=
+
+# What can be run or asked for has its place in the manual.
+for command in "${commands[@]}"; do
+    [[ $command =~ ^(help|version)$ ]] || grep -q "cairn $command" "${for_users[@]}" ||
+        fail "docs/ do not name cairn $command"
+done
+for job in jobs/*; do
+    name=$(basename "$job" .c)
+    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/reference/jobs.md ||
+        fail "docs/reference/jobs.md has no row for $name"
+done
+mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/extras/scan/function/function.c)
+[ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
+for function in "${functions[@]}"; do
+    grep -q "\`${function}[(\`]" docs/extras/scan.md || fail "docs/extras/scan.md does not name the aggregate $function"
+done
+
+# Options of others, which the pages name too.
+tr ' ' '\n' >"$room/others" <<'TEXT'
+--array --bind-to --block-signal --build --cflags --chdir --config --constraint --contain
+--containall --cpus-per-task --data --data-binary --data-urlencode --dependency --exclusive --export
+--filesetdf --gpus-per-node --gres --host --inject-checksums --input --install --jobid --libs
+--map-by --mca --mem --mpi --no-kill --no-requeue --nodes --ntasks --ntasks-per-node --open-mode
+--output --oversubscribe --parallel --parsable --pid --requeue --resume --robot --runtime-options
+--send-libs --signal --test-only --time --try-toolchain --unix-socket --variable --viscosity --wait
+--with-ft --wrap
+TEXT
+options_in "$room/help" >"$room/offered"
+options_in "${for_users[@]}" >"$room/documented"
+for option in $(comm -23 "$room/offered" "$room/documented"); do
+    fail "docs/ do not name $option, which a help text offers"
+done
+run "$cairn" run --help
+show=
+for option in $(comm -23 <(options_in "$out") <(options_in docs/reference/running.md)); do
+    [ "$option" = --help ] || fail "docs/reference/running.md does not name $option of cairn run"
+done
+# launchers.md is about the options of mpirun and srun.
+mapfile -t of_cairn < <(printf '%s\n' README.md "${for_users[@]}" slurm/README.md | grep -v /launchers.md)
+for option in $(options_in "${of_cairn[@]}" | comm -23 - <(sort -u "$room/offered" "$room/others")); do
+    fail "no help text offers $option, which $(grep -lF -- "$option" "${of_cairn[@]}" | head -n 1) names"
+done
+
+# ------------------------------------------------------------------------------------------------
+# names of the code
+
+page_with() {
+    grep -lF -- "$1" "${pages[@]}" | head -n 1
+}
+
+grep -rhoE '(cairn|CAIRN)_[A-Za-z0-9_]+' include src jobs slurm tests packaging CMakeLists.txt | sort -u >"$room/names"
+while IFS= read -r name; do
+    [[ $name == *_NAME ]] || grep -q "^$name" "$room/names" || fail "$(page_with "$name"): there is no $name"
+done < <(grep -ohE '(cairn|CAIRN)_[A-Za-z][A-Za-z0-9_]*[A-Za-z0-9]' "${pages[@]}" | sort -u)
+while IFS= read -r path; do
+    [[ $path =~ [A-Z]{3} ]] || compgen -G "$path" >/dev/null || fail "$(page_with "$path"): there is no $path"
+done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
+# A page may leave out the first directories of a source file.
+find src tests jobs include -type f -printf '/%p\n' >"$room/files"
+while IFS= read -r path; do
+    [[ $path != *heatdis* ]] || continue # files of other projects
+    grep -q "/$path\$" "$room/files" || fail "$(page_with "$path"): there is no $path"
+done < <(grep -ohE '`[a-z_]+(/[a-z_0-9]+)+\.[ch]`' "${docs[@]}" | tr -d '`' | sort -u)
+while IFS= read -r name; do
+    grep -q "\`$name\`" docs/reference/environment.md ||
+        fail "docs/reference/environment.md does not name $name, which the environment may hold"
+done < <(grep -E '^(SETTING|INTERNAL)' src/foundation/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
+while IFS= read -r status; do
+    grep -q "^| $status |" docs/reference/environment.md ||
+        fail "docs/reference/environment.md does not name the exit status $status"
+done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)
+
+# The API reference has every public function and status, and every procedure of the Fortran module.
+while IFS= read -r name; do
+    grep -qw "$name" docs/reference/api.md || fail "docs/reference/api.md does not describe $name"
+done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' \
+    include/cairn/status.h)
+sed -n '/^## Fortran/,/^## /p' docs/reference/api.md >"$room/fortran"
+while IFS= read -r name; do
+    grep -qw "$name" "$room/fortran" || fail "docs/reference/api.md does not describe $name in Fortran"
+done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
+while IFS= read -r name; do
+    grep -qw "$name" docs/reference/fortran.md || fail "docs/reference/fortran.md does not describe $name"
+done < <(grep '^ *public ::' src/fortran/cairn.F90 | grep -oE 'cairn_\w+')
+
+# Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
+find src -name '*.[ch]' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
+mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/reference/troubleshooting.md)
+[ "${#messages[@]}" -ge 20 ] || fail "docs/reference/troubleshooting.md has only ${#messages[@]} messages"
+for message in "${messages[@]}"; do
+    grep -qP "\"[^\"]*\\Q${message//.../\\E[^\"]*\\Q}\\E" "$room/source" ||
+        fail "docs/reference/troubleshooting.md: the source has no message '$message'"
+done
+
+report
