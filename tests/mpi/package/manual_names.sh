@@ -61,7 +61,7 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --output --oversubscribe --parallel --parsable --pid --requeue --resume --robot --runtime-options
 --send-libs --signal --test-only --time --try-toolchain --unix-socket --variable --viscosity --wait
 --with-ft --wrap
---foreground --output-dir --override-channels --preserve-status
+--check-contrib --fetch --foreground --output-dir --override-channels --preserve-status
 TEXT
 options_in "$room/help" >"$room/offered"
 options_in "${for_users[@]}" >"$room/documented"
