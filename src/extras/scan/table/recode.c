@@ -10,6 +10,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The prefixes of conda and of modules often hold GNU libiconv, whose header hides the C library's
+ * and renames its functions. Cairn links only the C library's. */
+#ifdef _LIBICONV_VERSION
+#undef iconv_open
+#undef iconv
+#undef iconv_close
+iconv_t iconv_open(const char *to, const char *from);
+size_t iconv(iconv_t converter, char **from, size_t *left, char **to, size_t *room);
+int iconv_close(iconv_t converter);
+#endif
+
 #define NUMBER_BYTES 64 /* a longer field is no number */
 
 typedef struct buffer {
