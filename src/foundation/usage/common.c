@@ -1,4 +1,5 @@
-/* What docs/reference/environment.md has too, in the same words: tests/mpi/package/pages.sh compares them. */
+/* docs/reference/environment.md repeats these texts word for word, and tests/mpi/package/pages.sh
+ * compares the two. */
 #include "foundation/usage/usage.h"
 
 #include "foundation/base/invariant.h"
@@ -6,20 +7,24 @@
 #include <cairn/status.h>
 
 const cairn_usage_status cairn_usage_statuses[] = {
-    {CAIRN_EXIT_OK, "success"},
-    {CAIRN_EXIT_FAILURE, "general failure; nothing was found; the snapshot does not match the job"},
-    {CAIRN_EXIT_USAGE, "`cairn` usage error; DIR has other files under Cairn's names"},
-    {CAIRN_EXIT_JOB_USAGE, "usage error or bad input in a job; a safe point below the restored step"},
-    {CAIRN_EXIT_DAMAGED, "`cairn verify` or `cairn data check` found damage; `cairn kv check` found a violation"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "no usable snapshot; most consensus logs or replicas are lost; a file has a newer format"},
-    {CAIRN_EXIT_GAVE_UP, "still failing after all restarts; `cairn kv`: no job is running in DIR"},
-    {CAIRN_EXIT_BUG, "internal error: Cairn stopped before writing anything wrong"},
-    {CAIRN_EXIT_CANNOT_WRITE, "a directory is not writable or not yours, or its disk is full"},
-    {CAIRN_EXIT_IO, "I/O error"},
-    {CAIRN_EXIT_AGAIN, "temporary failure: a lost peer, a timeout, or too many pending requests"},
-    {CAIRN_EXIT_STOPPED, "stopped on request; the same command resumes from the last snapshot, if any"},
-    {CAIRN_EXIT_DEADLOCK, "`cairn run --watch deadlock` found a deadlock and ended the job"},
-    {CAIRN_EXIT_MPI_MISTAKE, "libcairnmpi found a mistake in the program's use of MPI"},
+    {CAIRN_EXIT_OK, "The command has succeeded."},
+    {CAIRN_EXIT_FAILURE, "The command has failed, or has found nothing, or the snapshot does not match the job."},
+    {CAIRN_EXIT_USAGE,
+     "`cairn` was used wrongly or has refused the run, for example because DIR has other files under Cairn's names."},
+    {CAIRN_EXIT_JOB_USAGE,
+     "A job was used wrongly or got bad input, or has reached a safe point below the restored step."},
+    {CAIRN_EXIT_DAMAGED, "`cairn verify` or `cairn data check` has found damage, or `cairn kv check` a violation."},
+    {CAIRN_EXIT_NO_SNAPSHOT,
+     "No snapshot is usable, or most consensus logs or replicas are lost, or a file has a newer format."},
+    {CAIRN_EXIT_GAVE_UP, "The job still fails after all restarts. For `cairn kv`, no job is running in DIR."},
+    {CAIRN_EXIT_BUG, "Cairn has found an internal error, and has stopped before writing anything wrong."},
+    {CAIRN_EXIT_CANNOT_WRITE, "A directory is not writable or not yours, or its disk is full."},
+    {CAIRN_EXIT_IO, "An I/O error has occurred."},
+    {CAIRN_EXIT_AGAIN, "A temporary failure has occurred: a lost peer, a timeout, or too many pending requests."},
+    {CAIRN_EXIT_STOPPED,
+     "The run was stopped on request. The same command resumes it from its last snapshot, if it has one."},
+    {CAIRN_EXIT_DEADLOCK, "`cairn run --watch deadlock` has found a deadlock and ended the job."},
+    {CAIRN_EXIT_MPI_MISTAKE, "libcairnmpi has found a mistake in the program's use of MPI."},
     {0, NULL},
 };
 
