@@ -6,6 +6,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/paths.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -56,12 +57,17 @@ static const char *progress(char text[TEXT_BYTES], const cairn_run_status *s, in
     return percent(text, (double)s->done / (double)s->total, s->done >= s->total ? 0 : decimals);
 }
 
-/* The ranks and snapshots of `cairn mpirun ...` are those of its only step, until that has ended. */
-static const cairn_run_status *of_program(const cairn_run_status *s)
+const cairn_run_status *cairn_cli_status_of_program(const cairn_run_status *s)
 {
     const bool has_step = s->script.count == 1 && s->script.of[0].status.exit_status < 0;
 
     return has_step && run_is_one_step(s->dir) ? &s->script.of[0].status : s;
+}
+
+static const char *resume_command(char text[CAIRN_SHELL_COMMAND_BYTES], const cairn_run_status *s)
+{
+    return cairn_shell_command(text, cairn_rundir_has(s->dir, RUNDIR_SBATCH_SUBMISSION) ? "sbatch --resume" : "resume",
+                               s->dir);
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -338,7 +344,7 @@ static void print_steps(const cairn_run_steps *steps, bool is_full, cairn_pack *
 
 void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn_pack *out)
 {
-    const cairn_run_status *const program = of_program(status);
+    const cairn_run_status *const program = cairn_cli_status_of_program(status);
     char resume[CAIRN_SHELL_COMMAND_BYTES];
 
     print_headline(status, out);
@@ -363,7 +369,7 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
         cairn_pack_printf(out, LABEL "%s\n", "note", status->note);
     }
     if (status->is_resumable) {
-        cairn_pack_printf(out, LABEL "%s\n", "to resume", cairn_shell_command(resume, "resume", status->dir));
+        cairn_pack_printf(out, LABEL "%s\n", "to resume", resume_command(resume, status));
     }
 }
 
@@ -379,7 +385,7 @@ static const char *number_if(char text[TEXT_BYTES], bool is_known, uint64_t valu
 
 static void print_row(const cairn_run_status *s, int width, cairn_pack *out)
 {
-    const cairn_run_status *const program = of_program(s);
+    const cairn_run_status *const program = cairn_cli_status_of_program(s);
     const cairn_run_snapshot *const snapshot = &program->snapshot;
     const cairn_run_account *const account = &program->account;
 
@@ -420,7 +426,7 @@ void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out)
         if (runs[i].error.status == CAIRN_OK && s->is_resumable) {
             cairn_pack_printf(out, "%s%s: %s. To resume: %s\n", gap, s->dir,
                               s->state == RUN_FAILED && s->reason != NULL ? s->reason : cairn_run_state_names[s->state],
-                              cairn_shell_command(resume, "resume", s->dir));
+                              resume_command(resume, s));
             gap = "";
         } else if (runs[i].error.status == CAIRN_OK && s->phase == RUN_PHASE_SILENT) {
             cairn_pack_printf(out, "%s%s: no heartbeat for %s\n", gap, s->dir, duration(TEXT, s->now - s->seen));
