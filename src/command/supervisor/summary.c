@@ -204,6 +204,22 @@ static void describe_loss(char *text, size_t capacity, const cairn_run *run, uin
     append_cost(text, capacity, run, snapshot);
 }
 
+/* The user knows the snapshots of `cairn mpirun ...` by the numbers of its step. */
+static uint64_t number_for_user(const cairn_run *run, uint64_t own)
+{
+    char step[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    uint64_t number = 0;
+
+    if (run->options->is_one_step && run->options->step == 0 &&
+        cairn_rundir_numbered(step, run->options->dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK &&
+        cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
+        number = cairn_restart_point_of(step, record->run).snapshot;
+    }
+    cairn_run_record_free(record);
+    return number > 0 ? number : own;
+}
+
 void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,
                            const char *of_steps)
 {
@@ -232,7 +248,8 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     print_account(run, snapshot);
     if (snapshot > 0) {
         cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
-                            (unsigned long long)snapshot, requeue, cairn_run_repeat_command(options));
+                            (unsigned long long)number_for_user(run, snapshot), requeue,
+                            cairn_run_repeat_command(options));
     } else {
         cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"

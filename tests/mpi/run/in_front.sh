@@ -53,13 +53,21 @@ await_text "$out" 'a.sh begins' 2
 for command in snapshot status list show verify; do
     "${as_user[@]}" cairn "$command" >"$room/said" 2>&1 || show=$room/said fail "$what: cairn $command"
 done
+stop_run
+line=$(advice 'To resume: ' "$out")
+number=$(advice 'stopped at snapshot ' "$out" | cut -d. -f1)
 typed status
+expect_text "$out" "^  snapshot  *$number, " "$what"
 expect_text "$out" '^  ranks  *2 on 1 host' "$what"
 expect_no_text "$out" 'script itself' "$what"
 typed list
-expect_text "$out" '^\* [0-9]* .* 2 .* yes$' "$what"
-stop_run
-line=$(advice 'To resume: ' "$out")
+expect_text "$out" "^\\* 0*$number .* 2 .* yes\$" "$what"
+for words in "keep $number" "resume --from $number"; do
+    # shellcheck disable=SC2086 # several words
+    typed $words
+    expect_code 2 "cairn $words"
+    expect_text "$err" 'the ranks of a launcher cannot go back' "cairn $words"
+done
 [ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
 typed mpirun -n 1 sh a.sh
 expect_code 2 "$what with other arguments"

@@ -114,8 +114,12 @@ static int resolve_script(command_line *line)
                         (options->script && line->settings.usage != &cairn_run_usage && run_has_guessed(options->dir));
     options->script = options->script || line->implies_script;
     if (options->script) {
-        options->ranks = 1;
         options->is_one_step = line->settings.is_in_front && run_is_launcher(options->job);
+        if (options->is_one_step && cairn_strings_find(&line->settings.given, "processes") != NULL) {
+            fprintf(stderr, "cairn: %s: warning: -n 1 starts the launcher once; it still chooses the number of ranks\n",
+                    line->settings.usage->name);
+        }
+        options->ranks = 1;
         return CONTINUE;
     }
     if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->transparent) {
@@ -153,6 +157,9 @@ static int resolve_from(command_line *line)
     }
     if (from[strspn(from, "0123456789")] != '\0') {
         return CONTINUE;
+    }
+    if (run_is_one_step(options->dir)) {
+        return REFUSE("--from %s: " RUN_ONE_STEP_CANNOT_GO_BACK, from);
     }
     options->from = NULL;
     if (!cairn_cli_number(from, INT64_MAX, &options->back_to)) {
