@@ -60,6 +60,8 @@ take_carrier() {
     mkdir "$tree/$carrier/lib/openmpi"
     # UCC's own modules are left out.
     echo 'coll = ^ucc' >>"$tree/$carrier/etc/openmpi-mca-params.conf"
+    # PMIx's store in shared memory needs one address in all ranks, and may choose an impossible one.
+    echo 'gds = hash' >>"$tree/$carrier/etc/pmix-mca-params.conf"
     cd "$OLDPWD" || exit
 }
 
