@@ -41,7 +41,7 @@ take_carrier() {
         take_needed "$file"
     done
     cd "$conda" || exit
-    # The libraries after the programs are loaded by dlopen; glibc needs libgcc_s to cancel a thread.
+    # These libraries are loaded by dlopen; glibc needs libgcc_s to cancel a thread.
     for file in bin/{mpirun,prte,prted,ompi_info} lib/{libfabric.so.1,libgcc_s.so.1} lib/pmix/*.so \
         lib/ucx/libuct_{cma,ib,ib_mlx5,rdmacm}.so.0 share/{openmpi,prte,pmix}/help-*.txt \
         etc/{openmpi,prte,pmix}-mca-params.conf etc/prte-default-hostfile; do
@@ -60,7 +60,7 @@ take_carrier() {
     mkdir "$tree/$carrier/lib/openmpi"
     # UCC's own modules are left out.
     echo 'coll = ^ucc' >>"$tree/$carrier/etc/openmpi-mca-params.conf"
-    # PMIx's store in shared memory needs one address in all ranks, and may choose an impossible one.
+    # PMIx's store in shared memory may choose an impossible address for itself.
     echo 'gds = hash' >>"$tree/$carrier/etc/pmix-mca-params.conf"
     cd "$OLDPWD" || exit
 }
@@ -68,7 +68,9 @@ take_carrier() {
 # replace_prefix FILE PREFIX: in the strings of a binary file, which keep their places.
 replace_prefix() {
     OLD=$conda NEW=$2 perl -0777 -pi -e 's{\Q$ENV{OLD}\E[^\0]*}{
-        my $old = $&; (my $new = $old) =~ s/\Q$ENV{OLD}\E/$ENV{NEW}/g; $new . "\0" x (length($old) - length($new))}ge' "$1"
+        my $old = $&;
+        (my $new = $old) =~ s/\Q$ENV{OLD}\E/$ENV{NEW}/g;
+        $new . "\0" x (length($old) - length($new))}ge' "$1"
 }
 
 # Open MPI's parts find their files by location.c. The other libraries read the system's /etc.
@@ -88,12 +90,13 @@ relocate() {
         *) ! grep -qF "$conda" "$file" || replace_prefix "$file" '' ;;
         esac
     done
-    "$cc" -std=c11 -O2 -s -Wall -Wextra -shared -fPIC "$here"/{location,late_free}.c -ldl \
+    "$cc" -std=c11 -D_GNU_SOURCE -O2 -s -Wall -Wextra -shared -fPIC "$here"/{location,late_free}.c -ldl \
         -o "$tree/$carrier/lib/$library"
 }
 
 # DT_RPATH takes precedence over LD_LIBRARY_PATH, unlike DT_RUNPATH. What runs in the user's program
-# gets no path to the carrier: a front uses the program's MPI, and cairn-fabric prefers the site's libfabric.
+# gets no path to the carrier: a front uses the program's MPI, and cairn-fabric prefers the site's
+# libfabric.
 set_paths() {
     local file path
     for file in $(elf_files "$tree"); do

@@ -1,7 +1,6 @@
 /* Tells the archive's Open MPI where it is. Open MPI, PRRTE and PMIx learn that from variables,
  * which the ranks would inherit, and which a user may have set for another MPI. So collect.bash
  * redirects their calls of getenv to this library, and the environment stays as it is. */
-#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
@@ -85,7 +84,7 @@ char *cairn_carrier_getenv(const char *name)
     static char components[] = "/carrier/lib/pmix";
     const size_t length = strlen("OPAL_");
 
-    /* mpirun puts these into LD_LIBRARY_PATH for srun and the daemons, which must get no library by that. */
+    /* mpirun puts these into the LD_LIBRARY_PATH of srun, which must keep its own libraries. */
     if (strcmp(name, "PRTE_LIBDIR") == 0 || strcmp(name, "PMIX_LIBDIR") == 0) {
         return no_libraries;
     }

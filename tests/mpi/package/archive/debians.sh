@@ -26,7 +26,7 @@ for suite in "${@:3}"; do
     cp "$archive" "$root/cairn.tar.gz"
     cp /etc/hosts "$root/etc"
     mkdir -p "$root/source/tests"
-    # All mounts and processes end with the namespaces. pivot_root, unlike chroot, allows user namespaces.
+    # All mounts and processes end with the namespaces. chroot would forbid user namespaces.
     # shellcheck disable=SC2016
     setpriv --pdeathsig KILL unshare --mount --pid --ipc --fork --kill-child bash -ec '
         mount --bind "$1" "$1" && cd "$1" && mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys

@@ -22,7 +22,7 @@ if [ "$2" = slurm ]; then
 else
     remote_user=(setpriv --reuid=65534 --regid=65534 --clear-groups)
     touch "$room/slurm.conf" && add_user
-    remote_user+=(env OMPI_MCA_btl=self,vader,tcp,openib) # as by a module in .bashrc
+    remote_user+=(env "OMPI_MCA_btl=self,vader,tcp,openib") # as by a module in .bashrc
     hosts_with_ssh stone moss
     chmod 777 "$room/remote"
 fi

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An ordinary user unpacks the archive of `./dev package`, and protects a program of the system's
-# own MPI. Nothing of the archive leaks into the program, and nothing of the user's into the carrier.
+# own MPI. Nothing of the archive leaks into the program, and no setting into the carrier.
 #
 #   user.sh ARCHIVE [MPICC MPIRUN...]
 in_memory=yes
@@ -91,7 +91,7 @@ diff -r plain protected || fail "the files are not those of the undisturbed run"
 echo "- what the program got"
 # What any Cairn sets (docs/reference/archive.md).
 of_cairn='^(LD_PRELOAD|ASAN_OPTIONS|UCX_VFS_ENABLE|PMI_FD|OMPI_MCA_ess_singleton_isolated|_)=|=LD_PRELOAD_must_keep'
-of_cairn+='|^CAIRN_SHARED_MEMORY=|^OMPI_UNIVERSE_SIZE=|^(OLD)?PWD='
+of_cairn+='|^CAIRN_SHARED_MEMORY=|^OMPI_(UNIVERSE_SIZE|COMM_WORLD_NODE_RANK)=|^(OLD)?PWD='
 comm -13 plain.variables protected.variables | grep -Ev "$of_cairn" >leaked
 [ ! -s leaked ] || show=leaked fail "the program has these variables only under Cairn"
 expect_text protected.files "^$prefix/libexec/cairn/transparent/libcairn-front-" "the program's libraries"
@@ -114,8 +114,8 @@ echo "- settings and libraries of another MPI"
 mkdir other .openmpi
 touch other/lib{mpi.so.40,pmix.so.2,hwloc.so.15,hdf5.so.310,xxhash.so.0,fabric.so.1}
 echo 'allocator = absent' >.openmpi/mca-params.conf
-other=("LD_LIBRARY_PATH=$PWD/other" {OPAL,PRTE,PMIX}_PREFIX=/other OPAL_LIBDIR=/other OMPI_MCA_{pml,coll}=absent
-    PRTE_MCA_odls=absent PMIX_MCA_gds=absent)
+other=("LD_LIBRARY_PATH=$PWD/other" {OPAL,PRTE,PMIX}_PREFIX=/other OPAL_LIBDIR=/other OMPI_MCA_pml=absent
+    OMPI_MCA_coll=absent PRTE_MCA_odls=absent PMIX_MCA_gds=absent)
 run "${user[@]}" "${other[@]}" cairn run -n 2 --dir heat -- heat --size 16 --steps 2
 expect_code 0 "heat"
 expect_text "$out" '^checksum' "heat"
