@@ -60,6 +60,8 @@ take_carrier() {
     mkdir "$tree/$carrier/lib/openmpi"
     # UCC's own modules are left out.
     echo 'coll = ^ucc' >>"$tree/$carrier/etc/openmpi-mca-params.conf"
+    # PMIx's store in shared memory needs one address in all ranks, and may choose an impossible one.
+    echo 'gds = hash' >>"$tree/$carrier/etc/pmix-mca-params.conf"
     cd "$OLDPWD" || exit
 }
 
@@ -71,7 +73,7 @@ replace_prefix() {
 
 # Open MPI's parts find their files by location.c. The other libraries read the system's /etc.
 relocate() {
-    local file library=libcairn-carrier.so
+    local file library=libcarrier.so # with libcairn in its name, programs would seem to name their state
     for file in $(elf_files "$tree/$carrier"); do
         case ${file##*/} in
         mpirun | prte | prted | ompi_info | libmpi.* | libopen-pal.* | libprrte.* | libpmix.*)
