@@ -59,9 +59,7 @@ static const char *progress(char text[TEXT_BYTES], const cairn_run_status *s, in
 
 const cairn_run_status *cairn_cli_status_of_program(const cairn_run_status *s)
 {
-    const bool has_step = s->script.count == 1 && s->script.of[0].status.exit_status < 0;
-
-    return has_step && run_is_one_step(s->dir) ? &s->script.of[0].status : s;
+    return s->script.count == 1 && run_is_one_step(s->dir) ? &s->script.of[0].status : s;
 }
 
 static const char *resume_command(char text[CAIRN_SHELL_COMMAND_BYTES], const cairn_run_status *s)
@@ -352,7 +350,7 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
         cairn_pack_printf(out, LABEL "%s\n", "WARNING", status->warning);
     }
     print_progress(status, out);
-    print_snapshots(program, out);
+    print_snapshots(status->state == RUN_FINISHED ? status : program, out);
     print_outlook(program, false, out);
     print_command(status, out);
     print_ranks(program, out);

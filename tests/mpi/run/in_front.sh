@@ -69,8 +69,9 @@ for words in "keep $number" "resume --from $number"; do
     expect_text "$err" 'the ranks of a launcher cannot go back' "cairn $words"
 done
 [ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
-typed mpirun -n 1 sh a.sh
+typed mpirun -n 1 sh a.sh --start-over
 expect_code 2 "$what with other arguments"
+expect_text "$err" 'start-over is passed to mpirun' "$what with other arguments"
 expect_text "$err" 'holds an unfinished run with different arguments' "$what with other arguments"
 open_ranks
 on_terminal "$line"

@@ -74,6 +74,10 @@ static int read_job(cairn_strings *job, char **words, const char *const *command
     }
     for (char **word = words; *word != NULL; word++) {
         cairn_strings_add(job, "%s", *word);
+        if (commands != NULL && strcmp(*word, "--start-over") == 0) {
+            fprintf(stderr, "cairn: warning: %s is passed to %s; Cairn's options go directly after the word cairn\n",
+                    *word, *name);
+        }
     }
     if (job->has_failed || job->items == NULL) {
         fprintf(stderr, "cairn: no memory for the command\n");
@@ -132,8 +136,8 @@ static int refuse_linked(run_settings *settings)
         }
     }
     run_line_of_run(&line, cairn_program_name(), &settings->given, program);
-    fprintf(stderr, "cairn: %s is linked with Cairn, and saves its own state. Start it with: %s\n",
-            cairn_path_base(path), cairn_shell_text(&line));
+    fprintf(stderr, "cairn: %s is linked with Cairn, and saves its own state. Start it with: %s\n", path,
+            cairn_shell_text(&line));
     free(line.data);
     return CAIRN_EXIT_USAGE;
 }
