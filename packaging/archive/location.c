@@ -27,7 +27,7 @@ static void restore_path(const char *name)
         rest += strcspn(rest, ":");
         rest += *rest == ':';
     }
-    if (rest != value) {
+    if (rest != NULL && rest != value) {
         (void)(*rest != '\0' ? setenv(name, rest, 1) : unsetenv(name));
     }
 }

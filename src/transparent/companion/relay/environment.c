@@ -49,7 +49,7 @@ static const char *const hidden[] = {
 
 /* With the archive's MPI as the carrier these are the carrier's, and the user's own are held. */
 static const char *const of_archive[] = {"OMPI_MCA_",        "OMPI_VERSION=",           "OMPI_TOOL_NAME=",
-                                         "OMPI_LIBDIR_LOC=", "OPAL_USER_PARAMS_GIVEN=", CAIRN_HELD_PREFIX "="};
+                                         "OMPI_LIBDIR_LOC=", "OPAL_USER_PARAMS_GIVEN=", (CAIRN_HELD_PREFIX "=")};
 
 typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
 
