@@ -282,7 +282,7 @@ static void suggest_without(const cairn_run *run)
                             "a rank's container must see Cairn and DIR at the host's paths, have the "
                             "same MPI, and share the host's process ids and network");
     }
-    if (options->launcher_arguments != NULL) {
+    if (options->launcher_arguments != NULL && options->launcher_arguments[0] != '\0') {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "--%s-args '%s' is remembered; if it is the cause, give it anew, or: %s --without %s-args",
                             options->launcher->name, options->launcher_arguments, options->resume_command,
