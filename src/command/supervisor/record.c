@@ -190,7 +190,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     if (interrupts && !options->quiet) {
         cairn_console_print(run->console, CAIRN_WARNING,
                             "the files of the discarded run stay as it has left them, perhaps half written; remove "
-                            "those that the job would take for complete, as make does");
+                            "those that the program appends to, or would take for finished results");
     }
     if (follows_finished && kept > 0 && !options->transparent) {
         cairn_console_print(

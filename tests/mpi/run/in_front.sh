@@ -197,6 +197,14 @@ run "${as_user[@]}" sh -c "$(advice 'Start it with: ' "$err")"
 expect_code 0 "$what"
 expect_text "$work/cairn-heat/invocation.json" '"ranks": ?2' "$what"
 
+what="cairn behind the launcher"
+echo "- $what"
+fresh
+run "${as_user[@]}" mpirun --oversubscribe -n 2 cairn touch file
+expect_code 2 "$what"
+expect_text "$err" 'Put it first: cairn mpirun -n 2 touch' "$what"
+[ ! -e "$work/file" ] || fail "$what: the command has run"
+
 what="words that look like commands"
 echo "- $what run only after --; a script needs its x bit, but no ./"
 fresh

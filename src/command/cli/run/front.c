@@ -142,6 +142,20 @@ static int refuse_linked(run_settings *settings)
     return CAIRN_EXIT_USAGE;
 }
 
+/* Several copies would fight for the default DIR, and none would be a rank of the others' job. */
+static int refuse_behind_launcher(const run_settings *settings)
+{
+    const bool is_hydra = getenv("MPI_LOCALNRANKS") != NULL; /* the shell of `srun --pty` has PMI_SIZE too */
+    const char *const size = getenv(is_hydra ? "PMI_SIZE" : "OMPI_COMM_WORLD_SIZE");
+
+    if (settings->run.dir != NULL || size == NULL || cairn_leading_u64(size, 0) <= 1) {
+        return RUN_CONTINUE;
+    }
+    fprintf(stderr, "cairn: a launcher has started %s copies of cairn. Put it first: %s mpirun -n %s %s ...\n", size,
+            cairn_program_name(), size, settings->run.job[0]);
+    return CAIRN_EXIT_USAGE;
+}
+
 /* Without -n the command runs once, as a job script. One rank takes its place where a script would
  * not do: a container encloses only ranks, --kill and --spares act only on them, and a static
  * program can only be one. */
@@ -184,6 +198,7 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
     }
     settings.run.job = (const char *const *)job.items;
     status = status == RUN_CONTINUE && is_in_script() ? pass_to_script(&settings) : status;
+    status = status == RUN_CONTINUE ? refuse_behind_launcher(&settings) : status;
     status = status == RUN_CONTINUE ? refuse_linked(&settings) : status;
     status = status == RUN_CONTINUE ? choose_mode(&settings) : status;
     status = status == RUN_CONTINUE ? run_start(&settings) : status;
