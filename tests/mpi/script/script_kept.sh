@@ -13,7 +13,7 @@ mpirun -n 1 sh -c "\$gated; echo own 1<>state; echo written; until [ -e '$room/e
 END
 begin_transparent --script --interval off -- "$job"
 await_text "$out" 'step begins'
-take_snapshot
+"${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || give_up "no snapshot" # this waits for the step too
 open_ranks
 await_text "$out" written
 kill_job
