@@ -294,7 +294,11 @@ fixed_transparent() {
     restore
     verify_moved
     [ "$verified" = 0 ] || show=$said fail "$what: a move is taken for a change"
-    one_case flip "snapshots/$(committed "$dir")/process-000001.h5"
+    local newest
+    newest=snapshots/$(committed "$dir")
+    one_case flip "$newest/process-000000.h5" 520 # in HDF5's metadata, which no rank reads
+    [ "$verified" = 65 ] && grep -q '^the run resumes from snapshot 2' "$said" || show=$said fail "$what: cairn verify"
+    one_case flip "$newest/process-000001.h5" $(($(stat -c %s "$dir/$newest/process-000001.h5") / 2))
     grep -q '^warning: the run falls back from snapshot 2 to 1' "$said" || show=$said fail "$what: no fallback"
 }
 

@@ -99,10 +99,15 @@ static bool verify_part(reading *r, const cairn_commit *commit, uint32_t process
 {
     cairn_part *part = NULL;
     cairn_error error;
+    const bool is_intact = cairn_store_open_part(r->dir, commit, process, CAIRN_PART_ALL, &part, &error) == CAIRN_OK;
 
-    if (cairn_store_open_part(r->dir, commit, process, CAIRN_PART_ALL, &part, &error) != CAIRN_OK) {
-        add_own_fault(r, &error);
-        return false;
+    if (!is_intact) {
+        /* The ranks use a snapshot whose damage lies outside of what they read. */
+        if (cairn_store_open_part(r->dir, commit, process, CAIRN_PART_USED, &part, NULL) != CAIRN_OK) {
+            add_own_fault(r, &error);
+            return false;
+        }
+        add_fault(r->found, &error);
     }
 #if CAIRN_HAVE_TRANSPARENT
     if (process == 0) {
@@ -110,7 +115,7 @@ static bool verify_part(reading *r, const cairn_commit *commit, uint32_t process
     }
 #endif
     cairn_part_close(part);
-    return true;
+    return is_intact;
 }
 
 /* A file is counted, with the older ones that it links, if all its parts are intact. */

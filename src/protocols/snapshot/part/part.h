@@ -121,7 +121,8 @@ typedef struct cairn_part cairn_part;
 typedef enum cairn_part_depth {
     CAIRN_PART_SEAL, /* the 512 bytes of the seal are trusted: for who has checked the part just before, or seen it written */
     CAIRN_PART_FILE, /* the checksum of the whole file: for who goes on to cairn_part_read, which checks what it reads */
-    CAIRN_PART_ALL   /* and those of the states */
+    CAIRN_PART_USED, /* and those of the states: all that a rank reads to resume */
+    CAIRN_PART_ALL   /* and the padding and HDF5's metadata of format 3 */
 } cairn_part_depth;
 /* Open a part and check it: seal against `expected` (NULL: only against itself), format version, head,
  * shapes, checksums of every state and channel. Every count and size in it is checked before it is used. Damage is

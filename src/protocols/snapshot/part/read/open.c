@@ -18,8 +18,8 @@ static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_par
         status = cairn_stored_load(&part->stored, &part->index, process, error);
     }
     if (status == CAIRN_OK && depth != CAIRN_PART_SEAL) {
-        const unsigned checks =
-            CAIRN_CHECK_OLDER | (depth == CAIRN_PART_ALL ? CAIRN_CHECK_REST | CAIRN_CHECK_IMAGE : 0);
+        const unsigned checks = CAIRN_CHECK_OLDER | (depth >= CAIRN_PART_USED ? CAIRN_CHECK_IMAGE : 0) |
+                                (depth == CAIRN_PART_ALL ? CAIRN_CHECK_REST : 0);
 
         (void)posix_fadvise(reader->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
         status = cairn_stored_check(&part->stored, checks, error);
@@ -79,7 +79,7 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     cairn_quiet_end(quiet);
     if (status == CAIRN_OK && cairn_part_is_indexed(part)) {
         status = get_from_index(part, process, depth, error);
-    } else if (status == CAIRN_OK && depth == CAIRN_PART_ALL && part->captured != NULL) {
+    } else if (status == CAIRN_OK && depth >= CAIRN_PART_USED && part->captured != NULL) {
         status = check_chunks(part, error);
     }
     if (status != CAIRN_OK) {

@@ -398,7 +398,7 @@ cairn_status cairn_part_get_from_hdf5(cairn_part *part, cairn_sealed_kind kind, 
         status = get_wait(part, error);
     }
     if (status == CAIRN_OK) {
-        status = get_states(part, depth == CAIRN_PART_ALL, error);
+        status = get_states(part, depth >= CAIRN_PART_USED, error);
     }
     if (status == CAIRN_OK) {
         status = get_captured(part, error);
