@@ -6,7 +6,7 @@ in_memory=yes
 . "$(dirname "$0")/common.sh"
 
 enter uneven
-undoing --interval 0 --final-snapshot -- "$tools/program_walk" 60 sparse-0
+undoing -n 3 --interval 0 --final-snapshot -- "$tools/program_walk" 60 sparse-0
 expect_code 0 "different steps"
 expect_text "$err" 'the final snapshot was NOT taken: .*different steps' "different steps"
 

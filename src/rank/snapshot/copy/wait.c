@@ -103,12 +103,16 @@ bool cairn_lenders_block(cairn_process *p, uint32_t from, double since)
 {
     checkpoint *own = p->checkpoint;
 
-    if (!cairn_lenders_exist(p) || cl_get_standing(own->core) != CL_AWAITED || since <= 0.0) {
+    if ((!cairn_lenders_exist(p) && own->files == NULL) || cl_get_standing(own->core) != CL_AWAITED || since <= 0.0) {
         return false;
     }
     const double waited = cairn_monotonic() - since;
+    const bool has_sender_recorded = from != CAIRN_ANY && cl_holds(own->core, cairn_channel_snapshot(p, from));
 
-    if (cl_is_unaligned(own->core) || (from != CAIRN_ANY && cl_holds(own->core, cairn_channel_snapshot(p, from)))) {
+    if (!cairn_lenders_exist(p)) { /* with --undo-files the sender stays until all have recorded */
+        return has_sender_recorded && waited > DOUBTFUL_SECONDS;
+    }
+    if (cl_is_unaligned(own->core) || has_sender_recorded) {
         return waited > HOPELESS_SECONDS;
     }
     if (from != CAIRN_ANY || waited < DOUBTFUL_SECONDS * (double)(1U << own->copying.doubts)) {
