@@ -61,7 +61,8 @@ grep -lE 'struct option [a-z_]+\[\]' "$top"/src/command/cli/*.c "$top"/jobs/*.c 
 
 echo "- exit statuses and environment are those of docs/reference/environment.md"
 reference() {
-    sed -n "/^## $1/,/^## /p" "$top/docs/reference/environment.md" | sed -nE "s/\[([^]]*)\]\([^)]*\)/\1/g; s/\`//g; s/^\| ($2) \| (.*) \|$/\1 \2/p" | xargs -d '\n'
+    sed -n "/^## $1/,/^## /p" "$top/docs/reference/environment.md" |
+        sed -nE "s/\[([^]]*)\]\([^)]*\)/\1/g; s/\`//g; s/^\| ($2) \| (.*) \|$/\1 \2/p" | xargs -d '\n'
 }
 for pair in 'ENVIRONMENT|Environment|CAIRN_[A-Z_]+' 'EXIT STATUS|Exit statuses|[0-9]+'; do
     IFS='|' read -r section title names <<<"$pair"

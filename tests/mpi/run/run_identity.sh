@@ -79,7 +79,8 @@ expect_code 66 "a newer run.json"
 expect_text "$err" 'run.json.*newer' "a newer run.json"
 expect_no_text "$err" 'damaged|restore an intact copy' "a newer run.json"
 cmp -s "$dir/run.json" "$room/newer.json" || fail "a newer run.json has changed"
-tr -d '\n' <"$room/run.json" | sed -E 's/, *"(input|program|cairn|commit)": "[^"]+"//g; s/"checksum": "[0-9a-f]+",//' >"$dir/run.json"
+tr -d '\n' <"$room/run.json" |
+    sed -E 's/, *"(input|program|cairn|commit)": "[^"]+"//g; s/"checksum": "[0-9a-f]+",//' >"$dir/run.json"
 touch "$room"/{hold,go}
 with "$room/one"
 expect_code 0 "an earlier run.json"
