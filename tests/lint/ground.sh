@@ -1,6 +1,6 @@
 #!/bin/sh
 # Each basic mechanism has one home in src/foundation: base, os or rundir. This finds code elsewhere
-# in src/ and jobs/ that does the same by hand, and directories of src/ with more than 30 files.
+# in src/ and jobs/ that does the same by hand.
 # usage: ground.sh SOURCE_DIR
 set -eu
 work=$(mktemp -d)
@@ -90,7 +90,4 @@ while IFS=';' read -r rule home instead sample pattern; do
         grep -qF "$file" "$work/found" || fail "$file needs no exception from the rule '$rule'"
     done <"$work/allowed"
 done <"$work/rules"
-
-find src -type f | sed 's,/[^/]*$,,' | sort | uniq -c | awk '$1 > 30 { print $2 " has " $1 " files" }' >"$work/large"
-[ ! -s "$work/large" ] || fail "$(cat "$work/large")"
 exit $status

@@ -8,7 +8,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/streams.h"
 #include "foundation/rundir/steps/task.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

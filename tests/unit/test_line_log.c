@@ -1,5 +1,5 @@
 #include "foundation/os/file.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "support/unit.h"
 

@@ -4,7 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
 #include "support/snapshots.h"

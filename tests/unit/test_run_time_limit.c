@@ -1,6 +1,6 @@
 /* When the supervisor warns of the grace period, and when it stops a job before its time limit. */
 #include "command/supervisor/launcher/slurm.h"
-#include "command/supervisor/monitor/stop/time_limit.h"
+#include "command/supervisor/monitor/time_limit.h"
 #include "command/supervisor/restart/experience.h"
 #include "support/unit.h"
 

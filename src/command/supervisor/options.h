@@ -61,7 +61,7 @@ typedef struct cairn_run_options {
     bool is_one_step;      /* it is `cairn mpirun ...`, or the like */
     bool has_changed_mode; /* this process has started the job before, as a script or as ranks */
     uint32_t step;         /* the job is the step with this number, and `dir` its directory; 0: it is none */
-    const struct cairn_layout *layout; /* of a step's ranks (launcher/step/layout.h); otherwise NULL */
+    const struct cairn_layout *layout; /* of a step's ranks (launcher/layout.h); otherwise NULL */
 
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;

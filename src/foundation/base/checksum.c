@@ -1,6 +1,6 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/format.h"
 #include "foundation/os/file.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 

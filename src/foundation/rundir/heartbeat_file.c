@@ -8,7 +8,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>

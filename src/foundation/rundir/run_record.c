@@ -6,7 +6,7 @@
 #include "foundation/base/json.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/paths.h"
 
 #include <cairn/version.h>

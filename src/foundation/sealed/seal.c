@@ -1,6 +1,6 @@
 #include "foundation/sealed/seal.h"
 #include "foundation/base/format.h"
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"

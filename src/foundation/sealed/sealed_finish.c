@@ -1,7 +1,7 @@
 /* The end of writing a sealed file: HDF5's metadata, seal, fsync, rename, fsync of the folder.
  *
  * Invariant: under its final name the file is whole and durable, or it is not there. */
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/path.h"

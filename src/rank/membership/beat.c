@@ -11,7 +11,7 @@
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/notices/memory_kill.h"
+#include "foundation/rundir/memory_kill.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
 #include "protocols/heartbeat/file.h"

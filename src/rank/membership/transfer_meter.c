@@ -1,6 +1,6 @@
 #include "rank/membership/transfer_meter.h"
 
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/os/time.h"
 
 /* Like the heartbeat, it belongs to the one process that a program carries. */

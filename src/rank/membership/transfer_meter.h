@@ -1,5 +1,5 @@
 /* How far this rank has come with saving or restoring its part of a snapshot, for its heartbeat
- * (heartbeat/summary.h). The bytes come from base/meter/meter.h. The caller holds the gate. */
+ * (heartbeat/summary.h). The bytes come from base/meter.h. The caller holds the gate. */
 #ifndef CAIRN_PROCESS_MEMBERSHIP_TRANSFER_METER_H
 #define CAIRN_PROCESS_MEMBERSHIP_TRANSFER_METER_H
 

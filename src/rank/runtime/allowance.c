@@ -4,7 +4,7 @@
 #include "foundation/os/memory/margin.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/notices/memory_kill.h"
+#include "foundation/rundir/memory_kill.h"
 #include "rank/runtime/runtime.h"
 
 #include <string.h>

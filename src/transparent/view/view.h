@@ -2,7 +2,7 @@
 #ifndef CAIRN_VIEW_VIEW_H
 #define CAIRN_VIEW_VIEW_H
 
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 /* users.c: enters the user namespace that the run's processes on this host share. */
 bool view_enter_users(const cairn_workdir *workdir);

@@ -1,7 +1,7 @@
 /* From the speed of DIR to the time of a snapshot, and from that to the options of a run. */
 #include "command/cli/check/check.h"
 
-#include "command/supervisor/monitor/stop/time_limit.h"
+#include "command/supervisor/monitor/time_limit.h"
 #include "foundation/base/duration.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"

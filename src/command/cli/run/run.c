@@ -9,7 +9,7 @@
 #include "command/cli/run/task.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/supervisor/launcher/carrier.h"
-#include "command/supervisor/launcher/script/launcher.h"
+#include "command/supervisor/launcher/script.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
 #include "foundation/base/array.h"

@@ -17,7 +17,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/steps/allocations.h"
 
 #include <errno.h>

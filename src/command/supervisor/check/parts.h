@@ -5,7 +5,7 @@
 #include "command/supervisor/check/check.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/awaited.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 /* A file that is created, or lengthened, with bytes that nothing will read. */
 typedef struct cairn_repair {

@@ -1,7 +1,7 @@
 #include "command/supervisor/launcher/launch.h"
 
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
-#include "command/supervisor/launcher/step/layout.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -40,7 +40,7 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
     }
 }
 
-/* Without a launcher before it, cairn-rank is the command itself (script/launcher.c). */
+/* Without a launcher before it, cairn-rank is the command itself (script.c). */
 static void add_rank_program(const cairn_launch_plan *plan, cairn_command *command)
 {
     if (plan->options->launcher->is_hydra) {

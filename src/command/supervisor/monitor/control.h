@@ -6,14 +6,14 @@
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
-#include "command/supervisor/monitor/stop/suspension.h"
-#include "command/supervisor/monitor/stop/time_limit.h"
+#include "command/supervisor/monitor/suspension.h"
+#include "command/supervisor/monitor/time_limit.h"
 #include "command/supervisor/options.h"
 #include "command/supervisor/steps/set.h"
 #include "foundation/os/lock.h"
 #include "protocols/heartbeat/launch_history.h"
 
-/* Between two ticks of the supervisor, unless its bell rings (polling/lookout.h). */
+/* Between two ticks of the supervisor, unless its bell rings (lookout.h). */
 #define CAIRN_TICK_SECONDS 0.2
 
 typedef enum cairn_shutdown_phase {

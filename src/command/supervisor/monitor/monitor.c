@@ -7,10 +7,10 @@
 #include "command/supervisor/modules.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
-#include "command/supervisor/monitor/hydra/watch.h"
+#include "command/supervisor/monitor/hydra_watch.h"
 #include "command/supervisor/monitor/judge.h"
 #include "command/supervisor/monitor/launch_events.h"
-#include "command/supervisor/monitor/polling/lookout.h"
+#include "command/supervisor/monitor/lookout.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
@@ -26,7 +26,7 @@
 #include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
-#include "foundation/rundir/notices/memory_kill.h"
+#include "foundation/rundir/memory_kill.h"
 
 #include <errno.h>
 #include <math.h>

@@ -8,7 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/run_request.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 #include <signal.h>
 #include <string.h>

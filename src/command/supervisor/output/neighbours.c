@@ -3,7 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 

@@ -4,7 +4,7 @@
 #define CAIRN_SUPERVISOR_RESTART_MOVE_H
 
 #include "command/supervisor/record.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 /* All zeros before cairn_move_begin. */
 typedef struct cairn_move {

@@ -1,7 +1,7 @@
 #include "command/supervisor/steps/lost.h"
 
 #include "command/supervisor/companion.h"
-#include "command/supervisor/launcher/step/layout.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/steps/child.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"

@@ -5,7 +5,7 @@
 #define CAIRN_SUPERVISOR_STEPS_LOST_H
 
 #include "command/supervisor/console.h"
-#include "command/supervisor/launcher/step/job_kind.h"
+#include "command/supervisor/launcher/job_kind.h"
 #include "command/supervisor/options.h"
 
 #define CAIRN_SUPPLIER_TOOL "cairn-supplier"

@@ -3,7 +3,7 @@
 #define CAIRN_SUPERVISOR_TRANSLATION_CALL_H
 
 #include "command/supervisor/translation/dialect.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 #define CAIRN_ANY_PROGRAM UINT32_MAX
 

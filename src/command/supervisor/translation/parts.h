@@ -16,7 +16,7 @@
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
 #define CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
 
-#include "command/supervisor/launcher/step/layout.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/translation/call.h"
 #include "command/supervisor/translation/present.h"
 #include "command/supervisor/translation/survey.h"

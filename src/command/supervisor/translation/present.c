@@ -1,6 +1,6 @@
 #include "command/supervisor/translation/present.h"
 
-#include "command/supervisor/launcher/step/layout.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/call.h"
 #include "foundation/base/array.h"

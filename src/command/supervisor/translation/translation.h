@@ -4,7 +4,7 @@
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 #define CAIRN_SUPERVISOR_TRANSLATION_TRANSLATION_H
 
-#include "command/supervisor/launcher/step/job_kind.h"
+#include "command/supervisor/launcher/job_kind.h"
 #include "command/supervisor/options.h"
 #include "foundation/rundir/steps/step.h"
 

@@ -8,7 +8,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"

@@ -7,7 +7,7 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/pack.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 /* These letters are stored. */
 typedef enum cairn_input_kind {

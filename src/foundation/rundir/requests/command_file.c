@@ -6,7 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
 

@@ -4,7 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "protocols/snapshot/part/blocks.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 
 #define PAGE_BYTES       4096 /* of images; and the block of a short array */

@@ -1,5 +1,5 @@
 /* A process writes its range of a part file (stored.h). */
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"

@@ -4,7 +4,7 @@
 
 #include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 #include "transparent/journal/core/sets.h"
 
 #define JN_PROC "/proc"

@@ -3,7 +3,7 @@
 #ifndef CAIRN_JOURNAL_UNDO_DRY_RUN_H
 #define CAIRN_JOURNAL_UNDO_DRY_RUN_H
 
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 #include "transparent/journal/journal.h"
 
 typedef struct cairn_dry_run {

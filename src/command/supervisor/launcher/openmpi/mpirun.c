@@ -1,11 +1,11 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
 #include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
 #include "command/supervisor/launcher/openmpi/light_start.h"
 #include "command/supervisor/launcher/openmpi/no_sigterm.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
-#include "command/supervisor/launcher/step/layout.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"

@@ -4,7 +4,7 @@
 #include "extras/tables/history/record/cut.h"
 #include "foundation/base/format.h"
 #include "foundation/os/file.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/paths.h"
 

@@ -1,5 +1,5 @@
 /* Reading elements of an open part: a whole state, or where a slab and a wanted box of the global array overlap. */
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 #include "foundation/os/memory/populate.h"
 #include "protocols/snapshot/part/read/captured_source.h"

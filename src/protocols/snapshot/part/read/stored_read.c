@@ -1,7 +1,7 @@
 /* Reading and checking the bytes of a part of format 3. HDF5 is never called. */
 #include "protocols/snapshot/part/stored.h"
 
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/sealed/writeback.h"

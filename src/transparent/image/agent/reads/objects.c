@@ -1,4 +1,4 @@
-/* The wrapper of dlopen never gets control back (ids/dlopen.c). So the libraries that a call has
+/* The wrapper of dlopen never gets control back (dlopen.c). So the libraries that a call has
  * found are noted at the next occasion: another call, dlclose, a cut, or the exit. */
 #include "transparent/image/agent/reads/reads.h"
 

@@ -1,4 +1,4 @@
-#include "command/supervisor/monitor/stop/time_limit.h"
+#include "command/supervisor/monitor/time_limit.h"
 
 #include <math.h>
 

@@ -1,4 +1,4 @@
-#include "command/supervisor/monitor/stop/suspension.h"
+#include "command/supervisor/monitor/suspension.h"
 
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"

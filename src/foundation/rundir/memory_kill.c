@@ -1,4 +1,4 @@
-#include "foundation/rundir/notices/memory_kill.h"
+#include "foundation/rundir/memory_kill.h"
 
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"

@@ -1,6 +1,6 @@
 /* Ctrl-Z: the supervisor suspends its launch and its steps, and then itself. */
-#ifndef CAIRN_SUPERVISOR_MONITOR_STOP_SUSPENSION_H
-#define CAIRN_SUPERVISOR_MONITOR_STOP_SUSPENSION_H
+#ifndef CAIRN_SUPERVISOR_MONITOR_SUSPENSION_H
+#define CAIRN_SUPERVISOR_MONITOR_SUSPENSION_H
 
 #include "command/supervisor/steps/set.h"
 

@@ -1,4 +1,4 @@
-#include "foundation/os/lines/line_log.h"
+#include "foundation/os/line_log.h"
 
 #include "foundation/os/file.h"
 

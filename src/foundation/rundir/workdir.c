@@ -1,4 +1,4 @@
-#include "foundation/rundir/workdir/workdir.h"
+#include "foundation/rundir/workdir.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"

@@ -1,7 +1,7 @@
 /* The launch of a job script. Its one rank runs on this host and is not bound, and its mpirun knows
  * neither the allocation nor the user's parameters of Open MPI: those are for the steps. */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_LAUNCHER_H
-#define CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_LAUNCHER_H
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_H
+#define CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_H
 
 #include "command/supervisor/launcher/launcher.h"
 

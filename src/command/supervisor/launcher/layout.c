@@ -1,4 +1,4 @@
-#include "command/supervisor/launcher/step/layout.h"
+#include "command/supervisor/launcher/layout.h"
 
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"

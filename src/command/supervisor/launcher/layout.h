@@ -1,10 +1,10 @@
 /* The hosts of a step's ranks. The script's launcher has chosen them (translation/), and each
  * launch repeats that choice as far as those hosts are left. The companions bind themselves. */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_STEP_LAYOUT_H
-#define CAIRN_SUPERVISOR_LAUNCHER_STEP_LAYOUT_H
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
+#define CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
 
+#include "command/supervisor/launcher/job_kind.h"
 #include "command/supervisor/launcher/launcher.h"
-#include "command/supervisor/launcher/step/job_kind.h"
 
 typedef struct cairn_layout {
     cairn_job_kind job;

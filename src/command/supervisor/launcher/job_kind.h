@@ -1,6 +1,6 @@
 /* The job that a step is in. Slurm does not tell whether a job has --no-kill. */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_STEP_JOB_KIND_H
-#define CAIRN_SUPERVISOR_LAUNCHER_STEP_JOB_KIND_H
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_JOB_KIND_H
+#define CAIRN_SUPERVISOR_LAUNCHER_JOB_KIND_H
 
 typedef enum cairn_job_kind {
     CAIRN_JOB_OTHER,         /* none, or not one of `cairn sbatch` */

@@ -1,4 +1,4 @@
-#include "command/supervisor/monitor/hydra/watch.h"
+#include "command/supervisor/monitor/hydra_watch.h"
 
 #include "command/supervisor/launcher/hydra/hosts.h"
 #include "command/supervisor/launcher/hydra/keepalive.h"

@@ -1,4 +1,4 @@
-#include "foundation/base/meter/meter.h"
+#include "foundation/base/meter.h"
 
 #include <stdatomic.h>
 

@@ -1,4 +1,4 @@
-#include "command/supervisor/launcher/script/launcher.h"
+#include "command/supervisor/launcher/script.h"
 
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/openmpi/light_start.h"

@@ -1,4 +1,4 @@
-#include "foundation/rundir/checked/text.h"
+#include "foundation/rundir/checked_text.h"
 
 #include "foundation/base/checksum.h"
 

@@ -4,8 +4,8 @@
  *
  * The file is a list of strings that each end with a NUL: "cairn-workdir 1", the fields in the order
  * below, the names, and the digest of all that. */
-#ifndef CAIRN_RUNDIR_WORKDIR_WORKDIR_H
-#define CAIRN_RUNDIR_WORKDIR_WORKDIR_H
+#ifndef CAIRN_RUNDIR_WORKDIR_H
+#define CAIRN_RUNDIR_WORKDIR_H
 
 #include "foundation/base/string_list.h"
 #include "foundation/os/path.h"

@@ -1,7 +1,7 @@
 /* Decides when the supervisor looks at the files of DIR (docs/internals/polling.md). It holds the
  * bell, and counts its rings (rundir/requests/news.h). */
-#ifndef CAIRN_SUPERVISOR_MONITOR_POLLING_LOOKOUT_H
-#define CAIRN_SUPERVISOR_MONITOR_POLLING_LOOKOUT_H
+#ifndef CAIRN_SUPERVISOR_MONITOR_LOOKOUT_H
+#define CAIRN_SUPERVISOR_MONITOR_LOOKOUT_H
 
 #include "command/supervisor/options.h"
 #include "foundation/rundir/requests/news.h"

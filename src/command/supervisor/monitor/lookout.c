@@ -1,4 +1,4 @@
-#include "command/supervisor/monitor/polling/lookout.h"
+#include "command/supervisor/monitor/lookout.h"
 
 #include "command/supervisor/steps/standin.h"
 #include "foundation/os/host/bell.h"
