@@ -663,7 +663,8 @@ static void begin_step(cairn_stream_options streams)
     begin();
     cairn_close(&console.err);
     console.err = dup(console.out);
-    options = (cairn_run_options){.ranks = RANKS, .step = 1, .dir = directory, .streams = streams};
+    options =
+        (cairn_run_options){.ranks = RANKS, .kind = cairn_script_step, .step = 1, .dir = directory, .streams = streams};
     replace_supervisor();
     cairn_close(&console.err);
     console.err = memfd_create("err", 0);
@@ -707,7 +708,8 @@ static void begin_with_files(const char *name)
 
     begin();
     (void)cairn_path_join(pattern, directory, name);
-    options = (cairn_run_options){.ranks = RANKS, .step = 1, .dir = directory, .streams.file = {pattern, pattern}};
+    options = (cairn_run_options){
+        .ranks = RANKS, .kind = cairn_script_step, .step = 1, .dir = directory, .streams.file = {pattern, pattern}};
     replace_supervisor();
     print(0, "zero\n");
     print(1, "one\n");

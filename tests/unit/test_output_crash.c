@@ -209,7 +209,8 @@ static bool has_said(int fd, const char *text)
 /* Runs the job from its beginning. Returns whether the supervisor has lived to the end. */
 static bool supervise(int start, int calls)
 {
-    const cairn_run_options options = {.ranks = RANKS, .step = is_step, .dir = directory};
+    const cairn_run_options options = {
+        .ranks = RANKS, .kind = is_step ? cairn_script_step : cairn_transparent_run, .step = is_step, .dir = directory};
     char path[CAIRN_PATH_BYTES];
     const int log = open(paths[LOG], O_WRONLY | O_CREAT | O_APPEND, 0600);
     const int messages = memfd_create("", 0);

@@ -108,7 +108,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
     program->may_be_serial = !found.uses_mpi;
-    if (options->script) { /* its commands keep their own MPI */
+    if (options->kind.is_script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
         return found.is_static && !cairn_is_launcher_name(name)
                    ? cairn_fail(error, CAIRN_E_INVALID,

@@ -38,7 +38,7 @@ cairn_identity cairn_identity_of(const char *const *job, const cairn_program *pr
 bool cairn_identity_is_resubmitted(const cairn_run_options *options)
 {
     return (options->unless_done >= 0 && options->unless_done < 1) ||
-           (options->script && options->obey_stop && cairn_rundir_has(options->dir, RUNDIR_SBATCH_SUBMISSION));
+           (options->kind.is_script && options->obey_stop && cairn_rundir_has(options->dir, RUNDIR_SBATCH_SUBMISSION));
 }
 
 /* Whether a program has repeated the command, and not the user. CONFIG_PLAN is of a rehearsal. */
@@ -118,14 +118,15 @@ cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cai
 {
     char remedy[64] = "without --transparent";
 
-    if (record->transparent == (options->transparent ? options->ranks : 0) && record->script == options->script) {
+    if (record->transparent == (options->kind.saves_processes ? options->ranks : 0) &&
+        record->script == options->kind.is_script) {
         return CAIRN_OK;
     }
     if (record->script) {
         (void)snprintf(remedy, sizeof remedy, "as a job script (--script)");
     } else if (record->transparent > 0) {
         (void)snprintf(remedy, sizeof remedy, "with --transparent -n %u%s", record->transparent,
-                       options->script ? ", without --script" : "");
+                       options->kind.is_script ? ", without --script" : "");
     }
     return cairn_fail(error, CAIRN_E_STATE,
                       "%s holds an unfinished run that was started %s: resume it in the same way, use another --dir, "

@@ -160,7 +160,7 @@ static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *opti
 {
     char job[JOB_BYTES];
     const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT,
-                                        .period = options->step > 0 ? STEP_SECONDS : 0,
+                                        .period = options->kind.is_step ? STEP_SECONDS : 0,
                                         .note = describe_own_job(job)};
 
     if (!lock->has_checked_heartbeat && runs_without_lease(options->dir, lock->path, other)) {
@@ -213,7 +213,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
             has_asked = true;
             ask_to_yield(&other, options, console);
         }
-        if (is_orphaned && options->step > 0 && !has_killed && now - busy_since > ORPHAN_SECONDS) {
+        if (is_orphaned && options->kind.is_step && !has_killed && now - busy_since > ORPHAN_SECONDS) {
             kill_orphans(options->dir);
             has_killed = true;
             busy_since = cairn_monotonic();
@@ -260,7 +260,7 @@ cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *
     if (status != CAIRN_OK) {
         return status;
     }
-    lock->messages = options->step > 0 ? console->diversion.user : STDERR_FILENO;
+    lock->messages = options->kind.is_step ? console->diversion.user : STDERR_FILENO;
     lock->file = cairn_lock_file(lock->lease);
     cairn_run_record_fence(lock->lease);
     return cairn_lock_guard(lock->lease, end_at_once, lock, error);

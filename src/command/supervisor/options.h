@@ -5,6 +5,7 @@
 #ifndef CAIRN_SUPERVISOR_OPTIONS_H
 #define CAIRN_SUPERVISOR_OPTIONS_H
 
+#include "command/supervisor/kind.h"
 #include "command/supervisor/launcher/slurm.h"
 #include "foundation/rundir/invocation.h"
 #include "foundation/rundir/steps/streams.h"
@@ -52,15 +53,12 @@ typedef struct cairn_run_options {
     uint32_t ranks;                      /* without spares */
     bool has_rank_per_core;              /* nothing has chosen their number */
     cairn_preload_mode preload;
-    bool transparent; /* whole processes are saved */
-    bool undo_files;  /* files and standard output roll back without that */
+    cairn_run_kind kind;
 
-    /* Job scripts, which are transparent (foundation/rundir/steps/step.h). */
-    bool script;           /* the job is one: a single rank on this host, whose launchers become steps */
-    bool is_guess;         /* nothing has shown that (foundation/rundir/steps/guess.h) */
-    bool is_one_step;      /* it is `cairn mpirun ...`, or the like */
-    bool has_changed_mode; /* this process has started the job before, as a script or as ranks */
-    uint32_t step;         /* the job is the step with this number, and `dir` its directory; 0: it is none */
+    /* Job scripts and their steps. */
+    bool is_guess;                     /* nothing has shown that the job is one (foundation/rundir/steps/guess.h) */
+    bool has_changed_mode;             /* this process has started the job before, as a script or as ranks */
+    uint32_t step;                     /* the number of a step, whose directory is `dir`; otherwise 0 */
     const struct cairn_layout *layout; /* of a step's ranks (launcher/layout.h); otherwise NULL */
 
     /* What to do about an earlier run in DIR. */

@@ -307,7 +307,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
 
     (void)cairn_path_format(slot->directory, NULL, "%s", directory);
     slot->is_errors = i == 1;
-    slot->script_dir = options->script && i == 0 ? options->dir : NULL;
+    slot->script_dir = options->kind.is_script && i == 0 ? options->dir : NULL;
     slot->is_quiet = options->quiet;
     slot->setup = (cairn_stream_setup){.console = o->console,
                                        .directory = slot->directory,
@@ -315,10 +315,10 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
                                        .fd = i == 0 ? o->console->out : o->console->err,
                                        .ranks = o->ranks,
                                        .label = options->streams.label[i],
-                                       .is_of_script = options->script,
-                                       .only_grows = options->step > 0 && pattern == NULL,
+                                       .is_of_script = options->kind.is_script,
+                                       .only_grows = options->kind.is_step && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
-                                       .step = options->step > 0 ? options->dir : NULL};
+                                       .step = options->kind.is_step ? options->dir : NULL};
     if (slot->setup.only_grows) {
         read_request(slot, options->dir, i);
     }
@@ -341,7 +341,7 @@ static cairn_status open_streams(cairn_output *o, const char *directory, const c
     bool is_new = false;
     cairn_status status = cairn_format_check_directory(directory, CAIRN_OUTPUT_FORMAT, error);
 
-    if (status == CAIRN_OK && (options->script || options->step > 0)) {
+    if (status == CAIRN_OK && options->kind.is_part) {
         status = cairn_stream_layout_read(directory, &layout, error);
         is_new = status == CAIRN_E_NOT_FOUND;
     }
@@ -365,7 +365,7 @@ static uint32_t count_ranks(const char *directory, const cairn_run_options *opti
     uint64_t *ranks = NULL;
     size_t count = 0;
 
-    if (options->undo_files) {
+    if (options->kind.ranks_keep_journal) {
         (void)cairn_rundir_list(directory, RUNDIR_RANK_OUTPUT, &ranks, &count, NULL);
     }
     const uint32_t earlier = count > 0 && ranks[0] < RANKS_MAX ? (uint32_t)ranks[0] + 1 : 0;

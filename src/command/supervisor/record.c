@@ -42,7 +42,7 @@ cairn_status cairn_run_check_dir(const cairn_run_options *options, cairn_error *
 {
     cairn_error why;
 
-    if (options->step > 0) {
+    if (options->kind.is_step) {
         return CAIRN_OK;
     }
     if (cairn_rundir_check_owner(options->dir, &why) != CAIRN_OK) {
@@ -108,8 +108,8 @@ static cairn_status replace_record(cairn_run *run, const cairn_identity *identit
     }
     (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
     run->record->previous = kept;
-    run->record->transparent = run->options->transparent ? run->options->ranks : 0;
-    run->record->script = run->options->script;
+    run->record->transparent = run->options->kind.saves_processes ? run->options->ranks : 0;
+    run->record->script = run->options->kind.is_script;
     return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 
@@ -140,12 +140,12 @@ static void keep_others(const cairn_run *run)
     } files[] = {
         {RUNDIR_RECORD, true},
         {RUNDIR_INVOCATION, true},
-        {RUNDIR_WORKDIR, options->transparent || options->undo_files},
-        {RUNDIR_SESSION, options->script},
-        {RUNDIR_FLOOR, options->script || cairn_rundir_has(options->dir, RUNDIR_STEPS)},
+        {RUNDIR_WORKDIR, options->kind.has_journal},
+        {RUNDIR_SESSION, options->kind.is_script},
+        {RUNDIR_FLOOR, options->kind.is_script || cairn_rundir_has(options->dir, RUNDIR_STEPS)},
     };
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(files) && options->step == 0; i++) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(files) && !options->kind.is_step; i++) {
         if (files[i].is_replaced) {
             cairn_run_keep_other(options->dir, files[i].entry, run->console);
         }
@@ -159,7 +159,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     const bool interrupts = options->start_over && was_interrupted(run);
     uint64_t own = 0;
 
-    if (options->step == 0 && !options->has_changed_mode &&
+    if (!options->kind.is_step && !options->has_changed_mode &&
         cairn_rundir_check_reusable(options->dir, error) != CAIRN_OK) {
         return advise_on_contents(error);
     }
@@ -192,7 +192,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
                             "the files of the discarded run stay as it has left them, perhaps half written; remove "
                             "those that the program appends to, or would take for finished results");
     }
-    if (follows_finished && kept > 0 && !options->transparent) {
+    if (follows_finished && kept > 0 && !options->kind.saves_processes) {
         cairn_console_print(
             run->console, CAIRN_NOTE,
             "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to "
@@ -233,10 +233,10 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     struct stat out;
 
     /* Its reader may begin a file anew, as tee does. */
-    if ((options->transparent || options->undo_files) && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
+    if (options->kind.has_journal && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
         (void)cairn_rundir_of_run(output, options->dir, run->record->run, RUNDIR_OUTPUT, NULL);
     }
-    diversion->is_on = options->quiet || options->step > 0 || (was_on && cairn_identity_is_resubmitted(options));
+    diversion->is_on = options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));
     cairn_console_print(
         run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s", options->dir,
         cairn_run_describe_start(run, point),
@@ -417,7 +417,7 @@ cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
     const cairn_status status = cairn_run_record_write(run->options->dir, run->record, error);
 
     /* DIR may be new, whoever has made it. The stand-in has synced the entry of a step. */
-    return status == CAIRN_OK && run->record->launches == 1 && run->options->step == 0
+    return status == CAIRN_OK && run->record->launches == 1 && !run->options->kind.is_step
                ? cairn_sync_ancestors(run->options->dir, error)
                : status;
 }

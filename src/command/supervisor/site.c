@@ -14,19 +14,21 @@
 
 static cairn_probe_mode mode_of(const cairn_run_options *options)
 {
-    return options->transparent ? SITE_TRANSPARENT : options->undo_files ? SITE_UNDO_FILES : SITE_NAMED;
+    return options->kind.saves_processes      ? SITE_TRANSPARENT
+           : options->kind.ranks_keep_journal ? SITE_UNDO_FILES
+                                              : SITE_NAMED;
 }
 
 /* The probes start seven processes. A step's supervisor is a child of the script's, with the same
  * kernel and restrictions, so it inherits the result. */
 static uint32_t find_lacking(const cairn_run_options *options)
 {
-    if (options->step > 0 && cairn_config_is_set(CONFIG_HOST_LACKS)) {
+    if (options->kind.is_step && cairn_config_is_set(CONFIG_HOST_LACKS)) {
         return (uint32_t)cairn_config_number(CONFIG_HOST_LACKS, 0);
     }
     const uint32_t lacking = cairn_features_lacking();
 
-    if (options->script) {
+    if (options->kind.is_script) {
         cairn_config_set_number(CONFIG_HOST_LACKS, lacking);
     }
     return lacking;

@@ -37,7 +37,7 @@ void cairn_summary_resumed(const cairn_run *run)
 {
     const cairn_run_event *const end = cairn_run_events_last(&run->console->record.events, RUN_EVENT_END);
 
-    if (run->options->script && !run->options->is_one_step && run->newest_snapshot > 0 && end != NULL &&
+    if (run->options->kind.is_script && !run->options->kind.adopts_step && run->newest_snapshot > 0 && end != NULL &&
         end->state == RUN_FAILED && end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
         cairn_console_print(run->console, CAIRN_WARNING,
                             "this run had failed with exit status %llu, and the script resumes from its last "
@@ -112,7 +112,7 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts)
 {
     const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
-    const bool has_price = run->options->step == 0; /* that of a script includes its steps */
+    const bool has_price = !run->options->kind.is_step; /* that of a script includes its steps */
     char price[CAIRN_PRICE_TEXT_BYTES];
     char snapshot[64] = "";
 
@@ -211,7 +211,7 @@ static uint64_t number_for_user(const cairn_run *run, uint64_t own)
     cairn_run_record *record = NULL;
     uint64_t number = 0;
 
-    if (run->options->is_one_step && run->options->step == 0 &&
+    if (run->options->kind.adopts_step &&
         cairn_rundir_numbered(step, run->options->dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK &&
         cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
         number = cairn_restart_point_of(step, record->run).snapshot;
@@ -261,7 +261,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
 void cairn_summary_step_failed(const cairn_run *run, uint64_t step, int exit_status)
 {
     cairn_console_forget(run->console);
-    if (run->options->is_one_step) {
+    if (run->options->kind.adopts_step) {
         cairn_console_print(run->console, CAIRN_ERROR,
                             "the run has failed with exit status %d; --start-over begins a new one. To resume: %s",
                             exit_status, cairn_run_repeat_command(run->options));
@@ -310,7 +310,7 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
     }
     if (has_joined) {
         cairn_console_event(run->console, &event, "%s%s not restarted", failure,
-                            run->options->transparent ? ";" : ": the job's own failure,");
+                            run->options->kind.saves_processes ? ";" : ": the job's own failure,");
     } else {
         (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
         cairn_console_event(run->console, &event, "%s; not restarted (the full output is in %s)", failure, log);

@@ -91,11 +91,11 @@ static int examine(supervisor *s)
         return fail(s, &error, error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status));
     }
     if (cairn_step_refuse_alone(options, &error) != CAIRN_OK ||
-        (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK)) {
+        (options->kind.saves_processes && cairn_companion_find(s->program.companion, &error) != CAIRN_OK)) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     /* Images need nothing of the program's file, which may have been replaced or removed. */
-    const bool resumes_images = options->transparent && cairn_transparent_resumes(options);
+    const bool resumes_images = options->kind.saves_processes && cairn_transparent_resumes(options);
     /* Only the container has the program, or the translation of a step has examined its
      * programs. */
     const bool is_elsewhere = options->container != NULL || options->layout != NULL;
@@ -112,8 +112,8 @@ static int examine(supervisor *s)
         return CAIRN_EXIT_USAGE;
     }
     if (!resumes_images && !is_elsewhere &&
-        (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
-                              : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
+        (options->kind.saves_processes ? cairn_companion_choose(&s->program, options, &s->console, &error)
+                                       : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
@@ -125,10 +125,12 @@ static int examine(supervisor *s)
                             "nothing shows that %s uses MPI, and without -n it is started %u times, once for "
                             "each core. To run it once, give -n 1%s",
                             s->program.name, options->ranks,
-                            options->transparent ? ", or --script if it is a job script" : "");
+                            options->kind.saves_processes ? ", or --script if it is a job script" : "");
     }
-    options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
-    if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
+    if (options->kind.saves_processes && s->program.kind != CAIRN_PROGRAM_TRANSPARENT) { /* it names its own state */
+        options->kind = cairn_named_run;
+    }
+    if (options->kind.ranks_keep_journal && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (cairn_probe_examine(options, &s->traits, &error) != CAIRN_OK) {
@@ -141,7 +143,7 @@ static int examine(supervisor *s)
     }
     /* An unmodified program may compute for hours without an MPI call. */
     if (options->hang_timeout < 0) {
-        options->hang_timeout = s->program.is_preloaded || options->transparent ? 0 : HANG_TIMEOUT_DEFAULT;
+        options->hang_timeout = s->program.is_preloaded || options->kind.saves_processes ? 0 : HANG_TIMEOUT_DEFAULT;
     }
     /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
@@ -209,7 +211,8 @@ static void remember_invocation(supervisor *s)
     cairn_error error;
 
     invocation->dir = realpath(options->dir, NULL);
-    if (cairn_job_input_remember(&s->input, options->dir, !options->transparent, invocation, &error) != CAIRN_OK ||
+    if (cairn_job_input_remember(&s->input, options->dir, !options->kind.saves_processes, invocation, &error) !=
+            CAIRN_OK ||
         cairn_invocation_write(options->dir, invocation, &error) != CAIRN_OK) {
         cairn_console_print(&s->console, CAIRN_WARNING, "`cairn resume` will not know the options of this start: %s",
                             error.text);
@@ -220,14 +223,14 @@ static cairn_status prepare_steps(supervisor *s, cairn_error *error)
 {
     const cairn_run_options *const options = &s->options;
 
-    if (options->step > 0) {
+    if (options->kind.is_step) {
         cairn_step_share_copies(&s->run);
         return cairn_part_signals_prepare(options->dir, error);
     }
     cairn_status status = cairn_steps_discard_earlier(&s->run, error);
 
-    status = status == CAIRN_OK && options->script ? cairn_transparent_note_guess(options, error) : status;
-    return status == CAIRN_OK && options->script
+    status = status == CAIRN_OK && options->kind.is_script ? cairn_transparent_note_guess(options, error) : status;
+    return status == CAIRN_OK && options->kind.is_script
                ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)
                : status;
 }
@@ -239,14 +242,14 @@ static int set_up(supervisor *s)
     cairn_error error;
     cairn_status status = claim_directory(s, &identity, &error);
 
-    if (status == CAIRN_OK && options->step > 0 && cairn_step_has_ended(options->dir)) {
+    if (status == CAIRN_OK && options->kind.is_step && cairn_step_has_ended(options->dir)) {
         return CAIRN_EXIT_OK;
     }
     if (status == CAIRN_OK && !options->has_changed_mode && cairn_monitor_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
     cairn_summary_start(&s->console);
-    s->is_forced = status == CAIRN_OK && options->force && options->step == 0;
+    s->is_forced = status == CAIRN_OK && options->force && !options->kind.is_step;
     status = s->is_forced ? cairn_force_begin(options->dir, &error) : status;
     status = status == CAIRN_OK ? list_hosts(s, &error) : status;
     status =
@@ -258,8 +261,8 @@ static int set_up(supervisor *s)
     status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
     status = status == CAIRN_OK ? cairn_input_choose(&s->input, &s->run, &error) : status;
     if (status == CAIRN_OK) {
-        status = options->transparent || options->undo_files ? cairn_transparent_prepare(&s->run, &s->output, &error)
-                                                             : cairn_undo_files_check_absent(&s->run, &error);
+        status = options->kind.has_journal ? cairn_transparent_prepare(&s->run, &s->output, &error)
+                                           : cairn_undo_files_check_absent(&s->run, &error);
     }
     s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
     s->control.suspension.is_impossible =
@@ -271,13 +274,13 @@ static int set_up(supervisor *s)
 
         return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
     }
-    if (options->step == 0) { /* a step's streams are files of DIR already */
+    if (!options->kind.is_step) { /* a step's streams are files of DIR already */
         cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
     }
     if (s->output == NULL) {
         cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
     }
-    if (options->step == 0) {
+    if (!options->kind.is_step) {
         remember_invocation(s);
     }
     if (cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK) {
@@ -295,10 +298,10 @@ static int set_up(supervisor *s)
     if (options->local != NULL) {
         cairn_logind_warn(options->local, &s->console);
     }
-    if (options->in_place && !options->transparent) {
+    if (options->in_place && !options->kind.saves_processes) {
         cairn_job_input_share(&s->input, options->dir, &s->console);
     }
-    if (options->launcher->is_hydra && !options->transparent &&
+    if (options->launcher->is_hydra && !options->kind.saves_processes &&
         cairn_job_input_publish(&s->input, options->dir, s->traits.is_local, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
@@ -402,22 +405,22 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
     if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
         !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
         cairn_console_print(&s->console, CAIRN_WARNING, "the job is done, but has NO FINAL SNAPSHOT; %s",
-                            s->run.newest_snapshot > 0 && !s->options.transparent
+                            s->run.newest_snapshot > 0 && !s->options.kind.saves_processes
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
     }
     s->has_result = true;
-    const bool is_finished = s->options.step == 0 && cairn_run_finish(&s->run);
+    const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
     cairn_error error;
 
-    if (is_finished && s->options.transparent) {
+    if (is_finished && s->options.kind.saves_processes) {
         cairn_transparent_finish(&s->run);
     }
     cairn_monitor_control_await_steps(&s->control, true);
     if (cairn_transparent_correct_output(&s->run, s->output, &s->control, is_finished, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_IO);
     }
-    if (s->options.undo_files) { /* its journal stays, for `cairn resume --from` */
+    if (s->options.kind.ranks_keep_journal) { /* its journal stays, for `cairn resume --from` */
         cairn_undo_files_check_used(&s->run);
     }
     const double seconds = cairn_monotonic() - s->started;
@@ -445,7 +448,7 @@ static int stop(supervisor *s, const char *failure)
  * the step is the whole run and can be resumed. */
 static int fail_by_itself(supervisor *s, const cairn_verdict *verdict)
 {
-    if (s->options.step == 0) {
+    if (!s->options.kind.is_step) {
         s->has_result = true;
         cairn_transparent_fail(&s->run, s->output);
         return verdict->exit_status;
@@ -486,7 +489,7 @@ static void back_off(supervisor *s, const cairn_evidence *evidence)
 /* A transparent run reads its own copy. */
 static cairn_status recheck_input(supervisor *s, cairn_error *error)
 {
-    if (s->options.transparent) {
+    if (s->options.kind.saves_processes) {
         return CAIRN_OK;
     }
     const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
@@ -543,10 +546,10 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     }
     blame_cluster(s, evidence, &verdict);
     verdict = cairn_step_judge_tasks(&s->run, verdict);
-    verdict.is_own = verdict.is_own || (s->options.step > 0 && cairn_step_is_failure_final(&s->run, &verdict));
+    verdict.is_own = verdict.is_own || (s->options.kind.is_step && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->output != NULL) {
-        verdict.is_own = verdict.is_own ||
-                         (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
+        verdict.is_own = verdict.is_own || (s->options.kind.ranks_keep_journal &&
+                                            verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
         verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
     }
     if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
@@ -581,7 +584,7 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
         cairn_restarts_end(&s->restarts, &s->run);
         if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
             cairn_back_revoke(&s->run);
-            s->is_refused = !s->options.undo_files;
+            s->is_refused = !s->options.kind.ranks_keep_journal;
         }
         return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
     }
@@ -681,14 +684,14 @@ static int launch_once(supervisor *s)
     cairn_launch launch;
     cairn_error error;
 
-    const int signal = s->options.step > 0 ? cairn_step_pass_signals(s->options.dir, 0) : 0;
+    const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;
     if (signal != 0) {
         const cairn_verdict verdict = cairn_step_verdict_on_signal(s->options.dir, signal);
 
         return fail_by_itself(s, &verdict);
     }
     plan_launch(s, &plan);
-    if (s->options.undo_files) { /* a relaunch repeats what the ranks print before they join */
+    if (s->options.kind.ranks_keep_journal) { /* a relaunch repeats what the ranks print before they join */
         cairn_output_pass_others(s->output, plan.number == 0);
     }
     cairn_status status = count_launch(s, &error);
@@ -712,14 +715,14 @@ static int conclude_part(supervisor *s, int exit_status)
     if (!s->has_result && !is_routine) {
         cairn_console_release(&s->console);
     }
-    return s->options.step > 0 && s->has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
+    return s->options.kind.is_step && s->has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
 }
 
 int cairn_supervise(const cairn_run_options *options)
 {
     const bool in_allocation = options->allocation.nodes.count > 0;
     const bool is_terminal = isatty(STDERR_FILENO);
-    const bool is_step = options->step > 0;
+    const bool is_step = options->kind.is_step;
     supervisor s = {
         .options = *options,
         .given = options,
@@ -728,7 +731,7 @@ int cairn_supervise(const cairn_run_options *options)
                     .err = STDERR_FILENO,
                     .is_terminal = is_terminal,
                     .timestamps = in_allocation && !is_terminal && !is_step,
-                    .diversion = {.is_on = is_step || (options->script && !is_terminal),
+                    .diversion = {.is_on = is_step || (options->kind.is_script && !is_terminal),
                                   .step = options->step,
                                   .user = CAIRN_STEP_NOTICES}},
         .input = {.file = -1, .earlier = {.data = -1, .sums = -1}},
@@ -739,7 +742,7 @@ int cairn_supervise(const cairn_run_options *options)
                                           .is_quiet = options->quiet,
                                           .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
-    s.options.kill_count = options->script ? 0 : options->kill_count; /* they are for its steps */
+    s.options.kill_count = options->kind.is_script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();
 
     int exit_status = examine(&s);

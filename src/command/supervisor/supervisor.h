@@ -2,11 +2,11 @@
  * launches it again, so that the ranks resume from their newest snapshot.
  *
  *   supervisor.c   the setup and the launch loop, with the policy for restarts
+ *   kind.h         what differs between the kinds of run
  *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
  *   monitor/       watches one launch, and gives a verdict on it
  *   steps/         runs the steps of a job script, each by a supervisor of its own
- *   check/         says whether a stopped run can be resumed
  *   input_files/   notes what the job reads, and reports what has changed
  *   stdin/         chooses standard input, and copies it into DIR
  *   output/        shows each line of the ranks once, and keeps a regular file exact

@@ -52,7 +52,7 @@ bool cairn_transparent_resumes(const cairn_run_options *options)
 static cairn_status make_directories(const cairn_run *run, cairn_error *error)
 {
     static const cairn_rundir_entry entries[] = {RUNDIR_JOURNAL, RUNDIR_OUTPUT, RUNDIR_MAPPED};
-    const size_t count = CAIRN_COUNT_OF(entries) - (run->options->transparent ? 0 : 1);
+    const size_t count = CAIRN_COUNT_OF(entries) - (run->options->kind.saves_processes ? 0 : 1);
     char path[CAIRN_PATH_BYTES];
     char parent[CAIRN_PATH_BYTES];
     cairn_status status = cairn_make_directories(cairn_path_parent(parent, path_of(path, run, RUNDIR_OUTPUT)), error);
@@ -113,9 +113,9 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **outp
     char path[CAIRN_PATH_BYTES];
     bool inherits = false;
     cairn_status status =
-        run->options->transparent ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
+        run->options->kind.saves_processes ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
 
-    if (status == CAIRN_OK && run->options->script) {
+    if (status == CAIRN_OK && run->options->kind.is_script) {
         status = cairn_session_begin(run->options->dir, run->record->run, error);
     }
     if (status == CAIRN_OK) {
@@ -218,16 +218,11 @@ static cairn_status show_all(cairn_output *output, cairn_monitor_control *contro
     return status;
 }
 
-static bool adopts_step(const cairn_run_options *options)
-{
-    return options->is_one_step && options->step == 0;
-}
-
 /* No snapshot fits the script's output afterwards, so the run must be unable to go back. */
 cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output *output,
                                               cairn_monitor_control *control, bool is_finished, cairn_error *error)
 {
-    if (!adopts_step(run->options)) {
+    if (!run->options->kind.adopts_step) {
         return CAIRN_OK;
     }
     cairn_output_defer_catch_up(output, false);
@@ -253,10 +248,10 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_co
 
     /* The last words of a step that has ended the run may lack a newline. */
     if (status == CAIRN_OK &&
-        (has_ended || (adopts_step(control->options) && cairn_steps_get_outcome(control->steps).failed > 0))) {
+        (has_ended || (control->options->kind.adopts_step && cairn_steps_get_outcome(control->steps).failed > 0))) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
-    const bool is_checked_later = verdict.outcome == CAIRN_OUTCOME_DONE && adopts_step(control->options);
+    const bool is_checked_later = verdict.outcome == CAIRN_OUTCOME_DONE && control->options->kind.adopts_step;
 
     cairn_output_defer_catch_up(output, is_checked_later);
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
@@ -306,7 +301,7 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
     const bool has_nothing_to_resume = !point.may_exist && run->record->local == NULL;
 
     cairn_output_allow_repeats(output, has_nothing_to_resume);
-    if (run->options->is_one_step && !run->options->quiet) {
+    if (run->options->kind.adopts_step && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE, "the launcher has ended, so the same line starts a new run");
     } else if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,

@@ -120,7 +120,7 @@ static int check(const rehearse_settings *settings)
     if (options->job[0] == NULL) {
         return REFUSE("the job is missing: cairn rehearse [OPTIONS] -- JOB [ARGS]");
     }
-    if (options->transparent || options->script) {
+    if (settings->run.transparent || settings->run.script) {
         return REFUSE("--transparent saves whole processes, so there is no named state to check");
     }
     if (options->from_finished) {

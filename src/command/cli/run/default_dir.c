@@ -31,7 +31,7 @@ void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings)
     const char *const *const job = settings->run.job;
     char other[CAIRN_PATH_BYTES];
 
-    if (!settings->run.transparent && !settings->is_in_front) {
+    if (!settings->transparent && !settings->script && !settings->is_in_front) {
         (void)cairn_path_format(dir, NULL, "cairn-%s", cairn_path_base(job[0]));
         return;
     }

@@ -177,7 +177,7 @@ static int choose_mode(run_settings *settings)
     const cairn_run_options *const options = &settings->run;
     int status = RUN_CONTINUE;
 
-    if (options->ranks == 0 && !options->script && needs_rank(settings)) {
+    if (options->ranks == 0 && !settings->script && needs_rank(settings)) {
         status = run_take_option(settings, run_find_option("processes"), "1");
     }
     return status == RUN_CONTINUE

@@ -61,7 +61,6 @@ static int resolve_job(command_line *line)
         return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
     }
     options->resume_arguments = (const char *const *)line->resume_arguments;
-    options->transparent = options->transparent || options->script;
     if (settings->mpi != NULL) {
         options->preload = strcmp(settings->mpi, "auto") == 0  ? CAIRN_PRELOAD_AUTO
                            : strcmp(settings->mpi, "yes") == 0 ? CAIRN_PRELOAD_YES
@@ -95,34 +94,45 @@ static int resolve_dir(command_line *line)
                                                                : CONTINUE;
 }
 
-static int resolve_script(command_line *line)
+static cairn_run_kind kind_of(const run_settings *settings)
 {
-    cairn_run_options *const options = &line->settings.run;
+    if (settings->script) {
+        return settings->is_in_front && run_is_launcher(settings->run.job) ? cairn_launcher_run : cairn_script_run;
+    }
+    if (settings->transparent) { /* that includes --undo-files */
+        return cairn_transparent_run;
+    }
+    return settings->undo_files ? cairn_undo_files_run : cairn_named_run;
+}
 
-    if (options->script && options->ranks > 1) {
+static int resolve_kind(command_line *line)
+{
+    run_settings *const settings = &line->settings;
+    cairn_run_options *const options = &settings->run;
+
+    if (settings->script && options->ranks > 1) {
         return REFUSE("-n %u does not work with --script: the script runs once, and its mpirun or srun has the number "
                       "of ranks",
                       options->ranks);
     }
-    if (options->transparent && !options->script && options->step == 0 && options->ranks <= 1 &&
-        !options->has_changed_mode) {
+    if (settings->transparent && !settings->script && options->ranks <= 1 && !options->has_changed_mode) {
         line->mode = run_choose_mode(options);
     }
     line->implies_script = line->mode != RUN_AS_RANKS;
     /* `cairn resume` has its --script from the earlier start. */
     options->is_guess = line->mode == RUN_AS_GUESSED_SCRIPT ||
-                        (options->script && line->settings.usage != &cairn_run_usage && run_has_guessed(options->dir));
-    options->script = options->script || line->implies_script;
-    if (options->script) {
-        options->is_one_step = line->settings.is_in_front && run_is_launcher(options->job);
-        if (options->is_one_step && cairn_strings_find(&line->settings.given, "processes") != NULL) {
+                        (settings->script && settings->usage != &cairn_run_usage && run_has_guessed(options->dir));
+    settings->script = settings->script || line->implies_script;
+    options->kind = kind_of(settings);
+    if (options->kind.is_script) {
+        if (options->kind.adopts_step && cairn_strings_find(&settings->given, "processes") != NULL) {
             fprintf(stderr, "cairn: %s: warning: -n 1 starts the launcher once; it still chooses the number of ranks\n",
                     line->settings.usage->name);
         }
         options->ranks = 1;
         return CONTINUE;
     }
-    if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->transparent) {
+    if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->kind.saves_processes) {
         return REFUSE("-n %u would start %s that many times: leave -n to it", options->ranks, options->job[0]);
     }
     return is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))
@@ -176,9 +186,9 @@ static int follow_origin(command_line *line)
 
     line->origin = cairn_origin_of(options);
     line->implies_undo_files =
-        line->origin.undo_files && !options->undo_files && !options->transparent && !cairn_config_is_set(CONFIG_PLAN);
+        line->origin.undo_files && !options->kind.has_journal && !cairn_config_is_set(CONFIG_PLAN);
     if (line->implies_undo_files) {
-        options->undo_files = true;
+        options->kind = cairn_undo_files_run;
         fprintf(stderr, "cairn: %s: the snapshot was taken with --undo-files, so this run has that option too\n",
                 line->settings.usage->name);
     }
@@ -259,7 +269,7 @@ static int check_snapshots(command_line *line)
     if (has_copies && !cairn_copies_kind(options->copies, &group_size)) {
         return REFUSE("--copies %s: must be partner, xor, xor=G (2 to 16) or none", options->copies);
     }
-    if (has_copies && (!options->in_place || (options->ranks < 2 && !options->script))) {
+    if (has_copies && (!options->in_place || (options->ranks < 2 && !options->kind.is_script))) {
         return REFUSE("--copies %s needs --spares and at least two ranks", options->copies);
     }
     if (options->final_snapshot && options->no_copy) {
@@ -299,22 +309,21 @@ static int check_streams(const command_line *line, const char *mode)
     char **const arguments =
         cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
     const char *const option = find_stream_option(arguments);
-    const int status = option == NULL
-                           ? CONTINUE
-                           : REFUSE("%s's %s does not work with %s: %s through DIR, which "
-                                    "has a file for each rank's output",
-                                    options->launcher->name, option, mode,
-                                    options->transparent ? "standard input and output go" : "standard output goes");
+    const int status = option == NULL ? CONTINUE
+                                      : REFUSE("%s's %s does not work with %s: %s through DIR, which "
+                                               "has a file for each rank's output",
+                                               options->launcher->name, option, mode,
+                                               options->kind.saves_processes ? "standard input and output go"
+                                                                             : "standard output goes");
     free(arguments);
     return status;
 }
 
 static int check_undo_files(command_line *line)
 {
-    cairn_run_options *const options = &line->settings.run;
+    const cairn_run_options *const options = &line->settings.run;
 
-    options->undo_files = options->undo_files && !options->transparent; /* that includes it */
-    if (!options->undo_files) {
+    if (!options->kind.ranks_keep_journal) {
         return CONTINUE;
     }
     if (options->survive) {
@@ -332,10 +341,10 @@ static int check_transparent(command_line *line)
     const cairn_run_options *const options = &line->settings.run;
     bool kills_by_progress = false;
 
-    if (options->container != NULL && !options->transparent) {
+    if (options->container != NULL && !options->kind.saves_processes) {
         return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
     }
-    if (!options->transparent) {
+    if (!options->kind.saves_processes) {
         return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
     }
     for (uint32_t i = 0; i < options->kill_count; i++) {
@@ -384,7 +393,8 @@ static int check_others(command_line *line)
     if (options->trace_size > 0 && !options->trace && !cairn_config_is_set(CONFIG_TRACE)) {
         return REFUSE("--trace-size is for --trace");
     }
-    for (uint32_t i = 0; i < options->kill_count && !options->script; i++) { /* a script passes them to its steps */
+    for (uint32_t i = 0; i < options->kill_count && !options->kind.is_script;
+         i++) { /* a script passes them to its steps */
         if (options->kills[i].rank >= options->ranks) {
             return REFUSE("--kill: there is no rank %u; the ranks are 0 to %u", options->kills[i].rank,
                           options->ranks - 1);
@@ -416,26 +426,35 @@ static int describe(command_line *line)
     return CONTINUE;
 }
 
+typedef int line_step(command_line *line);
+
+static int take_steps(command_line *line, line_step *const *steps, size_t count)
+{
+    int status = CONTINUE;
+
+    for (size_t i = 0; status == CONTINUE && i < count; i++) {
+        status = steps[i](line);
+    }
+    return status;
+}
+
 /* Sets *is_changed if the job is to be started again, in the new *mode. */
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
-    static int (*const steps[])(command_line *) = {
-        resolve_job,     resolve_dir,       resolve_from,     resolve_script, follow_origin,         resolve_launcher,
-        check_snapshots, check_transparent, check_undo_files, check_others,   leave_failed_launcher, describe};
+    static line_step *const steps[] = {resolve_job,      resolve_dir,      resolve_from,          resolve_kind,
+                                       follow_origin,    resolve_launcher, check_snapshots,       check_transparent,
+                                       check_undo_files, check_others,     leave_failed_launcher, describe};
     command_line line = {.settings = *settings, .mode = *mode};
-    int status = CONTINUE;
+    int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
-    for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
-        status = steps[i](&line);
-    }
     if (status == CONTINUE) {
         const cairn_run_options *const of_run = &line.settings.run;
-        const cairn_run_options options = of_run->script ? cairn_script_options(of_run) : *of_run;
+        const cairn_run_options options = of_run->kind.is_script ? cairn_script_options(of_run) : *of_run;
 
         status = cairn_supervise(&options);
-        *is_changed = status == CAIRN_EXIT_USAGE && options.transparent && run_may_change_mode(&options) &&
-                      settings->run.ranks <= 1 && (!options.script || line.mode == RUN_AS_GUESSED_SCRIPT);
-        *mode = options.script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
+        *is_changed = status == CAIRN_EXIT_USAGE && options.kind.saves_processes && run_may_change_mode(&options) &&
+                      settings->run.ranks <= 1 && (!options.kind.is_script || line.mode == RUN_AS_GUESSED_SCRIPT);
+        *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
     }
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);
@@ -445,18 +464,17 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 
 int run_check_for_script(const run_settings *settings)
 {
+    static line_step *const steps[] = {check_snapshots, check_transparent, check_others};
     command_line line = {.settings = *settings};
     cairn_run_options *const options = &line.settings.run;
 
-    options->transparent = options->script = true;
+    options->kind = cairn_script_run;
     options->in_place = options->spares != NO_SPARES;
     cairn_error error;
-    int status = cairn_carrier_check(options, &error) == CAIRN_OK
-                     ? check_snapshots(&line)
-                     : cairn_cli_usage_error(settings->usage->name, "%s", error.text);
-
-    status = status == CONTINUE ? check_transparent(&line) : status;
-    return status == CONTINUE ? check_others(&line) : status;
+    if (cairn_carrier_check(options, &error) != CAIRN_OK) {
+        return cairn_cli_usage_error(settings->usage->name, "%s", error.text);
+    }
+    return take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 }
 
 /* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */

@@ -14,6 +14,7 @@ enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMEN
 typedef struct run_settings {
     cairn_run_options run;
     /* Options that run.c converts for the supervisor. */
+    bool transparent, script, undo_files;
     const char *mpi, *resume_with;
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;

@@ -53,8 +53,6 @@ static void inherit(run_settings *settings)
     cairn_run_options *const options = &settings->run;
     const bool uses_srun = strcmp(settings->launcher, cairn_srun.name) == 0;
 
-    options->script = false;
-    options->undo_files = false;
     options->ranks = 0;
     options->launcher = cairn_launcher_named(settings->launcher);
     options->launcher_arguments = uses_srun ? settings->srun_args : settings->mpirun_args;
@@ -179,7 +177,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->resume_command = cairn_shell_command(resume_command, "resume", dir);
         options->dir = step;
         options->step = (uint32_t)number;
-        options->is_one_step = run_is_one_step(dir);
+        options->kind = number == 1 && run_is_one_step(dir) ? cairn_launcher_step : cairn_script_step;
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
                          cairn_translate_paths(step, &request, &error) == CAIRN_OK

@@ -27,8 +27,8 @@ static const cairn_usage_row rows[] = {
     USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
                    "number of ranks, also -np N (default: the tasks of the Slurm allocation, or the physical cores)"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
-    FLAG("transparent", transparent,
-         "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
+    USAGE_BOOL("transparent", 0, run_settings, transparent,
+               "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
     PATTERN("interval", interval, "TIME", "auto off",
             "time between snapshots, as in 90, 10m or 1h30m; 0: back to back; off: none; auto (default): by their "
             "cost, at least 30 s"),
@@ -40,9 +40,10 @@ static const cairn_usage_row rows[] = {
     USAGE_HELP('h'),
 
     USAGE_HEADING("Starting and resuming"),
-    FLAG("script", script,
-         "like --transparent, for a job script: it runs once, and each mpirun or srun in it is a step with snapshots "
-         "of its own. --transparent chooses this if the job's text calls a launcher or has #SBATCH lines"),
+    USAGE_BOOL(
+        "script", 0, run_settings, script,
+        "like --transparent, for a job script: it runs once, and each mpirun or srun in it is a step with snapshots "
+        "of its own. --transparent chooses this if the job's text calls a launcher or has #SBATCH lines"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
     FLAG("force", force,
@@ -81,9 +82,10 @@ static const cairn_usage_row rows[] = {
         "(default: for a process image of 64 MiB or more, if at least half of it is unchanged)"),
     USAGE_FLAG("no-incremental", 0, OPTION_NO_INCREMENTAL,
                "write every snapshot whole, so that damage to one spoils no other"),
-    FLAG("undo-files", undo_files,
-         "roll the files and standard output of a program that names its state back with its snapshots, so that they "
-         "end as in an undisturbed run (x86-64 Linux)"),
+    USAGE_BOOL(
+        "undo-files", 0, run_settings, undo_files,
+        "roll the files and standard output of a program that names its state back with its snapshots, so that they "
+        "end as in an undisturbed run (x86-64 Linux)"),
     FLAG("final-snapshot", final_snapshot,
          "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
          "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),

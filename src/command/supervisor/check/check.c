@@ -101,7 +101,7 @@ cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
     cairn_check check = {.dir = run->options->dir, .condition = CAIRN_RUN_STOPPED};
     checked_part part = {.dir = check.dir, .record = run->record};
 
-    if (run->options->step > 0 || run->record->launches == 0) {
+    if (run->options->kind.is_step || run->record->launches == 0) {
         return CAIRN_OK;
     }
     cairn_status status = check_parts(&check, &part, error);

@@ -154,7 +154,7 @@ const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run 
     char items[CAIRN_PRICE_TEXT_BYTES] = "";
     price sum = price_of(events, since);
 
-    if (run->options->script) {
+    if (run->options->kind.is_script) {
         add_steps(&sum, run, since, seconds);
     }
     if (sum.snapshots == 0) {

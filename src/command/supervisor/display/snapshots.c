@@ -93,7 +93,7 @@ static void announce_one_step(cairn_snapshot_display *display, const cairn_run_o
 {
     const cairn_run_events *const events = &console->record.events;
 
-    if (options->step > 0) {
+    if (options->kind.is_step) {
         const cairn_run_event *const newest = cairn_run_events_last(events, RUN_EVENT_SNAPSHOT);
 
         display->has_announced = newest != NULL && newest->level == RUN_LEVEL_SHARED;
@@ -113,7 +113,7 @@ void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cair
 {
     const cairn_run_events *const events = &console->record.events;
 
-    if (options->is_one_step && !display->has_announced) {
+    if ((options->kind.adopts_step || options->kind.is_adopted) && !display->has_announced) {
         announce_one_step(display, options, console);
         return;
     }

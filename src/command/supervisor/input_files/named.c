@@ -62,15 +62,15 @@ static void add_command(cairn_input_notes *notes, const cairn_run_options *optio
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (options->transparent && options->container == NULL && cairn_find_in_path(program->path, path)) {
+    if (options->kind.saves_processes && options->container == NULL && cairn_find_in_path(program->path, path)) {
         add_file(notes, CAIRN_NOTED_READ, path);
     }
     for (const char *const *word = options->job + 1; *word != NULL && !program->is_bundled; word++) {
         const char *const value = strchr(*word, '=');
 
-        add_argument(notes, options->transparent, *word);
+        add_argument(notes, options->kind.saves_processes, *word);
         if (value != NULL) {
-            add_argument(notes, options->transparent, value + 1);
+            add_argument(notes, options->kind.saves_processes, value + 1);
         }
     }
     if (options->invocation->input != NULL) {
@@ -193,7 +193,7 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     cairn_input_notes notes;
     char left[CAIRN_PATH_BYTES];
 
-    if (options->step > 0) {
+    if (options->kind.is_step) {
         return note_step(options, error);
     }
     cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, error);
@@ -205,11 +205,11 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
         (void)cairn_rundir_child(left, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
         status = unlink(left) == 0 || had_outputs ? cairn_sync_directory(notes.directory, error) : status;
     }
-    if (status == CAIRN_OK && !(options->transparent && run->has_state)) {
+    if (status == CAIRN_OK && !(options->kind.saves_processes && run->has_state)) {
         status = cairn_remove_tree(notes.directory, error);
         add_command(&notes, options, program);
     }
-    if (status == CAIRN_OK && (options->transparent || notes.lines.bytes > 0)) {
+    if (status == CAIRN_OK && (options->kind.saves_processes || notes.lines.bytes > 0)) {
         add_log(&notes);
     }
     return store(&notes, status, error);
@@ -221,11 +221,11 @@ void cairn_inputs_note_end(const cairn_run *run)
     cairn_input_changes changes = {0};
     cairn_input_notes notes;
 
-    if (options->transparent && options->step == 0 && !run->record->finished) {
+    if (options->kind.saves_processes && !options->kind.is_step && !run->record->finished) {
         note_left(run);
         cairn_outputs_note(run);
     }
-    if (options->transparent || run->record->finished) {
+    if (options->kind.saves_processes || run->record->finished) {
         return;
     }
     cairn_status status = cairn_input_notes_open(&notes, options->dir, run->record->run, false, NULL);

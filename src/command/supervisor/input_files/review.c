@@ -70,7 +70,7 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     cairn_error cause;
     size_t kept = 0;
 
-    if (options->step > 0) { /* its script has been reviewed */
+    if (options->kind.is_step) { /* its script has been reviewed */
         return CAIRN_OK;
     }
     const char *const workdir = find_workdir(options, place);

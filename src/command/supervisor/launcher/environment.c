@@ -111,12 +111,11 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     if (plan->options->in_place) {
         (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
     }
-    if (plan->options->step > 0) {
+    if (plan->options->kind.is_step) {
         (void)snprintf(step, sizeof step, "%u", plan->options->step);
     }
     /* Ranks elsewhere warn of what the supervisor has not. */
-    if ((plan->options->transparent || plan->options->undo_files) &&
-        (!plan->traits->is_local || plan->options->container != NULL)) {
+    if (plan->options->kind.has_journal && (!plan->traits->is_local || plan->options->container != NULL)) {
         (void)snprintf(lacks, sizeof lacks, "%u", plan->traits->host_lacks);
     }
     cairn_command_setenv(command, cairn_config_name(CONFIG_LAUNCH), "%u", plan->number);
@@ -126,14 +125,14 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
-    override(command, CONFIG_SCRIPT, plan->options->script ? "1" : "");
+    override(command, CONFIG_SCRIPT, plan->options->kind.is_script ? "1" : "");
     override(command, CONFIG_STEP, step);
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
     override(command, CONFIG_INPUT, plan->input->reference);
     override(command, CONFIG_UNDO_FILES,
-             plan->options->undo_files ? cairn_path_parent(tools, plan->program->companion) : "");
+             plan->options->kind.ranks_keep_journal ? cairn_path_parent(tools, plan->program->companion) : "");
     override_number(command, CONFIG_PAST_COST, plan->past.cost);
     override_number(command, CONFIG_PAST_SECONDS, plan->past.seconds);
     override_number(command, CONFIG_PAST_FAILURES, plan->past.failures);
@@ -181,11 +180,11 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
     if (plan->options->allocation.nodes.count > 0) {
         set_for_slurm(plan, command);
     }
-    if (plan->program->is_preloaded || plan->options->transparent) {
+    if (plan->program->is_preloaded || plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */
         cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
     }
-    if (plan->program->preload_list != NULL || plan->options->transparent) {
+    if (plan->program->preload_list != NULL || plan->options->kind.saves_processes) {
         admit_preloading(command);
     }
 }

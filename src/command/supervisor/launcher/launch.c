@@ -30,12 +30,12 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
         cairn_command_add(command, words != NULL ? (const char *const *)words : CAIRN_ARGV(NULL));
         free(words);
     }
-    if (options->transparent) {
+    if (options->kind.saves_processes) {
         cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
     }
     cairn_command_add(command, CAIRN_ARGV(plan->program->path));
     /* A script's arguments are in CONFIG_SCRIPT_COMMAND, and a step's in its table of tasks. */
-    if (!options->script && options->layout == NULL) {
+    if (!options->kind.is_part) {
         cairn_command_add(command, plan->arguments);
     }
 }
@@ -201,7 +201,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }
-    status = plan->options->script           ? cairn_layout_record_allocation(plan->options, error)
+    status = plan->options->kind.is_script   ? cairn_layout_record_allocation(plan->options, error)
              : plan->options->layout != NULL ? cairn_layout_prepare(plan, console, error)
                                              : CAIRN_OK;
     if (status == CAIRN_OK && plan->options->launcher->prepare != NULL) {
@@ -210,7 +210,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     if (status != CAIRN_OK) {
         return status;
     }
-    if (plan->options->transparent) {
+    if (plan->options->kind.saves_processes) {
         cairn_obstacle_write(plan->options->dir, plan->number, "");
     }
     if (plan->program->has_guard) {

@@ -88,7 +88,7 @@ static inline bool cairn_launcher_can_pause(const cairn_launcher *launcher, bool
 /* Whether there is input for rank 0 that no companion gives it. */
 static inline bool cairn_plan_has_launcher_input(const cairn_launch_plan *plan)
 {
-    return !plan->options->transparent && (plan->input->file >= 0 || plan->input->stream != NULL);
+    return !plan->options->kind.saves_processes && (plan->input->file >= 0 || plan->input->stream != NULL);
 }
 
 /* The number of ranks that the launcher starts: the job's, the spares and the anchor. */

@@ -99,8 +99,8 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     (void)sigaddset(&handled, SIGTERM);
     (void)sigaddset(&handled, SIGUSR1);
     (void)sigaddset(&handled, SIGUSR2);
-    if (control->options->step > 0 || control->options->script) {
-        (void)sigaddset(&handled, control->options->script ? SIGRTMIN : CAIRN_STEP_FORCE);
+    if (control->options->kind.is_part) {
+        (void)sigaddset(&handled, control->options->kind.is_script ? SIGRTMIN : CAIRN_STEP_FORCE);
     }
     add_unless_ignored(&handled, SIGHUP); /* as under nohup */
     add_unless_ignored(&handled, SIGTSTP);
@@ -167,10 +167,10 @@ static void request_shutdown(cairn_monitor_control *control, double now)
 static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, double now)
 {
     const cairn_shutdown *const shutdown = &control->shutdown;
-    const bool is_expected = control->options->script ? (shutdown->received & UINT64_C(1) << signal) == 0
-                                                      : shutdown->by_time_limit && !shutdown->by_signal;
+    const bool is_expected = control->options->kind.is_script ? (shutdown->received & UINT64_C(1) << signal) == 0
+                                                              : shutdown->by_time_limit && !shutdown->by_signal;
 
-    if (control->options->step > 0) {
+    if (control->options->kind.is_step) {
         return signal == CAIRN_STEP_FORCE;
     }
     return !is_expected && signal != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS;
@@ -286,7 +286,7 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, const laun
     case CAIRN_TIME_LIMIT_STOP:
         request_shutdown(control, now);
         shutdown->by_time_limit = true;
-        if (control->options->step > 0) {
+        if (control->options->kind.is_step) {
             (void)kill(getppid(), SIGUSR2);
         }
         (void)snprintf(

@@ -107,7 +107,7 @@ static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
         return cairn_verdict_restart("rank %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
     }
     return cairn_verdict_failed(status, "%s %d ended with exit status %d%s",
-                                e->plan->options->transparent ? COMPANION " of rank" : "rank", rank, status,
+                                e->plan->options->kind.saves_processes ? COMPANION " of rank" : "rank", rank, status,
                                 e->shutdown->phase != CAIRN_SHUTDOWN_NONE ? " while the job was stopping" : "");
 }
 
@@ -246,7 +246,7 @@ static cairn_verdict judge_success(const cairn_evidence *e)
 static cairn_verdict judge_unjoined(const cairn_evidence *e)
 {
     const cairn_report *const report = &e->report;
-    const char *const program = e->plan->options->transparent ? COMPANION : e->plan->program->name;
+    const char *const program = e->plan->options->kind.saves_processes ? COMPANION : e->plan->program->name;
     const bool is_unmodified = e->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED; /* it need not join */
     const int status = launcher_status(e);
     const int signal = fatal_signal(e);
@@ -255,9 +255,9 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
         const cairn_verdict loss = killed(report->failed_rank, signal);
 
         return cairn_is_crash(signal)
-                   ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s%s", loss.text,
-                                          e->plan->options->transparent ? ": " COMPANION ", before the program began"
-                                                                        : "")
+                   ? cairn_verdict_failed(
+                         SIGNAL_STATUS + signal, "%s%s", loss.text,
+                         e->plan->options->kind.saves_processes ? ": " COMPANION ", before the program began" : "")
                    : loss;
     }
     /* mpirun counts such a rank several times. It may think that all have ended, and fail. */

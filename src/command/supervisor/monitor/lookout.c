@@ -50,7 +50,7 @@ static bool is_touched(cairn_lookout *lookout, double now)
 
 void cairn_lookout_tick(cairn_lookout *lookout, bool is_root_here, double now)
 {
-    const bool is_step = lookout->options->step > 0;
+    const bool is_step = lookout->options->kind.is_step;
     const bool is_unasked = !is_step && cairn_look_is_due(&lookout->unasked, UNASKED_SECONDS);
 
     lookout->has_far_news = (!is_step && cairn_look_is_due(&lookout->far, FAR_SECONDS) && is_touched(lookout, now)) ||

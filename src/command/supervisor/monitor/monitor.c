@@ -86,7 +86,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->control = control;
     m->lookout = cairn_lookout_open(options);
     m->console = control->console;
-    m->console->record.is_of_step = options->step > 0;
+    m->console->record.is_of_step = options->kind.is_step;
     m->progress = progress;
     m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
     m->history = (cairn_launch_events_watch){.log = &m->console->record, .snapshot = newest_snapshot};
@@ -401,7 +401,7 @@ static void tick(cairn_monitor *m, double now)
     }
     cairn_steps_serve(m->control->steps, lookout->checks_unasked);
     cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
-    if (m->evidence.plan->options->step > 0) {
+    if (m->evidence.plan->options->kind.is_step) {
         pass_signals(m, now);
     }
     if (m->aborted_at <= 0) {
@@ -572,7 +572,7 @@ static void handle_events(cairn_monitor *m, double deadline)
     if (bell->revents != 0) {
         cairn_lookout_listen(&m->lookout);
     }
-    if (m->evidence.plan->options->step > 0) {
+    if (m->evidence.plan->options->kind.is_step) {
         cairn_standin_tell_of_output(m->evidence.plan->options->step);
     }
 }

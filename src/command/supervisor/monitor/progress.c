@@ -124,7 +124,7 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
                    : "no program that uses Cairn is running, so no snapshots are taken; use --transparent";
     }
     if (history->first.at <= 0) {
-        return ranks->newest_snapshot == 0 && !options->transparent && age > SETUP_SECONDS &&
+        return ranks->newest_snapshot == 0 && !options->kind.saves_processes && age > SETUP_SECONDS &&
                        beat_all_have_started(&ranks->published)
                    ? "the program has not protected its state and called cairn_restore, so no snapshots are taken"
                    : NULL;
@@ -132,7 +132,7 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
     if (ranks->newest_snapshot == 0 && is_interval_off(options)) {
         return CAIRN_WARNING_NO_SNAPSHOT;
     }
-    return !options->transparent && history->commits.count == 0 && ranks->summary.fewest_steps == 0 &&
+    return !options->kind.saves_processes && history->commits.count == 0 && ranks->summary.fewest_steps == 0 &&
                    history->period > 0 && history->now - history->first.at > history->period + SETUP_SECONDS
                ? "a snapshot is overdue, and not every rank has passed a safe point"
                : NULL;
@@ -142,7 +142,7 @@ static void read_obstacle(cairn_progress_display *display, const cairn_launch_pl
 {
     if (has_ended) {
         display->obstacle[0] = '\0';
-    } else if (plan->options->transparent && cairn_news_is_due(&display->for_obstacle, OBSTACLE_SECONDS)) {
+    } else if (plan->options->kind.saves_processes && cairn_news_is_due(&display->for_obstacle, OBSTACLE_SECONDS)) {
         cairn_obstacle_read(plan->options->dir, plan->number, display->obstacle, sizeof display->obstacle);
     }
 }

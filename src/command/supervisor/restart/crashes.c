@@ -19,7 +19,7 @@ cairn_verdict cairn_crashes_check(cairn_crash_watch *watch, const cairn_evidence
     const cairn_crash_watch last = *watch;
 
     /* The companion of a transparent program counts its crashes itself. */
-    if (evidence->report.backtraces == last.reported || !options->in_place || options->transparent) {
+    if (evidence->report.backtraces == last.reported || !options->in_place || options->kind.saves_processes) {
         return CAIRN_VERDICT(NONE);
     }
     *watch = (cairn_crash_watch){.reported = evidence->report.backtraces,

@@ -62,7 +62,8 @@ cairn_earlier_run *cairn_earlier_note(const cairn_run *run, uint64_t snapshot)
     const char *const dir = run->options->dir;
     cairn_earlier_run *const earlier = calloc(1, sizeof *earlier);
     /* A journal that the new run does not take over is removed. */
-    bool is_noted = earlier != NULL && cairn_files_have_journal(dir, run->record) == run->options->undo_files &&
+    bool is_noted = earlier != NULL &&
+                    cairn_files_have_journal(dir, run->record) == run->options->kind.ranks_keep_journal &&
                     cairn_store_numbers(dir, &earlier->snapshots, &earlier->count, NULL) == CAIRN_OK;
 
     for (size_t i = 0; is_noted && i < CAIRN_COUNT_OF(entries); i++) {
@@ -128,7 +129,7 @@ void cairn_earlier_put_back(const cairn_run *run)
     if (earlier == NULL || run->record->launches != 1 || run->newest_snapshot > earlier->origin) {
         return;
     }
-    cairn_status status = run->options->undo_files ? return_journal(run, &error) : CAIRN_OK;
+    cairn_status status = run->options->kind.ranks_keep_journal ? return_journal(run, &error) : CAIRN_OK;
 
     for (size_t i = 0; status == CAIRN_OK && i < earlier->count; i++) {
         status = cairn_store_bring_back(dir, earlier->snapshots[i], &error);

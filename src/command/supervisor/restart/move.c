@@ -150,7 +150,7 @@ static void note_move(cairn_workdir *workdir, const cairn_run *run, const char *
                         "outside of it stay where they were",
                         workdir->place, place);
     /* A program that starts from the beginning learns the new path. */
-    if (run->options->transparent && run->newest_snapshot == 0 &&
+    if (run->options->kind.saves_processes && run->newest_snapshot == 0 &&
         !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
         add_name(&workdir->names, place);
     }
@@ -335,13 +335,13 @@ cairn_status cairn_move_begin(cairn_move *move, const cairn_run *run, cairn_run_
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!options->transparent && !options->undo_files) { /* an earlier run in DIR may have left one */
+    if (!options->kind.has_journal) { /* an earlier run in DIR may have left one */
         (void)cairn_rundir_path(path, options->dir, RUNDIR_WORKDIR, NULL);
         return run->record->launches == 0 && cairn_workdir_read(options->dir, &move->workdir, NULL) == CAIRN_OK
                    ? cairn_remove_tree(path, error)
                    : CAIRN_OK;
     }
-    move->is_top = options->step == 0;
+    move->is_top = !options->kind.is_step;
     cairn_status status =
         move->is_top ? record(move, run, error) : cairn_workdir_read(options->dir, &move->workdir, error);
 

@@ -123,7 +123,7 @@ void cairn_restarts_suggest(const cairn_run *run, int exit_status)
     const cairn_reach now = reach_of(run, NULL);
     /* --from does not take the number of a step's snapshot. */
     const uint64_t before =
-        run->options->step == 0 && cairn_is_crash(exit_status - SIGNAL_STATUS) ? snapshot_before(run, &now) : 0;
+        !run->options->kind.is_step && cairn_is_crash(exit_status - SIGNAL_STATUS) ? snapshot_before(run, &now) : 0;
 
     if (before != 0) {
         suggest(run, now.snapshot, before);

@@ -369,7 +369,7 @@ static cairn_status use_file(cairn_job_input *input, const cairn_run *run, const
         }
     }
     (void)cairn_remove_tree(dir, NULL);
-    return run->options->transparent ? keep_file(input, run, error) : CAIRN_OK;
+    return run->options->kind.saves_processes ? keep_file(input, run, error) : CAIRN_OK;
 }
 
 cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_error *error)

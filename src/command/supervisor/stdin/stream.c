@@ -45,14 +45,14 @@ static bool needs_more(const cairn_input_stream *stream)
     const uint64_t taken = reported > 0 ? (uint64_t)reported : 0;
 
     if (stream->source->is_peeking) {
-        return taken >= (stream->options->transparent ? 1 : seen);
+        return taken >= (stream->options->kind.saves_processes ? 1 : seen);
     }
     return seen < taken + CAIRN_INPUT_AHEAD_BYTES;
 }
 
 static cairn_status refuse_other_input(cairn_input_stream *stream, cairn_error *error)
 {
-    if (stream->options->other_input && stream->options->transparent) {
+    if (stream->options->other_input && stream->options->kind.saves_processes) {
         cairn_console_print(stream->console, CAIRN_WARNING,
                             "the run in %s continues with the %" PRIu64 " bytes of its original input, and not with "
                             "this one",

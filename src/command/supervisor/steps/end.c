@@ -46,7 +46,8 @@ cairn_status cairn_step_refuse_alone(const cairn_run_options *options, cairn_err
     char dir[CAIRN_PATH_BYTES];
     uint64_t number = 0;
 
-    return options->step == 0 && cairn_step_locate(options->dir, dir, &number) && cairn_rundir_has(dir, RUNDIR_FLOOR)
+    return !options->kind.is_step && cairn_step_locate(options->dir, dir, &number) &&
+                   cairn_rundir_has(dir, RUNDIR_FLOOR)
                ? cairn_fail(error, CAIRN_E_STATE,
                             "this DIR is step %llu of a job script, and runs only with it: %.400s",
                             (unsigned long long)number, cairn_shell_command(command, "resume", dir))
@@ -68,9 +69,8 @@ bool cairn_step_outlasts_failure(const cairn_run *run)
 {
     const cairn_run_options *const options = run->options;
 
-    return options->step == 1 && options->is_one_step &&
-           (cairn_restart_point_of(options->dir, run->record->run).may_exist ||
-            (run->record->local != NULL && run->newest_snapshot > 0));
+    return options->kind.is_adopted && (cairn_restart_point_of(options->dir, run->record->run).may_exist ||
+                                        (run->record->local != NULL && run->newest_snapshot > 0));
 }
 
 /* A launcher dies of the signals that it does not catch. */

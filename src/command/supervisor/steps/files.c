@@ -133,7 +133,7 @@ cairn_status cairn_steps_discard_earlier(const cairn_run *run, cairn_error *erro
     cairn_rundir_entry kind;
 
     if (run->record->launches > 0 || !cairn_rundir_has(dir, RUNDIR_STEPS) ||
-        !(run->options->script || cairn_rundir_has(dir, RUNDIR_FLOOR))) {
+        !(run->options->kind.is_script || cairn_rundir_has(dir, RUNDIR_FLOOR))) {
         return CAIRN_OK;
     }
     cairn_status status = cairn_run_record_write(dir, run->record, error);

@@ -273,7 +273,6 @@ cairn_status translation_carry(cairn_translation *t, const cairn_step_task *task
     translation_set_streams(t, tasks, options);
     options->job = (const char *const *)t->job.items;
     options->program = NULL;
-    options->transparent = true;
     options->ranks = count;
     options->cores = cairn_cpu_cores();
     options->layout = &t->layout;

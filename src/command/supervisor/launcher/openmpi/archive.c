@@ -73,7 +73,7 @@ void cairn_archive_environment(const cairn_launch_plan *plan, cairn_command *com
     if (plan->traits->own_mpi[0] == '\0') {
         return;
     }
-    if (plan->options->transparent) {
+    if (plan->options->kind.saves_processes) {
         cairn_command_setenv(command, held, "1");
     }
     for (char **variable = environ; *variable != NULL; variable++) {
@@ -87,7 +87,7 @@ void cairn_archive_environment(const cairn_launch_plan *plan, cairn_command *com
         if (cairn_archive_withholds(plan->traits, name)) {
             cairn_command_unsetenv(command, name);
         }
-        if (plan->options->transparent && (cairn_starts_with(name, "OMPI_MCA_") || is_prefix(name))) {
+        if (plan->options->kind.saves_processes && (cairn_starts_with(name, "OMPI_MCA_") || is_prefix(name))) {
             cairn_command_setenv(command, held, "%s", *variable + length + 1);
         }
     }

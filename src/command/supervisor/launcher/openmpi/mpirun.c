@@ -388,7 +388,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
         cairn_command_add(command, CAIRN_ARGV("-x"));
         cairn_strings_add(&command->arguments, "LD_PRELOAD=%s", plan->program->preload_list);
     }
-    if (plan->program->preload_list != NULL || plan->options->transparent) {
+    if (plan->program->preload_list != NULL || plan->options->kind.saves_processes) {
         add_default(&b, "ASAN_OPTIONS", CAIRN_ARGV("-x", "ASAN_OPTIONS"));
     }
     if (plan->traits->is_local) {
