@@ -4,6 +4,7 @@
 
 #include <linux/aio_abi.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/sendfile.h>
@@ -242,6 +243,77 @@ static void threads(void)
     roll_back_both_ways(write_in_threads, NULL);
 }
 
+/* The kernel counts a write before it moves the position. No thread can be held between the two, so
+ * one imitates that state: it seeks back after its write, and keeps running. It seeks forward when
+ * the journal has read the position for the write of another thread. */
+enum { POSITION_IS_RIGHT, POSITION_LAGS, POSITION_WAS_READ };
+static _Atomic int *lag; /* shared by the journal and the program */
+
+static void await_lag(int state)
+{
+    while (*lag != state) {
+        (void)sched_yield();
+    }
+}
+
+static void *write_with_lag(void *descriptor)
+{
+    const int fd = *(int *)descriptor;
+
+    *lag = POSITION_IS_RIGHT; /* a page fault must not stop the thread later */
+    MUST(write(fd, "first\n", 6) == 6 && lseek(fd, -6, SEEK_CUR) >= 0);
+    *lag = POSITION_LAGS;
+    await_lag(POSITION_WAS_READ);
+    MUST(lseek(fd, 6, SEEK_CUR) >= 0);
+    *lag = POSITION_IS_RIGHT;
+    return NULL;
+}
+
+static void end_lag(void *context, const char *path, bool exists)
+{
+    (void)context, (void)path, (void)exists;
+    if (*lag == POSITION_LAGS) {
+        *lag = POSITION_WAS_READ;
+        await_lag(POSITION_IS_RIGHT);
+    }
+}
+
+/* In the second round, calls on the file have overlapped before. */
+static void write_beside_lag(void)
+{
+    int fd = opened("a", O_WRONLY);
+    pthread_t thread;
+
+    for (int round = 0; round < 2; round++) {
+        MUST(pthread_create(&thread, NULL, write_with_lag, &fd) == 0);
+        await_lag(POSITION_LAGS);
+        MUST(write(fd, "second\n", 7) == 7 && pthread_join(thread, NULL) == 0);
+    }
+}
+
+static void lagging_position(void)
+{
+    lag = mmap(NULL, sizeof *lag, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    MUST(lag != MAP_FAILED);
+    bed_begin(0, SETUP);
+    bed_close();
+    bed.options.before_change = end_lag;
+    bed_open();
+    char *picture = bed_picture();
+
+    bed_resume(START);
+    CALL(write_beside_lag);
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_contains("", bed.error.text) && bed_shows(picture));
+
+    bed_start();
+    CALL(write_beside_lag);
+    USER("printf X | dd of=a bs=1 seek=100 conv=notrunc status=none");
+    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "has other contents"));
+    free(picture);
+    bed_end();
+}
+
 static volatile sig_atomic_t alarms;
 
 static void count_alarm(int signal)
@@ -302,5 +374,5 @@ static void size_of_the_journal(void)
 }
 
 UNIT_MAIN("journal_calls", {"contents", contents}, {"names", names}, {"links", links}, {"calls that fail", failures},
-          {"paths longer than PATH_MAX", long_paths}, {"threads", threads}, {"signals", signals},
-          {"size of the journal", size_of_the_journal})
+          {"paths longer than PATH_MAX", long_paths}, {"threads", threads}, {"a position that lags", lagging_position},
+          {"signals", signals}, {"size of the journal", size_of_the_journal})

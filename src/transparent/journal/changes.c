@@ -166,12 +166,17 @@ static bool claims_change(jn_request *request, const jn_target *target, const jn
                   appends ? JN_CLAIM_APPEND : JN_CLAIM_WRITE);
 }
 
-static void note_change(jn_request *request, jn_target *target, jn_entry change, bool is_counted)
+/* `fd` is -1 if the call names its file by a path. */
+static void note_change(jn_request *request, jn_target *target, jn_entry change, int fd)
 {
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
-    jn_running running = {
-        .thread = call->number == SYS_io_submit ? 0 : call->thread, .number = call->number, .bytes = change.length};
+    const bool is_counted = (change.flags & JN_DIGEST) != 0;
+    jn_running running = {.thread = call->number == SYS_io_submit ? 0 : call->thread,
+                          .number = call->number,
+                          .bytes = change.length,
+                          .fd = (change.flags & (JN_POSITION | JN_APPEND)) == JN_POSITION ? fd : -1,
+                          .position = change.offset};
 
     if (!claims_change(request, target, &change) || !may_note(request, target->path)) {
         return;
@@ -285,7 +290,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
             read_data(request, data, &change);
         }
         if (data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data))) {
-            note_change(request, &target, change, (change.flags & JN_DIGEST) != 0);
+            note_change(request, &target, change, fd);
         }
     }
     jn_place_free(&place);
@@ -376,7 +381,7 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
 
     if (S_ISREG(place->state.mode) && jn_rolls_back(request->journal, place) &&
         ((change.flags & JN_UNTIMED) != 0 || is_writable(place->path))) {
-        note_change(request, &target, change, false);
+        note_change(request, &target, change, -1);
     }
 }
 

@@ -53,6 +53,22 @@ static bool may_be_short(cairn_journal *journal, const jn_known *file)
     return failure != 0 || data.from > range.from || data.to < range.to;
 }
 
+/* The kernel counts a write before it moves the position, and /proc reads the position without a
+ * lock. So the next write through that open file could be recorded at the offset of this one. Where
+ * a write has begun is unknown if calls have overlapped. */
+static bool may_lag(cairn_journal *journal, const jn_running *call)
+{
+    uint64_t position;
+    uint64_t flags;
+
+    if (call->fd < 0 || jn_read_position(&journal->caller, call->thread, call->fd, &position, &flags) != 0) {
+        return false;
+    }
+    const bool has_overlapped = (journal->recorder.known[call->file].last.flags & JN_OVERLAPPED) != 0;
+
+    return (has_overlapped || position == call->position) && !jn_has_left(call->thread, call->number);
+}
+
 /* Returns false if the call may still be running. */
 static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 {
@@ -68,7 +84,7 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         const bool is_hidden = now.calls > call.before.calls + 1;
 
         outcome = is_whole ? JN_SUCCEEDED : is_hidden ? JN_UNKNOWN : JN_FELL_SHORT;
-        has_returned |= now.calls != call.before.calls;
+        has_returned = has_returned || is_hidden || (now.calls != call.before.calls && !may_lag(journal, &call));
         if ((now.calls != call.before.calls && now.bytes - call.before.bytes < call.bytes) ||
             (is_hidden && may_be_short(journal, &journal->recorder.known[call.file]))) {
             jn_check_short_write(journal, &journal->recorder.known[call.file]);

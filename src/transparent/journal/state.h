@@ -44,6 +44,8 @@ typedef struct jn_running {
     bool is_counted;
     jn_counters before;
     uint64_t bytes;
+    int fd;            /* whose position a counted call moves, or -1 */
+    uint64_t position; /* before the call */
 } jn_running;
 
 /* A path of a node. */
