@@ -1,8 +1,8 @@
 /* The filter of the launcher's output survives any input, and neither what it passes on nor what it
  * reports depends on how the input is cut into chunks. Slurm's parsers get the same input. The first
  * byte holds flags. */
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/launcher/filter.h"
-#include "command/supervisor/launcher/slurm.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Slurm's lists of hosts and of tasks. */
-#include "command/supervisor/launcher/nodelist.h"
+#include "command/scheduler/nodelist.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* What mpirun says, of Open MPI 4.1 and 5.0: which of it a user sees, and what `cairn run` learns from it. */
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/launcher/filter.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
-#include "command/supervisor/launcher/slurm.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* When the supervisor warns of the grace period, and when it stops a job before its time limit. */
-#include "command/supervisor/launcher/slurm.h"
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/monitor/time_limit.h"
 #include "command/supervisor/restart/experience.h"
 #include "support/unit.h"

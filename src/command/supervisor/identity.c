@@ -44,7 +44,7 @@ bool cairn_identity_is_resubmitted(const cairn_run_options *options)
 /* Whether a program has repeated the command, and not the user. CONFIG_PLAN is of a rehearsal. */
 static bool is_automatic(const cairn_run_options *options)
 {
-    return cairn_slurm_was_requeued() || cairn_identity_is_resubmitted(options) || cairn_config_is_set(CONFIG_PLAN);
+    return cairn_scheduler_was_requeued() || cairn_identity_is_resubmitted(options) || cairn_config_is_set(CONFIG_PLAN);
 }
 
 bool cairn_identity_means_to_resume(const cairn_run_options *options)

@@ -6,7 +6,7 @@
 #define CAIRN_SUPERVISOR_OPTIONS_H
 
 #include "command/supervisor/kind.h"
-#include "command/supervisor/launcher/slurm.h"
+#include "command/supervisor/launcher/allocation.h"
 #include "foundation/rundir/invocation.h"
 #include "foundation/rundir/steps/streams.h"
 

@@ -740,7 +740,7 @@ int cairn_supervise(const cairn_run_options *options)
 
     s.progress = (cairn_progress_display){.console = &s.console,
                                           .is_quiet = options->quiet,
-                                          .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
+                                          .publish = in_allocation && !is_step ? cairn_scheduler_set_comment : NULL,
                                           .started = s.started};
     s.options.kill_count = options->kind.is_script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();

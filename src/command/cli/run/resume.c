@@ -152,7 +152,7 @@ static int skip_repeated_options(resumption *r)
 {
     const char *const job = getenv("SLURM_JOB_ID");
 
-    if (cairn_slurm_was_requeued() && job != NULL && r->stored.slurm_job != NULL &&
+    if (cairn_scheduler_was_requeued() && job != NULL && r->stored.slurm_job != NULL &&
         strcmp(job, r->stored.slurm_job) == 0) {
         for (const char *const *name = CAIRN_ARGV("start-over", "force", "from", "from-finished", "kill");
              *name != NULL; name++) {

@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/submission.h"
 
 #include "command/cli/sbatch/request.h"
+#include "command/scheduler/call.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -113,11 +114,12 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
     }
     submission_wrap(submission, &script);
     int input = memfd_create("script", MFD_CLOEXEC);
-    const cairn_child sbatch = {.argv = (const char *const *)argv.items,
-                                .env = (const char *const *)environment.items,
-                                .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
-                                .before_exec = enter,
-                                .context = (void *)fields_get(submission, "cwd")};
+    const cairn_scheduler_call sbatch = {.child = {.argv = (const char *const *)argv.items,
+                                                   .env = (const char *const *)environment.items,
+                                                   .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
+                                                   .before_exec = enter,
+                                                   .context = (void *)fields_get(submission, "cwd")},
+                                         .has_user_arguments = true};
 
     *output = NULL;
     if (submission->has_failed || words->has_failed || argv.has_failed || environment.has_failed ||
@@ -125,7 +127,7 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
         lseek(input, 0, SEEK_SET) != 0) {
         (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory for the script");
     } else {
-        status = cairn_child_run(&sbatch, false, 0, output, &error);
+        status = cairn_scheduler_run(&sbatch, output, &error);
     }
     if (status < 0) {
         (void)dprintf(errors, "cairn: sbatch: %s\n", error.text);

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <ifaddrs.h>
@@ -91,7 +92,8 @@ void cairn_hosts_place(const cairn_hosts *hosts, const char *dir, uint32_t cores
 {
     *placement = (cairn_placement){0};
     if (hosts->hostfile == NULL) {
-        placement->slots = cairn_in_batch_job() ? (uint32_t)cairn_leading_u64(getenv("SLURM_NTASKS"), cores) : cores;
+        placement->slots =
+            cairn_in_batch_job() ? (uint32_t)cairn_leading_u64(cairn_scheduler_getenv(SCHEDULER_TASKS), cores) : cores;
     } else if (hosts->lost.count == 0 || !place_on_remaining(hosts, dir, placement)) {
         /* When all hosts are lost, all are tried again: they may be back. */
         placement->hosts.count = 0;
@@ -177,18 +179,6 @@ const char *cairn_placement_daemon_host(const cairn_placement *placement, uint32
         }
     }
     return NULL;
-}
-
-bool cairn_in_batch_job(void)
-{
-    static const char *const variables[] = {"SLURM_JOB_ID", "SLURM_JOBID", "PBS_JOBID", "LSB_JOBID", "PE_HOSTFILE"};
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(variables); i++) {
-        if (getenv(variables[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
 }
 
 cairn_status cairn_hostfile_check(const char *path, cairn_error *error)

@@ -2,7 +2,7 @@
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_HOSTS_H
 #define CAIRN_SUPERVISOR_LAUNCHER_HOSTS_H
 
-#include "command/supervisor/launcher/nodelist.h"
+#include "command/scheduler/nodelist.h"
 #include "foundation/os/path.h"
 
 typedef struct cairn_hosts {
@@ -34,8 +34,6 @@ bool cairn_hostfile_parse_line(const char *line, char name[CAIRN_HOSTFILE_NAME_B
 /* By its name, or by an address to which that resolves. */
 bool cairn_is_this_host(const char *name);
 
-/* Whether this process runs in a job of Slurm, PBS, LSF or Grid Engine. */
-bool cairn_in_batch_job(void);
 /* CAIRN_E_INVALID: the file cannot be read or names no host. */
 cairn_status cairn_hostfile_check(const char *path, cairn_error *error);
 

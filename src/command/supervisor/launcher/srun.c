@@ -1,5 +1,7 @@
 /* Slurm's srun as the launcher. The ranks find each other through the plugin of Slurm that
  * the carrier speaks. */
+#include "command/scheduler/call.h"
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/array.h"
@@ -39,7 +41,9 @@ static bool has_chosen_plugin(const cairn_run_options *options)
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error)
 {
-    const cairn_child list = {.argv = CAIRN_ARGV("srun", "--mpi=list")};
+    const cairn_scheduler_call list = {.child = {.argv = CAIRN_ARGV("srun", "--mpi=list")},
+                                       .timeout = CAIRN_SCHEDULER_QUERY_SECONDS,
+                                       .with_stderr = true};
     char path[CAIRN_PATH_BYTES];
     char *output = NULL;
 
@@ -53,7 +57,7 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
     if (has_chosen_plugin(options)) {
         return CAIRN_OK;
     }
-    if (cairn_child_run(&list, true, CAIRN_SLURM_TIMEOUT, &output, error) < 0) {
+    if (cairn_scheduler_run(&list, &output, error) < 0) {
         return error->status;
     }
     for (const char *const *plugin = cairn_carrier.srun_plugins; *plugin != NULL; plugin++) {

@@ -45,7 +45,7 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
     if (kind == CAIRN_STOP_NONE) {
         return false;
     }
-    if (kind == CAIRN_STOP_FOR_GOOD && (options->obey_stop || cairn_slurm_was_requeued())) {
+    if (kind == CAIRN_STOP_FOR_GOOD && (options->obey_stop || cairn_scheduler_was_requeued())) {
         cairn_console_print(console, CAIRN_ERROR, "%s has a stop request from `cairn stop` (%s): not started",
                             options->dir, by);
         return true;

@@ -43,7 +43,7 @@ bool cairn_back_is_requested(const cairn_run *run)
 {
     const cairn_run_back *const back = &run->record->back;
 
-    return run->options->back_to > 0 && !(cairn_slurm_was_requeued() && back->job == slurm_job() &&
+    return run->options->back_to > 0 && !(cairn_scheduler_was_requeued() && back->job == slurm_job() &&
                                           back->asked == run->options->back_to && !run->record->finished);
 }
 

@@ -3,7 +3,7 @@
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_PRESENT_H
 #define CAIRN_SUPERVISOR_TRANSLATION_PRESENT_H
 
-#include "command/supervisor/launcher/slurm.h"
+#include "command/supervisor/launcher/allocation.h"
 #include "foundation/base/string_list.h"
 
 typedef struct cairn_present {

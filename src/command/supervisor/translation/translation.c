@@ -231,7 +231,7 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
         if (cairn_present_find_lost(&t->present, t->dir, true)) {
             continue;
         }
-        if (is_refused && (!in_job || cairn_slurm_job_runs())) {
+        if (is_refused && (!in_job || cairn_scheduler_job_runs())) {
             if (was_refused || !in_job) {
                 return cairn_survey_stop_status(t->step) != 0 ? SURVEY_STOPPED : SURVEY_REFUSED;
             }

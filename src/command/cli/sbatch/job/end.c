@@ -2,7 +2,7 @@
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"
-#include "command/supervisor/launcher/slurm.h"
+#include "command/supervisor/launcher/allocation.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/stop_request.h"

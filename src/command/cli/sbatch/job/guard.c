@@ -1,7 +1,7 @@
 #include "command/cli/sbatch/job/guard.h"
 
 #include "command/cli/sbatch/chain.h"
-#include "command/supervisor/launcher/nodelist.h"
+#include "command/scheduler/nodelist.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"

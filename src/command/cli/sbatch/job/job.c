@@ -5,7 +5,7 @@
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/start.h"
 #include "command/cli/sbatch/request.h"
-#include "command/supervisor/launcher/slurm.h"
+#include "command/supervisor/launcher/allocation.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/script_signal.h"

@@ -1,6 +1,6 @@
 /* Lists of hosts and of task counts in Slurm's notation: "moss[1-3,07],stone" and "2(x3),1". */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_NODELIST_H
-#define CAIRN_SUPERVISOR_LAUNCHER_NODELIST_H
+#ifndef CAIRN_SCHEDULER_NODELIST_H
+#define CAIRN_SCHEDULER_NODELIST_H
 
 #include "foundation/os/host.h"
 

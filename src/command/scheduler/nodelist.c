@@ -1,4 +1,4 @@
-#include "command/supervisor/launcher/nodelist.h"
+#include "command/scheduler/nodelist.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"

@@ -1,0 +1,20 @@
+/* Runs a command of a batch system, and writes it to the debug log with its duration and its reply. */
+#ifndef CAIRN_SCHEDULER_CALL_H
+#define CAIRN_SCHEDULER_CALL_H
+
+#include "foundation/os/child.h"
+
+/* For a query that a running job waits for. Commands hang for long while their server is down. */
+#define CAIRN_SCHEDULER_QUERY_SECONDS 8
+
+typedef struct cairn_scheduler_call {
+    cairn_child child;
+    double timeout;
+    bool with_stderr;
+    bool has_user_arguments; /* they may hold the values of variables, so they are not logged */
+} cairn_scheduler_call;
+
+/* The result and *output are those of cairn_child_run, but `output` must not be NULL. */
+int cairn_scheduler_run(const cairn_scheduler_call *call, char **output, cairn_error *error);
+
+#endif

@@ -1,0 +1,36 @@
+/* What job.h needs of a batch system beyond its row in foundation/scheduler/table.c. Each system has
+ * one file with a driver, which drivers.c lists. */
+#ifndef CAIRN_SCHEDULER_DRIVER_H
+#define CAIRN_SCHEDULER_DRIVER_H
+
+#include "command/scheduler/job.h"
+
+typedef enum cairn_requeue_reply {
+    REQUEUE_DONE,
+    REQUEUE_REFUSED,
+    REQUEUE_FAILED /* another try may succeed */
+} cairn_requeue_reply;
+
+/* Any function may be NULL. `id` is that of a cairn_scheduler_start. A function that returns a bool
+ * returns false if the system does not respond, and its outputs are empty when it is called. */
+typedef struct cairn_scheduler_driver {
+    const cairn_scheduler *system;
+    /* "NAME=VALUE" sets a variable of that launcher, and "NAME" removes one. */
+    cairn_scheduler_list for_launcher[SCHEDULER_LAUNCHER_COUNT];
+
+    /* Fills `nodes` and `tasks`, in a job. A number of tasks that is unknown may be 0. */
+    cairn_status (*read_hosts)(cairn_allocation *allocation, cairn_error *error);
+    bool (*list_hosts)(const char *id, cairn_nodelist *allocated, cairn_strings *failed);
+    bool (*read_seconds_left)(const char *id, double *seconds);
+
+    bool (*read_job)(const char *id, cairn_scheduler_job *job);
+    /* A quicker way than read_job to learn that a start is running. */
+    bool (*is_running)(const cairn_scheduler_start *start);
+    cairn_requeue_reply (*requeue)(const char *id, bool holds);
+    void (*set_comment)(const char *id, const char *text);
+} cairn_scheduler_driver;
+
+/* Ends with NULL. */
+extern const cairn_scheduler_driver *const cairn_scheduler_drivers[];
+
+#endif

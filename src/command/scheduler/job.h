@@ -1,0 +1,90 @@
+/* The job in which this process runs, whichever batch system has it: its hosts, its time and its fate.
+ * Where a system cannot tell, the result is the same as if it did not respond. */
+#ifndef CAIRN_SCHEDULER_JOB_H
+#define CAIRN_SCHEDULER_JOB_H
+
+#include "command/scheduler/nodelist.h"
+#include "foundation/base/string_list.h"
+#include "foundation/os/path.h"
+#include "foundation/scheduler/scheduler.h"
+
+#define CAIRN_JOB_ID_BYTES   48
+#define CAIRN_JOB_WORD_BYTES 128
+#define CAIRN_JOB_LIST_BYTES 8192
+
+/* ---------------------------------------------------------------- hosts and time */
+
+typedef struct cairn_allocation {
+    cairn_nodelist nodes; /* empty: there is no allocation */
+    uint32_t *tasks;      /* on each node, at least 1 */
+    uint32_t ranks;       /* the number that the user has asked for */
+} cairn_allocation;
+
+/* Outside a job the allocation is empty. CAIRN_E_INVALID names a malformed variable. Free the
+ * allocation in either case. */
+cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *error);
+void cairn_allocation_free(cairn_allocation *allocation);
+/* The seconds until the allocation ends, as the system says now, or else as the environment does.
+ * HUGE_VAL: there is no limit, or it is unknown. */
+double cairn_allocation_seconds_left(void);
+
+/* Lists the hosts that the job still has, and as "HOST STATE" those that have failed. Returns false
+ * if the system does not respond. The caller frees both lists in either case. */
+bool cairn_scheduler_list_hosts(cairn_nodelist *allocated, cairn_strings *failed);
+
+typedef enum cairn_scheduler_launcher {
+    SCHEDULER_ANY_LAUNCHER,
+    SCHEDULER_OPEN_MPI,
+    SCHEDULER_HYDRA,
+    SCHEDULER_LAUNCHER_COUNT
+} cairn_scheduler_launcher;
+
+/* Adds what a launcher needs in an allocation to the changes of its environment (cairn_child). */
+void cairn_scheduler_prepare_launcher(cairn_scheduler_launcher launcher, cairn_strings *environment);
+
+/* ---------------------------------------------------------------- the job's fate */
+
+/* One start of a job. */
+typedef struct cairn_scheduler_start {
+    char id[CAIRN_JOB_ID_BYTES]; /* for the system's commands, such as "123_4" in an array; "" outside a job */
+    uint64_t restarts;
+} cairn_scheduler_start;
+
+cairn_scheduler_start cairn_scheduler_this_start(void);
+
+/* What the system says about a job. A text that does not apply is "". */
+typedef struct cairn_scheduler_job {
+    char state[CAIRN_JOB_WORD_BYTES]; /* its own word; "": it does not know the job, or not any more */
+    char partition[CAIRN_JOB_WORD_BYTES], account[CAIRN_JOB_WORD_BYTES], qos[CAIRN_JOB_WORD_BYTES];
+    char nodes[CAIRN_JOB_LIST_BYTES], excluded[CAIRN_JOB_LIST_BYTES];
+    char workdir[CAIRN_PATH_BYTES];
+    uint64_t restarts;
+    bool has_processes; /* it runs, or is suspended */
+    bool forbids_requeue, is_held;
+    bool is_serial;      /* its array runs one task at a time */
+    bool is_interrupted; /* by its time limit, a preemption or a lost node */
+} cairn_scheduler_job;
+
+/* Returns false, with an empty *job, if the system does not respond. */
+bool cairn_scheduler_read_job(const char *id, cairn_scheduler_job *job);
+
+typedef enum cairn_scheduler_fate {
+    FATE_SILENT, /* the system does not respond */
+    FATE_RUNNING,
+    FATE_REQUEUED,
+    FATE_INTERRUPTED, /* the system is ending the job, and will not start it again */
+    FATE_CANCELLED
+} cairn_scheduler_fate;
+
+/* What has become of a start. */
+cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start, cairn_scheduler_job *job);
+/* Requeues the job if its fate is FATE_RUNNING or FATE_INTERRUPTED, and returns its new fate. It keeps
+ * trying for a while, since the system may be away. With `holds` the job waits to be released. */
+cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
+/* Whether the system responds soon, and says that this start is running. */
+bool cairn_scheduler_job_runs(void);
+/* Sets the comment that the queue shows for the job, unless the user has set one. Does not wait for
+ * the system: the caller reaps a child later. */
+void cairn_scheduler_set_comment(const char *text);
+
+#endif

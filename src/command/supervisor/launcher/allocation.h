@@ -1,0 +1,17 @@
+/* The allocation of a batch job as the hosts of a run, whichever launcher it uses. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_ALLOCATION_H
+#define CAIRN_SUPERVISOR_LAUNCHER_ALLOCATION_H
+
+#include "command/scheduler/job.h"
+#include "command/supervisor/console.h"
+#include "command/supervisor/launcher/hosts.h"
+
+cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation, const char *path, cairn_error *error);
+/* The reverse, into an empty allocation. A line without "slots=" has `slots`. Returns false without
+ * memory. */
+bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t slots);
+/* Asks the batch system which nodes have left the allocation or do not respond, and marks them as
+ * lost. Returns whether any of them is new. */
+bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts *hosts, cairn_console *console);
+
+#endif

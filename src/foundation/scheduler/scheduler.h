@@ -1,0 +1,114 @@
+/* What is known of a batch system without asking it: its variables, signals and commands. Each system
+ * is a row of table.c, which is only data, so that ranks and the agent can have it too. What needs
+ * the system's commands is in command/scheduler/driver.h. */
+#ifndef CAIRN_SCHEDULER_SCHEDULER_H
+#define CAIRN_SCHEDULER_SCHEDULER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+/* What the variables of a job mean. */
+typedef enum cairn_scheduler_variable {
+    SCHEDULER_JOB_ID,
+    SCHEDULER_RESTARTS, /* how often the job has been requeued */
+    SCHEDULER_CLUSTER,
+    SCHEDULER_ARRAY_ID,
+    SCHEDULER_ARRAY_TASK,
+    SCHEDULER_SUBMIT_DIR,
+    SCHEDULER_END_TIME,  /* in seconds since 1970 */
+    SCHEDULER_HOSTS,     /* in the system's own notation; it changes if the hosts do */
+    SCHEDULER_THIS_HOST, /* the system's name for it */
+    SCHEDULER_TASKS,     /* how many the user has asked for */
+    SCHEDULER_CPUS_PER_TASK,
+    SCHEDULER_CPUS_ON_HOST,
+    SCHEDULER_MIB_PER_CPU,
+    SCHEDULER_MIB_PER_HOST,
+    SCHEDULER_OVERLAP,   /* set to 1, it lets a launch share its cores with another one */
+    SCHEDULER_PLACEMENT, /* set by a script, it names the hosts of its next launch */
+    SCHEDULER_VARIABLE_COUNT
+} cairn_scheduler_variable;
+
+/* A list ends with NULL, and is empty if a row leaves it out. */
+#define CAIRN_SCHEDULER_LIST 8
+typedef const char *cairn_scheduler_list[CAIRN_SCHEDULER_LIST];
+
+/* A command that changes jobs. No rollback of a script repeats it (supervisor/steps/command.h). */
+typedef struct cairn_scheduler_command {
+    const char *name;
+    /* If there are any, only these subcommands change jobs, and only before the word `query`. Both
+     * may be abbreviated, and have any case. */
+    const char *const *subcommands;
+    const char *query;
+} cairn_scheduler_command;
+
+typedef struct cairn_scheduler {
+    const char *name;                                /* for messages */
+    const char *key;                                 /* for files in DIR */
+    const char *variables[SCHEDULER_VARIABLE_COUNT]; /* NULL: it has none with that meaning */
+    uint64_t first_task;                             /* a lower SCHEDULER_ARRAY_TASK means that there is no array */
+    const char *task_brackets[2];                    /* its commands name a task ARRAY[0]TASK[1] */
+
+    cairn_scheduler_list signs;       /* any of these variables shows that a process is in a job */
+    cairn_scheduler_list seen_by_mpi; /* prefixes of the variables from which mpirun learns the job's hosts */
+    cairn_scheduler_list of_job;      /* prefixes of the variables that a resumed script's steps get anew */
+    cairn_scheduler_list ids;         /* those of them that the steps' tasks keep, since paths have them */
+    /* Those of them that change when a host is lost: lists of names, their lengths, and lists with a
+     * number for each host. */
+    cairn_scheduler_list host_lists, host_counts, slot_lists;
+
+    /* The signals that every process of a job may get before its end, as bits 1 << SIGNAL. Programs are
+     * shielded from them, which is possible for SIGTERM, SIGUSR1 and SIGUSR2. */
+    uint32_t warning_signals;
+    double kill_wait; /* the usual seconds from the signal at the time limit to SIGKILL */
+
+    cairn_scheduler_list temporary_parents; /* where sites make a directory that is named by the job's id */
+    cairn_scheduler_list notices;           /* parts of the lines that it adds to a job's log */
+    const char *directive;                  /* begins a line of a script that has options for it */
+    cairn_scheduler_command run_once[CAIRN_SCHEDULER_LIST];
+} cairn_scheduler;
+
+extern const cairn_scheduler cairn_slurm;
+/* Ends with NULL. */
+extern const cairn_scheduler *const cairn_schedulers[];
+
+/* The first system whose SCHEDULER_JOB_ID is set. Outside a job it is the first of all, to which runs
+ * are submitted. The next functions are about this system. */
+const cairn_scheduler *cairn_scheduler_current(void);
+/* The name of a variable, or "", which no environment has. */
+const char *cairn_scheduler_variable_name(cairn_scheduler_variable variable);
+/* Its value, or NULL. */
+const char *cairn_scheduler_getenv(cairn_scheduler_variable variable);
+/* The number with which its value begins, or 0. */
+uint64_t cairn_scheduler_number(cairn_scheduler_variable variable);
+/* Whether this process is in a job whose id Cairn knows. */
+bool cairn_scheduler_has_job(void);
+bool cairn_scheduler_was_requeued(void);
+/* Whether "NAME=VALUE" belongs to one job. */
+bool cairn_scheduler_is_of_job(const char *variable);
+
+/* Whether this process is in a job of any system, even one whose row has only `signs`. */
+bool cairn_in_batch_job(void);
+/* Returns false unless this process is in a task of an array, of any system. */
+bool cairn_scheduler_array_task(uint64_t *task);
+/* Whether mpirun may learn the hosts of any system's job from "NAME=VALUE". */
+bool cairn_scheduler_is_seen_by_mpi(const char *variable);
+/* Whether a script has a line with options for any system. */
+bool cairn_scheduler_has_directive(const char *script);
+
+/* Finds a command of any system by its executable's name, or returns NULL. It is inline for the agent,
+ * which links only the table. */
+static inline const cairn_scheduler_command *cairn_scheduler_find_command(const char *name)
+{
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        for (const cairn_scheduler_command *command = (*system)->run_once; command->name != NULL; command++) {
+            if (strcmp(command->name, name) == 0) {
+                return command;
+            }
+        }
+    }
+    return NULL;
+}
+
+#endif
