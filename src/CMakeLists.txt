@@ -29,6 +29,10 @@ add_custom_target(cairn_find_commit BYPRODUCTS ${commit_file} VERBATIM COMMENT "
           -P ${CMAKE_CURRENT_SOURCE_DIR}/package/Commit.cmake)
 target_sources(cairn_foundation_base PRIVATE ${commit_file})
 add_dependencies(cairn_foundation_base cairn_find_commit)
+if(CAIRN_TRANSPARENT) # transparent/Wing.cmake puts the other files of the port into its tools
+  set(arch foundation/arch/${CMAKE_SYSTEM_PROCESSOR})
+  cairn_module(${arch}/outside)
+endif()
 cairn_module(foundation/os LIBCAIRN WITHOUT cpu USES ${xxhash})
 set_source_files_properties(foundation/os/rank/mpi_family.c PROPERTIES COMPILE_DEFINITIONS
   CAIRN_OWN_MPI=CAIRN_MPI_$<IF:$<STREQUAL:${cairn_mpi_family},mpich>,MPICH,OPEN_MPI>)

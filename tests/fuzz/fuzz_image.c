@@ -1,9 +1,9 @@
 /* The reader of process images. What it accepts must be safe for a restore, which does not check
  * again. */
+#include "foundation/arch/arch.h"
 #include "support/memory_source.h"
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/format.h"
-#include "transparent/image/host/cpu.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/origin.h"

@@ -1,8 +1,8 @@
-/* image/host/cpu.h. Other processors are imitated by editing the recorded section. */
+/* cairn_cpu_check. Other processors are imitated by editing the recorded section. */
+#include "foundation/arch/arch.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "support/unit.h"
-#include "transparent/image/host/cpu.h"
 
 #define PKRU 9
 

@@ -8,7 +8,7 @@
 #include "foundation/rundir/config.h"
 #include "protocols/detector/tether.h"
 #if CAIRN_HAVE_TRANSPARENT
-#include "transparent/image/host/cpu.h"
+#include "foundation/arch/arch.h"
 #endif
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>

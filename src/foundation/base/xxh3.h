@@ -1,12 +1,12 @@
 /* XXH3 by the widest vectors that this machine has, where the library can choose among several. The
  * digests are the same.
  *
- * The functions that choose return with the upper halves of vector registers in use (base/registers.h). So these four
+ * The functions that choose return with the upper halves of vector registers in use (arch/core.h). So these four
  * names stand for wrappers that clean up after them; the library's other XXH3 functions do not choose. */
 #ifndef CAIRN_BASE_XXH3_H
 #define CAIRN_BASE_XXH3_H
 
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 
 #ifdef CAIRN_HAVE_XXH_DISPATCH
 #define XXH_DISPATCH_DISABLE_REPLACE

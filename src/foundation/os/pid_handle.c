@@ -1,5 +1,6 @@
 #include "foundation/os/pid_handle.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 
@@ -7,17 +8,6 @@
 #include <signal.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-/* Older headers lack these. The numbers are the same on x86-64, aarch64, POWER and RISC-V. */
-#ifndef SYS_pidfd_send_signal
-#define SYS_pidfd_send_signal 424
-#endif
-#ifndef SYS_pidfd_open
-#define SYS_pidfd_open 434
-#endif
-#ifndef SYS_pidfd_getfd
-#define SYS_pidfd_getfd 438
-#endif
 
 static bool read_stat(int pid, cairn_proc_stat *stat)
 {
@@ -31,7 +21,7 @@ bool cairn_pid_open(cairn_pid_handle *handle, int64_t pid)
     if (pid <= 0 || pid > INT32_MAX) {
         return false;
     }
-    *handle = (cairn_pid_handle){.pid = (int)pid, .fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0)};
+    *handle = (cairn_pid_handle){.pid = (int)pid, .fd = (int)syscall(CAIRN_SYS_PIDFD_OPEN, (pid_t)pid, 0)};
     if (!read_stat(handle->pid, &now)) {
         cairn_pid_close(handle);
         return false;
@@ -45,7 +35,7 @@ bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
     cairn_proc_stat now;
 
     if (handle->fd >= 0) {
-        const bool sent = syscall(SYS_pidfd_send_signal, handle->fd, number, NULL, 0) == 0;
+        const bool sent = syscall(CAIRN_SYS_PIDFD_SEND_SIGNAL, handle->fd, number, NULL, 0) == 0;
         if (sent || errno == ESRCH) {
             return sent;
         }
@@ -55,7 +45,7 @@ bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
 
 int cairn_pid_get_fd(const cairn_pid_handle *handle, int number)
 {
-    return handle->fd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, handle->fd, number, 0);
+    return handle->fd < 0 ? -1 : (int)syscall(CAIRN_SYS_PIDFD_GETFD, handle->fd, number, 0);
 }
 
 bool cairn_pid_has_ended(const cairn_pid_handle *handle)

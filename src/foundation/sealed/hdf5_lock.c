@@ -1,6 +1,6 @@
 #include "foundation/sealed/hdf5_lock.h"
 
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 
 #include <hdf5.h>
 #include <pthread.h>

@@ -9,6 +9,7 @@
 #ifndef CAIRN_TRACE_TRACE_H
 #define CAIRN_TRACE_TRACE_H
 
+#include "foundation/arch/core.h"
 #include "foundation/os/time.h"
 #include "protocols/trace/tail.h"
 
@@ -65,11 +66,7 @@ typedef struct cairn_trace_front { /* a cairn_trace begins with it */
 /* Of the processor's clock, or else of the kernel's. */
 static inline uint64_t cairn_trace_steps(void)
 {
-#if defined(__x86_64__)
-    return __builtin_ia32_rdtsc() >> TRACE_STEP_SHIFT;
-#else
-    return cairn_monotonic_ns() >> TRACE_STEP_SHIFT;
-#endif
+    return CAIRN_ARCH_TICKS_OR(cairn_monotonic_ns()) >> TRACE_STEP_SHIFT;
 }
 
 /* The next event is now. For who waits for it, and has the time. */

@@ -7,7 +7,7 @@
 #ifndef CAIRN_CHANNEL_LANE_H
 #define CAIRN_CHANNEL_LANE_H
 
-#include "foundation/base/prefetch.h"
+#include "foundation/arch/core.h"
 #include "rank/channel/envelope.h"
 
 #include <stdatomic.h>

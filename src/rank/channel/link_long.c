@@ -1,5 +1,6 @@
 /* Payloads that are too long for a frame. On one host the receiver copies them out of the sender's
  * memory. Otherwise they are MPI messages between the two buffers, sent right behind their frame. */
+#include "foundation/arch/core.h"
 #include "rank/channel/link_parts.h"
 
 #include <stdlib.h>
@@ -9,7 +10,6 @@
 #define PULL_MAX    ((uint64_t)64 << 20) /* of a payload that is copied at once: nothing else is done meanwhile */
 #define PIECES_MAX  2                    /* behind a frame; more cost more than one message with a handshake */
 
-#define PAGE_BYTES  4096
 #define NEAR_BEFORE 32 /* bytes around a page boundary; see near_page_start */
 #define NEAR_AFTER  128
 
@@ -43,7 +43,7 @@ static announcement in_one_piece(size_t bytes)
  * takes the bytes of a payload that lie near the boundary. Returns how many. */
 static uint32_t near_page_start(const void *data)
 {
-    const uint32_t offset = (uint32_t)(((uintptr_t)data + NEAR_BEFORE) % PAGE_BYTES);
+    const uint32_t offset = (uint32_t)(((uintptr_t)data + NEAR_BEFORE) % CAIRN_PAGE_BYTES);
 
     return offset < NEAR_BEFORE + NEAR_AFTER ? NEAR_BEFORE + NEAR_AFTER - offset : 0;
 }

@@ -1,5 +1,6 @@
 #include "rank/runtime/allowance.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/memory/margin.h"
 #include "foundation/os/path.h"
@@ -12,7 +13,6 @@
 
 #define MIB             1048576.0
 #define HUGE_BYTES      ((size_t)2 << 20)
-#define PAGE_BYTES      4096
 #define SUPPLY_EVERY_US 50000
 #define SUPPLY_SKIPS    20
 /* More than a program fills before its rank has noticed, and offered its copy to the kernel. */
@@ -146,7 +146,7 @@ size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const a
         if (end == present) {
             break;
         }
-        for (; present < end; present += PAGE_BYTES) {
+        for (; present < end; present += CAIRN_PAGE_BYTES) {
             pages[present] = 0;
         }
         pages[end - 1] = 0;

@@ -16,8 +16,8 @@
 #ifndef CAIRN_PROCESS_RUNTIME_H
 #define CAIRN_PROCESS_RUNTIME_H
 
+#include "foundation/arch/core.h"
 #include "foundation/base/pack.h"
-#include "foundation/base/registers.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/blocked_by.h"
 #include "protocols/snapshot/part/part.h"

@@ -1,7 +1,7 @@
 /* cairn/transfer.h: one function of the program serves as both callbacks of a region. */
 #include "rank/snapshot/checkpoint_parts.h"
 
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 
 #include <cairn/transfer.h>
 #include <stdlib.h>

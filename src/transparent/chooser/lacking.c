@@ -3,34 +3,15 @@
  * only at run time, so the stubs are numbered. */
 #include "transparent/chooser/parts.h"
 
+#include "foundation/arch/arch.h"
 #include "transparent/chooser/front.h"
 
-#define STUB_COUNT 2048 /* MPICH 5 has 1,500 names */
-#define STUB_BYTES 16
-#define QUOTE(x)   #x
-#define TEXT(x)    QUOTE(x)
-
-static const char *names[STUB_COUNT];
+static const char *names[CAIRN_ARCH_STUBS];
 static size_t name_count;
 static __typeof__(cairn_front_lacks) *report;
 
-extern char chooser_stubs[] __attribute__((visibility("hidden")));
+/* cairn_arch_stubs call it. */
 void chooser_stub_called(size_t number);
-
-/* clang-format off */
-__asm__(".pushsection .text\n"
-        ".balign " TEXT(STUB_BYTES) "\n"
-        "chooser_stubs:\n"
-        ".set stub_number, 0\n"
-        ".rept " TEXT(STUB_COUNT) "\n"
-        "    endbr64\n"
-        "    mov $stub_number, %edi\n"
-        "    jmp chooser_stub_called\n"
-        "    .balign " TEXT(STUB_BYTES) "\n"
-        "    .set stub_number, stub_number + 1\n"
-        ".endr\n"
-        ".popsection\n");
-/* clang-format on */
 
 void chooser_stub_called(size_t number)
 {
@@ -43,9 +24,9 @@ void *chooser_lacking(const chooser_binding *binding, const char *name)
         return NULL;
     }
     *(void **)&report = cairn_symbols_address(&binding->front, "cairn_front_lacks");
-    if (name_count == STUB_COUNT - 1) {
-        return chooser_stubs + (name_count * STUB_BYTES);
+    if (name_count == CAIRN_ARCH_STUBS - 1) {
+        return cairn_arch_stubs + (name_count * CAIRN_ARCH_STUB_BYTES);
     }
     names[name_count] = name + (name[0] == 'P');
-    return chooser_stubs + (name_count++ * STUB_BYTES);
+    return cairn_arch_stubs + (name_count++ * CAIRN_ARCH_STUB_BYTES);
 }

@@ -57,12 +57,12 @@ static slice slice_of(const window_entry *entry)
     if (entry->state != WINDOW_LIVE) {
         return (slice){0};
     }
-    const uint64_t pages = entry->bytes / WINDOW_PAGE;
+    const uint64_t pages = entry->bytes / CAIRN_PAGE_BYTES;
     const uint64_t each = pages / entry->count;
     const uint64_t rest = pages % entry->count;
     const uint64_t first = (entry->own * each) + (entry->own < rest ? entry->own : rest);
 
-    return (slice){entry->offset + (first * WINDOW_PAGE), (each + (entry->own < rest)) * WINDOW_PAGE};
+    return (slice){entry->offset + (first * CAIRN_PAGE_BYTES), (each + (entry->own < rest)) * CAIRN_PAGE_BYTES};
 }
 
 size_t cairn_windows_slice_bytes(const cairn_windows *windows)
@@ -83,7 +83,7 @@ static bool is_valid(const cairn_windows *windows)
     const uint64_t region = windows->head.region_bytes;
 
     if (windows->head.first_host >= windows->count || region > MEMORY_BYTES / (windows->count + 1) ||
-        region % WINDOW_PAGE != 0 || (windows->entry_count > 0 && region <= WINDOW_TABLE_BYTES)) {
+        region % CAIRN_PAGE_BYTES != 0 || (windows->entry_count > 0 && region <= WINDOW_TABLE_BYTES)) {
         return false;
     }
     for (size_t i = 0; i < windows->entry_count; i++) {
@@ -93,7 +93,7 @@ static bool is_valid(const cairn_windows *windows)
         if (entry->state >= WINDOW_JOINED &&
             (entry->state > WINDOW_LIVE || entry->own >= entry->count || entry->offset / region - 1 >= windows->count ||
              within < WINDOW_TABLE_BYTES || entry->bytes > region - within ||
-             (entry->offset | entry->bytes) % WINDOW_PAGE != 0)) {
+             (entry->offset | entry->bytes) % CAIRN_PAGE_BYTES != 0)) {
             return false;
         }
     }
@@ -232,7 +232,7 @@ static cairn_status choose_region(const cairn_windows *windows, const window_add
         allowed = addresses[rank].max_bytes < allowed ? addresses[rank].max_bytes : allowed;
         in_use = addresses[rank].region_bytes > in_use ? addresses[rank].region_bytes : in_use;
     }
-    allowed = allowed / (windows->count + 1) / WINDOW_PAGE * WINDOW_PAGE;
+    allowed = allowed / (windows->count + 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
     if (in_use > allowed || allowed < window_host_bytes(windows->count)) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "the limit on the size of files (ulimit -f) is too low for %s",
                           MEMORY_NAME);
@@ -269,7 +269,7 @@ static cairn_status attach(cairn_windows *windows, const window_address *lowest,
 
 static bool is_zero(const char *page)
 {
-    return page[0] == 0 && memcmp(page, page + 1, WINDOW_PAGE - 1) == 0;
+    return page[0] == 0 && memcmp(page, page + 1, CAIRN_PAGE_BYTES - 1) == 0;
 }
 
 /* Pages of zeros stay holes. */
@@ -280,10 +280,10 @@ static cairn_status fill(const cairn_windows *windows, slice to, const char *dat
     if (memory == MAP_FAILED) {
         return cairn_fail_errno(error, errno, MEMORY_NAME, "mmap");
     }
-    for (size_t at = 0; at < to.bytes; at += WINDOW_PAGE) {
-        const size_t bytes = to.bytes - at < WINDOW_PAGE ? to.bytes - at : WINDOW_PAGE;
+    for (size_t at = 0; at < to.bytes; at += CAIRN_PAGE_BYTES) {
+        const size_t bytes = to.bytes - at < CAIRN_PAGE_BYTES ? to.bytes - at : CAIRN_PAGE_BYTES;
 
-        if (bytes < WINDOW_PAGE || !is_zero(data + at)) {
+        if (bytes < CAIRN_PAGE_BYTES || !is_zero(data + at)) {
             memcpy(memory + at, data + at, bytes);
         }
     }

@@ -4,10 +4,12 @@
  * also catches the library's calls to itself, such as those of malloc and fopen. */
 #include "transparent/guest/guest.h"
 
+#include "foundation/arch/arch.h"
 #include "transparent/guest/link.h"
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <gnu/lib-names.h>
 #include <link.h>
 #include <signal.h>
@@ -17,10 +19,7 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <unistd.h>
-
-#define PAGE_BYTES ((uintptr_t)4096)
 
 static guest_system_call_function *host;
 static void (*served)(void *request);
@@ -33,21 +32,8 @@ bool guest_is_hosted(void)
 
 /* ---------------------------------------------------------------- the replacements */
 
+/* cairn_arch_forward_entry calls it. */
 long guest_forward(long a, long b, long c, long d, long e, long f, long number);
-void guest_forward_entry(void);
-
-/* A jump leaves the number of the system call in RAX. */
-__asm__(".pushsection .text\n"
-        ".globl guest_forward_entry\n"
-        ".hidden guest_forward_entry\n"
-        "guest_forward_entry:\n"
-        "    .cfi_startproc\n"
-        "    push %rax; .cfi_adjust_cfa_offset 8\n"
-        "    call guest_forward\n"
-        "    pop %rcx; .cfi_adjust_cfa_offset -8\n"
-        "    ret\n"
-        "    .cfi_endproc\n"
-        ".popsection\n");
 
 long guest_forward(long a, long b, long c, long d, long e, long f, long number)
 {
@@ -68,6 +54,26 @@ static long forward_syscall(long number, long a, long b, long c, long d, long e,
 static long forward_send(long fd, long data, long bytes, long flags)
 {
     return guest_forward(fd, data, bytes, flags, 0, 0, SYS_sendto);
+}
+
+static long forward_open(long path, long flags, long mode)
+{
+    return guest_forward(AT_FDCWD, path, flags, mode, 0, 0, SYS_openat);
+}
+
+static long forward_creat(long path, long mode)
+{
+    return forward_open(path, O_WRONLY | O_CREAT | O_TRUNC, mode);
+}
+
+static long forward_pipe(long pair)
+{
+    return guest_forward(pair, 0, 0, 0, 0, 0, SYS_pipe2);
+}
+
+static long forward_epoll_create(void)
+{
+    return guest_forward(0, 0, 0, 0, 0, 0, SYS_epoll_create1);
 }
 
 /* malloc then uses mmap. */
@@ -104,22 +110,23 @@ typedef struct replacement {
 } replacement;
 
 /* clang-format off */
-#define AS(name, call)   {#name, SYS_##call, guest_forward_entry}
-#define CALL(name)       {#name, SYS_##name, guest_forward_entry}
+#define AS(name, call)   {#name, SYS_##call, cairn_arch_forward_entry}
+#define CALL(name)       {#name, SYS_##name, cairn_arch_forward_entry}
 #define BY(name, target) {#name, 0, (void (*)(void))(target)}
 
 static const replacement replacements[] = {
     CALL(mmap), CALL(munmap), CALL(mremap), CALL(madvise), CALL(shmat), BY(brk, refuse_memory), BY(sbrk, refuse_memory),
-    CALL(open), CALL(openat), CALL(creat), CALL(socket), CALL(socketpair), CALL(accept), CALL(accept4),
-    CALL(pipe), CALL(pipe2), CALL(epoll_create), CALL(epoll_create1), AS(eventfd, eventfd2), CALL(timerfd_create),
-    CALL(memfd_create), CALL(inotify_init1), CALL(dup), CALL(dup2), CALL(dup3), CALL(fcntl), CALL(ioctl), CALL(close),
-    AS(__close_nocancel, close), CALL(bind), CALL(write), CALL(writev), BY(send, forward_send), CALL(sendto),
-    CALL(sendmsg), CALL(recvmsg), BY(syscall, forward_syscall),
-    AS(_exit, exit_group), AS(abort, tgkill), AS(raise, tgkill), CALL(kill), CALL(fork), CALL(vfork), CALL(execve),
-    BY(pthread_create, refuse_task), BY(posix_spawn, refuse_task), BY(posix_spawnp, refuse_task),
+    BY(open, forward_open), CALL(openat), BY(creat, forward_creat), CALL(socket), CALL(socketpair), CALL(accept),
+    CALL(accept4), BY(pipe, forward_pipe), CALL(pipe2), BY(epoll_create, forward_epoll_create), CALL(epoll_create1),
+    AS(eventfd, eventfd2), CALL(timerfd_create), CALL(memfd_create), CALL(inotify_init1), CALL(dup), AS(dup2, dup3),
+    CALL(dup3), CALL(fcntl), CALL(ioctl), CALL(close), AS(__close_nocancel, close), CALL(bind), CALL(write),
+    CALL(writev), BY(send, forward_send), CALL(sendto), CALL(sendmsg), CALL(recvmsg), BY(syscall, forward_syscall),
+    AS(_exit, exit_group), AS(abort, tgkill), AS(raise, tgkill), CALL(kill), AS(fork, clone), AS(vfork, clone),
+    CALL(execve), BY(pthread_create, refuse_task), BY(posix_spawn, refuse_task), BY(posix_spawnp, refuse_task),
     BY(sigaction, ignore_action), BY(sigprocmask, ignore), BY(pthread_sigmask, ignore), CALL(sigaltstack),
-    CALL(alarm), CALL(setitimer), CALL(timer_create), BY(sched_setaffinity, ignore), BY(pthread_setaffinity_np, ignore),
-    CALL(setrlimit), AS(prlimit, prlimit64), CALL(setpriority), CALL(mlockall), CALL(chdir), CALL(fchdir),
+    BY(alarm, ignore), CALL(setitimer), CALL(timer_create), BY(sched_setaffinity, ignore),
+    BY(pthread_setaffinity_np, ignore), CALL(setrlimit), AS(prlimit, prlimit64), CALL(setpriority), CALL(mlockall),
+    CALL(chdir), CALL(fchdir),
 };
 /* clang-format on */
 
@@ -129,11 +136,10 @@ static _Noreturn void fail(const char *name, const char *cause)
     _exit(1);
 }
 
-/* mov $number, %eax; movabs $target, %r11; jmp *%r11 */
 static void replace(void *function, const replacement *by)
 {
-    unsigned char jump[] = {0xb8, [5] = 0x49, 0xbb, [15] = 0x41, 0xff, 0xe3};
-    char *page = (char *)function - ((uintptr_t)function % PAGE_BYTES);
+    unsigned char jump[CAIRN_ARCH_FORWARD_BYTES];
+    char *page = (char *)function - ((uintptr_t)function % CAIRN_PAGE_BYTES);
     const size_t bytes = (size_t)((char *)function - page) + sizeof jump;
     const Elf64_Sym *symbol = NULL;
     Dl_info about;
@@ -144,8 +150,7 @@ static void replace(void *function, const replacement *by)
     if (symbol->st_size < sizeof jump) { /* it only calls another one, as pipe does */
         return;
     }
-    memcpy(jump + 1, &by->number, sizeof by->number);
-    memcpy(jump + 7, (const void *)&by->target, sizeof by->target);
+    cairn_arch_write_forward(jump, by->number, by->target);
     if (mprotect(page, bytes, PROT_READ | PROT_WRITE | PROT_EXEC) != 0) {
         fail(by->name, strerror(errno));
     }
@@ -183,7 +188,7 @@ static int adopt_object(struct dl_phdr_info *object, size_t bytes, void *wanted)
     }
     for (const Elf64_Phdr *part = object->dlpi_phdr; part < object->dlpi_phdr + object->dlpi_phnum; part++) {
         if (part->p_type == PT_LOAD) {
-            start = part->p_vaddr < start ? part->p_vaddr & -PAGE_BYTES : start;
+            start = part->p_vaddr < start ? part->p_vaddr & -CAIRN_PAGE_BYTES : start;
             end = part->p_vaddr + part->p_memsz;
         }
     }

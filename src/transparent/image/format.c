@@ -123,7 +123,7 @@ static bool contains(const cairn_image_mapping *mapping, uint64_t address, int p
 static bool has_vdso_functions(const cairn_image_process *process, const cairn_image_mapping *mapping)
 {
     for (size_t i = 0; i < CAIRN_VDSO_FUNCTIONS; i++) {
-        if (process->vdso_functions[i] > mapping->end - process->first_vdso - CAIRN_VDSO_JUMP_BYTES) {
+        if (process->vdso_functions[i] > mapping->end - process->first_vdso - CAIRN_ARCH_JUMP_BYTES) {
             return false;
         }
     }

@@ -10,6 +10,7 @@
 #ifndef CAIRN_IMAGE_FORMAT_H
 #define CAIRN_IMAGE_FORMAT_H
 
+#include "foundation/arch/arch.h"
 #include "foundation/base/byte_source.h"
 #include "foundation/base/checksum.h"
 #include "transparent/image/control.h"
@@ -19,8 +20,6 @@
 #define CAIRN_IMAGE_VERSION 3
 #define CAIRN_IMAGE_MAGIC   "CAIRNIMG"
 #define CAIRN_IMAGE_NONE    UINT32_MAX
-#define CAIRN_PAGE_BYTES    UINT64_C(4096)
-#define CAIRN_USER_END      UINT64_C(0x7ffffffff000)
 
 typedef enum cairn_image_section {
     CAIRN_SECTION_TREE,
@@ -30,7 +29,7 @@ typedef enum cairn_image_section {
     CAIRN_SECTION_RUNS,
     CAIRN_SECTION_OBJECTS,     /* the size of each, as a uint64_t */
     CAIRN_SECTION_AFFINITIES,  /* the first is that of the keeper */
-    CAIRN_SECTION_CPU,         /* host/cpu.h */
+    CAIRN_SECTION_CPU,         /* arch/arch.h */
     CAIRN_SECTION_FILES,       /* host/files.h */
     CAIRN_SECTION_DESCRIPTORS, /* descriptors/descriptors.h */
     CAIRN_SECTION_PAGES,

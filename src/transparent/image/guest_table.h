@@ -10,7 +10,6 @@
 #include "transparent/image/control.h"
 #include "transparent/image/system_call.h"
 
-#include <asm/prctl.h>
 #include <fcntl.h>
 
 #define CAIRN_GUEST_START_SECONDS 30 /* then a start is given up */
@@ -29,7 +28,7 @@ typedef struct cairn_guest_table {
     volatile uint64_t host_pointer;   /* that of the thread which is calling it, or 0 */
     volatile uint64_t held_signals;   /* blocked during that call; the caller unblocks them */
     uint64_t vdso;                    /* this kernel's */
-    uint32_t has_fsgsbase;
+    uint32_t can_write_pointer;       /* without a system call */
     uint32_t range_count;
     uint32_t descriptor_end;                            /* no higher number has been listed */
     uint64_t descriptors[CAIRN_GUEST_DESCRIPTORS / 64]; /* a bit for each number */
@@ -56,19 +55,11 @@ static inline bool cairn_guest_lists_range(const cairn_guest_table *table, uint6
  * protector. */
 static inline void cairn_guest_set_pointer(const cairn_guest_table *table, uint64_t pointer)
 {
-    if (table->has_fsgsbase) {
-        __asm__ volatile("wrfsbase %0" : : "r"(pointer) : "memory");
+    if (table->can_write_pointer) {
+        cairn_arch_write_thread_pointer(pointer);
     } else {
-        (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_SET_FS, pointer);
+        (void)cairn_arch_set_thread_pointer(pointer);
     }
-}
-
-static inline uint64_t cairn_thread_pointer(void)
-{
-    uint64_t pointer = 0;
-
-    __asm__ volatile("mov %%fs:0, %0" : "=r"(pointer));
-    return pointer;
 }
 
 #endif

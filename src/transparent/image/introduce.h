@@ -30,7 +30,7 @@ static inline void cairn_send_memory(uint64_t name)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct msghdr message = CAIRN_PASS_MESSAGE("", 1, CAIRN_PASS_FDS(1));
     const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const int memory = (int)CAIRN_SYSTEM_CALL(SYS_open, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC);
+    const int memory = (int)CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC);
 
     memcpy(address.sun_path + 1, &name, CAIRN_INTRODUCTION_NAME_BYTES);
     message.msg_name = &address;

@@ -11,7 +11,7 @@
  * after a failure. */
 static inline long cairn_set_next_id(int32_t id)
 {
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, "/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, "/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
     char digits[10];
     char *at = digits + sizeof digits;
 

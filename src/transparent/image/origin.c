@@ -1,8 +1,8 @@
 #include "transparent/image/origin.h"
 
+#include "foundation/arch/arch.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
-#include "transparent/image/host/cpu.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* The section IDENTITIES: what a program can learn about itself and its host, and a restore has to
  * give back. It has a cairn_origin_tree, a cairn_origin_process for each process, and the processor
- * of the capture as host/cpu.h packs it. It is empty if the tree has agents of version 1, which
+ * of the capture as arch/arch.h packs it. It is empty if the tree has agents of version 1, which
  * cannot run in a PID namespace. All ids are stable ones. */
 #ifndef CAIRN_IMAGE_ORIGIN_H
 #define CAIRN_IMAGE_ORIGIN_H

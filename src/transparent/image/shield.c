@@ -21,11 +21,11 @@ static bool read_head(const char *path, head *start)
     struct stat file = {0};
 
     *start = (head){.text = ""};
-    if (CAIRN_SYSTEM_CALL(SYS_stat, path, &file) != 0 || !S_ISREG(file.st_mode) ||
+    if (CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, path, &file) != 0 || !S_ISREG(file.st_mode) ||
         (file.st_mode & (S_ISUID | S_ISGID)) != 0) {
         return false;
     }
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0) {
         return false;
@@ -54,7 +54,7 @@ static bool is_dynamic(const char *path)
             return false;
         }
     }
-    if (memcmp(start.text, ELFMAG, SELFMAG) != 0 || start.elf.e_machine != EM_X86_64) {
+    if (memcmp(start.text, ELFMAG, SELFMAG) != 0 || start.elf.e_machine != CAIRN_ARCH_ELF_MACHINE) {
         return false;
     }
     for (uint64_t i = 0, at = start.elf.e_phoff;
@@ -74,7 +74,7 @@ static bool is_dynamic_in_path(const char *name)
 
         if (length + strlen(name) + 2 <= sizeof path) {
             (void)stpcpy(stpcpy(mempcpy(path, at, length), length > 0 ? "/" : ""), name);
-            if (CAIRN_SYSTEM_CALL(SYS_access, path, X_OK) == 0) {
+            if (CAIRN_SYSTEM_CALL(SYS_faccessat, AT_FDCWD, path, X_OK) == 0) {
                 return is_dynamic(path);
             }
         }
@@ -86,6 +86,6 @@ static bool is_dynamic_in_path(const char *name)
 bool cairn_shield_applies(const cairn_tree_control *control, const char *path, bool searches)
 {
     /* A container may lack the agent's directory. */
-    return control->has_signal_filter && CAIRN_SYSTEM_CALL(SYS_access, control->tools, X_OK) == 0 &&
+    return control->has_signal_filter && CAIRN_SYSTEM_CALL(SYS_faccessat, AT_FDCWD, control->tools, X_OK) == 0 &&
            (searches && strchr(path, '/') == NULL ? is_dynamic_in_path(path) : is_dynamic(path));
 }

@@ -3,26 +3,20 @@
 #ifndef CAIRN_IMAGE_SYSTEM_CALL_H
 #define CAIRN_IMAGE_SYSTEM_CALL_H
 
-#include <stdint.h>
-#include <sys/syscall.h>
+#include "foundation/arch/arch.h"
 
-static inline long cairn_system_call(long number, long a, long b, long c, long d, long e, long f)
-{
-    register long r10 __asm__("r10") = d;
-    register long r8 __asm__("r8") = e;
-    register long r9 __asm__("r9") = f;
-
-    __asm__ volatile("syscall"
-                     : "+a"(number)
-                     : "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9)
-                     : "rcx", "r11", "memory");
-    return number;
-}
+#include <time.h>
 
 /* CAIRN_SYSTEM_CALL(SYS_close, fd): arguments may be pointers, and missing ones are 0. */
 #define CAIRN_SYSTEM_CALL(...) CAIRN_SYSTEM_CALL_6(__VA_ARGS__, 0, 0, 0, 0, 0, 0, 0)
 #define CAIRN_SYSTEM_CALL_6(number, a, b, c, d, e, f, ...)                                                             \
     cairn_system_call(number, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e), (long)(f))
+
+/* Waits for a millisecond, or less if a signal comes. */
+static inline void cairn_system_nap(void)
+{
+    (void)CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, &(struct timespec){.tv_nsec = 1000000});
+}
 
 /* The argument of rt_sigaction. All zeros is the default action. */
 typedef struct cairn_kernel_action {

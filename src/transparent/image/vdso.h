@@ -3,6 +3,7 @@
 #ifndef CAIRN_IMAGE_VDSO_H
 #define CAIRN_IMAGE_VDSO_H
 
+#include "foundation/arch/arch.h"
 #include "transparent/image/control.h"
 
 #include <elf.h>
@@ -15,9 +16,9 @@
  * the size of its code. */
 static inline uint64_t cairn_vdso_find(const char *vdso, uint64_t offsets[CAIRN_VDSO_FUNCTIONS])
 {
-    static const char *const names[CAIRN_VDSO_FUNCTIONS] = {"__vdso_clock_gettime", "__vdso_gettimeofday",
-                                                            "__vdso_time",          "__vdso_getcpu",
-                                                            "__vdso_clock_getres",  "__vdso_getrandom"};
+#define NAME_OF(name, number) name,
+    static const char *const names[CAIRN_VDSO_FUNCTIONS] = {CAIRN_ARCH_VDSO_FUNCTIONS(NAME_OF)};
+#undef NAME_OF
     const Elf64_Ehdr *header = (const void *)vdso;
     const Elf64_Shdr *sections = (const void *)(vdso + header->e_shoff);
     const Elf64_Phdr *segment = (const void *)(vdso + header->e_phoff); /* its only loaded one is first */

@@ -1,5 +1,6 @@
 #include "transparent/journal/apart.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "transparent/journal/state.h"
@@ -10,8 +11,7 @@
 #include <unistd.h>
 
 /* Of Linux 5.9. Containers allow it where they forbid unshare. */
-#define SYSTEM_CALL_CLOSE_RANGE 436
-#define CLOSE_UNSHARE           2
+#define CLOSE_UNSHARE 2
 
 cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error)
 {
@@ -23,7 +23,7 @@ cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error)
         return status;
     }
     journal->keeps_channel = true;
-    if (syscall(SYSTEM_CALL_CLOSE_RANGE, UINT32_MAX, UINT32_MAX, CLOSE_UNSHARE) != 0 && unshare(CLONE_FILES) != 0) {
+    if (syscall(CAIRN_SYS_CLOSE_RANGE, UINT32_MAX, UINT32_MAX, CLOSE_UNSHARE) != 0 && unshare(CLONE_FILES) != 0) {
         return cairn_fail(error, CAIRN_E_STATE, "this host does not let a thread have its own descriptors (%s)",
                           strerror(errno));
     }

@@ -1,4 +1,4 @@
-/* Decodes the system calls of x86-64 that the filter stops. */
+/* Decodes the system calls that the filter stops. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
 #include "transparent/journal/intercept/actions.h"
@@ -260,9 +260,8 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
     }
 }
 
-static bool decode_contents(jn_request *request, const uint64_t *a)
+static bool decode_contents(jn_request *request, long number, const uint64_t *a)
 {
-    const int number = request->call->number;
     const int fd = (int)a[0];
 
     switch (number) {
@@ -305,32 +304,19 @@ static bool decode_contents(jn_request *request, const uint64_t *a)
     return true;
 }
 
-static void decode_names(jn_request *request, const uint64_t *a)
+static void decode_names(jn_request *request, long number, const uint64_t *a)
 {
-    const int number = request->call->number;
     const int fd = (int)a[0];
-    const uint64_t here[] = {(uint64_t)AT_FDCWD, a[0], (uint64_t)AT_FDCWD, a[1]};
 
     switch (number) {
-    case SYS_open:
-    case SYS_creat:
-        open_file(request, AT_FDCWD, a[0], number == SYS_open ? (uint32_t)a[1] : O_WRONLY | O_CREAT | O_TRUNC);
-        break;
     case SYS_openat:
         open_file(request, fd, a[1], (uint32_t)a[2]);
         break;
-    case JN_SYS_OPENAT2:
+    case CAIRN_SYS_OPENAT2:
         open_file_how(request, fd, a[1], a[2]);
         break;
     case SYS_truncate:
         truncate_file(request, a[0], a[1]);
-        break;
-    case SYS_mkdir:
-        act(request, MAKE_DIRECTORY, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_mknod:
-    case SYS_symlink:
-        act(request, CREATE, AT_FDCWD, a[number == SYS_symlink], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_mkdirat:
         act(request, MAKE_DIRECTORY, fd, a[1], AT_SYMLINK_NOFOLLOW);
@@ -344,30 +330,19 @@ static void decode_names(jn_request *request, const uint64_t *a)
     case SYS_bind:
         bind_socket(request, a[1], (uint32_t)a[2]);
         break;
-    case SYS_unlink:
-    case SYS_rmdir:
-        act(request, number == SYS_rmdir ? REMOVE_DIRECTORY : REMOVE, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
-        break;
     case SYS_unlinkat:
         act(request, (a[2] & AT_REMOVEDIR) != 0 ? REMOVE_DIRECTORY : REMOVE, fd, a[1], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_rename:
-    case SYS_link:
-        rename_or_link(request, number == SYS_link, here, 0);
         break;
     case SYS_renameat:
     case SYS_renameat2:
     case SYS_linkat:
         rename_or_link(request, number == SYS_linkat, a, number == SYS_renameat ? 0 : a[4]);
         break;
-    case SYS_chmod:
-        act(request, SET_MODE, AT_FDCWD, a[0], 0);
-        break;
     case SYS_fchmod:
         act(request, SET_MODE, fd, 0, AT_EMPTY_PATH);
         break;
     case SYS_fchmodat:
-    case JN_SYS_FCHMODAT2:
+    case CAIRN_SYS_FCHMODAT2:
         act(request, SET_MODE, fd, a[1], number == SYS_fchmodat ? 0 : a[3]);
         break;
     case SYS_setxattr:
@@ -377,19 +352,14 @@ static void decode_names(jn_request *request, const uint64_t *a)
     case SYS_fsetxattr:
         set_attribute(request, a[1], fd, 0, AT_EMPTY_PATH);
         break;
-    case JN_SYS_SETXATTRAT:
+    case CAIRN_SYS_SETXATTRAT:
         set_attribute(request, a[3], fd, a[1], a[2]);
         break;
-    case SYS_utime:
-    case SYS_utimes:
-        act(request, SET_TIME, AT_FDCWD, a[0], 0);
-        break;
-    case SYS_futimesat:
     case SYS_utimensat:
         if (a[1] == 0) { /* a file that has just been written needs no search for its path */
             jn_change_descriptor(request, fd, (jn_entry){.flags = JN_UNTIMED}, NULL);
         } else {
-            act(request, SET_TIME, fd, a[1], number == SYS_utimensat ? a[3] : 0);
+            act(request, SET_TIME, fd, a[1], a[3]);
         }
         break;
     default:
@@ -397,22 +367,12 @@ static void decode_names(jn_request *request, const uint64_t *a)
     }
 }
 
-static bool is_open(int number)
-{
-    return number == SYS_open || number == SYS_creat || number == SYS_openat || number == JN_SYS_OPENAT2;
-}
-
 /* These calls end no tally, and bring no descriptor that can be written to. */
-static bool decode_read(jn_request *request, const uint64_t *a)
+static bool decode_read(jn_request *request, long number, const uint64_t *a)
 {
-    const int number = request->call->number;
-
     if (number == SYS_openat && only_reads((uint32_t)a[2])) {
         jn_read_path(request, (int)a[0], a[1]);
         jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
-    } else if (number == SYS_open && only_reads((uint32_t)a[1])) {
-        jn_read_path(request, AT_FDCWD, a[0]);
-        jn_hide_ahead(request, AT_FDCWD, a[0], (uint32_t)a[1]);
     } else if (number == SYS_execve) {
         jn_read_path(request, AT_FDCWD, a[0]);
     } else {
@@ -421,23 +381,37 @@ static bool decode_read(jn_request *request, const uint64_t *a)
     return true;
 }
 
+static void decode_file_call(jn_request *request)
+{
+    const cairn_arch_call call = cairn_arch_common_call(request->call->number, (const long *)request->call->arguments);
+    const uint64_t *a = (const uint64_t *)call.arguments;
+
+    if (decode_contents(request, call.number, a)) {
+        return;
+    }
+    if (decode_read(request, call.number, a)) {
+        return;
+    }
+    if (call.number == SYS_openat || call.number == CAIRN_SYS_OPENAT2) {
+        jn_add_arrival(request->journal, request->call);
+    }
+    jn_close_tallies(request->journal, NULL); /* a path may lead to any of their files */
+    decode_names(request, call.number, a);
+}
+
 void jn_decode(jn_request *request)
 {
     const jn_call *call = request->call;
 
-    if (call->architecture != AUDIT_ARCH_X86_64 || (call->number & JN_X32_BIT) != 0) {
+    if (call->architecture != CAIRN_ARCH_AUDIT || (call->number & CAIRN_ARCH_NO_CALL) != 0) {
         lose_sight(request, "the program makes 32-bit system calls, which the journal does not decode");
-    } else if (call->number == JN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
+    } else if (call->number == CAIRN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
         lose_sight(request, "the program uses io_uring, which changes files without system calls");
     } else if (call->number == SYS_rt_sigaction) {
         install_handler(request, (int)call->arguments[0], call->arguments[1]);
     } else if (jn_brings_descriptor(call->number)) {
         jn_add_arrival(request->journal, call);
-    } else if (!decode_contents(request, call->arguments) && !decode_read(request, call->arguments)) {
-        if (is_open(call->number)) {
-            jn_add_arrival(request->journal, call);
-        }
-        jn_close_tallies(request->journal, NULL); /* a path may lead to any of their files */
-        decode_names(request, call->arguments);
+    } else {
+        decode_file_call(request);
     }
 }

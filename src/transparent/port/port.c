@@ -1,5 +1,6 @@
 #include "transparent/port/port.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/file.h"
 
 #include <fcntl.h>
@@ -7,14 +8,13 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define PAGE_BYTES 4096U
-#define SPAN_MAX   (1U << 20)
-#define SPAN_MIN   (128U << 10)
-#define SPANS_ALL  (UINT64_C(1) << 30) /* address space of all lanes, unless each has SPAN_MIN */
+#define SPAN_MAX  (1U << 20)
+#define SPAN_MIN  (128U << 10)
+#define SPANS_ALL (UINT64_C(1) << 30) /* address space of all lanes, unless each has SPAN_MIN */
 
 static size_t whole_pages(size_t bytes)
 {
-    return (bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    return (bytes + CAIRN_PAGE_BYTES - 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
 }
 
 port_layout port_layout_for(uint32_t count)

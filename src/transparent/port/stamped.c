@@ -1,6 +1,6 @@
 #include "transparent/port/stamped.h"
 
-#include "foundation/base/prefetch.h"
+#include "foundation/arch/core.h"
 
 #include <string.h>
 

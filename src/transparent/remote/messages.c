@@ -1,7 +1,7 @@
 /* The calls of back.h that send and receive. */
 #include "transparent/remote/remote.h"
 
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 
 static bool has_alternatives; /* back_await_any_of */
 

@@ -4,6 +4,7 @@
  * far. */
 #include "transparent/remote/remote.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/time.h"
 #include "rank/channel/bell.h"
 #include "transparent/remote/direct.h"
@@ -43,13 +44,6 @@ static struct {
     bool has_yielded;          /* so it polls within a call that waits */
     waiter idle;
 } polls;
-
-static void pause_core(void)
-{
-#ifdef __x86_64__
-    __builtin_ia32_pause();
-#endif
-}
 
 static void yield(double now)
 {
@@ -162,7 +156,7 @@ void wait_step(waiter *w)
     if (has_moved) {
         restart(w);
     } else {
-        pause_core();
+        cairn_arch_pause();
     }
 }
 

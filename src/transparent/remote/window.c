@@ -12,7 +12,7 @@
 #include <sys/mman.h>
 
 /* A snapshot has every page of a segment, but only the touched pages of private memory. */
-#define SEGMENT_BYTES_MAX ((UINT64_C(1) << 30) + (UINT64_C(2) * WINDOW_PAGE))
+#define SEGMENT_BYTES_MAX ((UINT64_C(1) << 30) + (UINT64_C(2) * CAIRN_PAGE_BYTES))
 #define SEGMENTS_MAX      1024 /* each makes the search for a free range longer */
 
 static window_host *host;
@@ -128,7 +128,7 @@ static window_entry *reserve(uint32_t own, uint32_t count, size_t bytes, size_t 
     if (entry != NULL) {
         entry->own = own;
         entry->count = count;
-        entry->bytes = (bytes + WINDOW_PAGE - 1) / WINDOW_PAGE * WINDOW_PAGE;
+        entry->bytes = (bytes + CAIRN_PAGE_BYTES - 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
         entry->offset = own == 0 ? free_range(entry->bytes) : 0;
         entry->state = WINDOW_RESERVED;
     }

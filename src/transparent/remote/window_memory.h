@@ -7,13 +7,14 @@
 #ifndef CAIRN_MPI_REMOTE_WINDOW_MEMORY_H
 #define CAIRN_MPI_REMOTE_WINDOW_MEMORY_H
 
+#include "foundation/arch/core.h"
+
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define WINDOW_EXTERNAL 256   /* the memfd's id in an image */
 #define WINDOW_ENTRIES  65536 /* of a table; Open MPI has fewer communicators */
-#define WINDOW_PAGE     4096U
 
 typedef struct window_rank {
     /* The companion's. */

@@ -30,8 +30,8 @@ only_mpich='/mpich/|^src/mpi/local/'
 
 # The C half of the Fortran module needs a header of the Fortran compiler.
 find src jobs -name '*.c' ! -path 'src/fortran/*' | sort >"$room/all"
-transparent='src/transparent/'
-grep -Ev "^$transparent" "$room/all" >"$room/portable"
+transparent='(transparent|foundation/arch/[a-z0-9_]+)/'
+grep -Ev "^src/$transparent" "$room/all" >"$room/portable"
 
 # compiles WHAT LIST COMPILER ARGUMENTS
 compiles() {
@@ -45,9 +45,9 @@ if cmake -S "$top" -B "$room/off" -G Ninja -DCAIRN_TRANSPARENT=OFF -DCMAKE_EXPOR
     sed -n 's/^ *"file": "\(.*\)",\?$/\1/p' "$room/off/compile_commands.json" | sort -u >"$room/built"
     expect_text "$room/built" '/src/command/supervisor/supervisor[.]c$' "the build without --transparent"
     grep -F "$top/" "$room/built" | sed "s|^$top/||" | grep -E '^(src|jobs|tests)/' >"$room/ours"
-    grep -E "^$transparent" "$room/ours" >"$err"
+    grep -E "^src/$transparent" "$room/ours" >"$err"
     xargs -a "$room/ours" grep -L '^#if CAIRN_HAVE_TRANSPARENT' |
-        xargs grep -lE "^#include \"${transparent#src/}" >>"$err"
+        xargs grep -lE "^#include \"$transparent" >>"$err"
     [ ! -s "$err" ] || fail "the build without --transparent has these files"
 else
     fail "cmake -DCAIRN_TRANSPARENT=OFF"

@@ -1,5 +1,5 @@
 /* Asks the processor after each public call, and in each callback, whether the upper halves of
- * vector registers are in use (base/registers.h).
+ * vector registers are in use (arch/core.h).
  *
  *   registers probe          whether this processor can be asked: 0, or 1
  *   registers calls          every function of include/cairn, while snapshots are taken; two

@@ -284,7 +284,7 @@ static void case_signals_in_calls(void)
 {
     start();
     (void)join_thread(start_thread(take_signals, NULL));
-    cairn_agent_guest_table()->has_fsgsbase = false; /* as before Linux 5.9 */
+    cairn_agent_guest_table()->can_write_pointer = false; /* as before Linux 5.9 */
     (void)join_thread(start_thread(take_signals, NULL));
     gate();
 }

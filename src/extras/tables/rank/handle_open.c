@@ -1,7 +1,7 @@
 /* cairn/table.h: a handle begins and ends, and tables are created and dropped. */
 #include "extras/tables/rank/handle.h"
 
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 #include "foundation/os/host.h"
 
 #include <stdlib.h>

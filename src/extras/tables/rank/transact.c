@@ -2,7 +2,7 @@
  * is read when the function first names it. */
 #include "extras/tables/client/txn/transaction.h"
 #include "extras/tables/rank/transport.h"
-#include "foundation/base/registers.h"
+#include "foundation/arch/core.h"
 #include "rank/runtime/runtime.h"
 
 /* A failure is kept, so that a function which ignores it cannot commit a part of its writes. */

@@ -1,5 +1,6 @@
 #include "foundation/os/host/features.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
@@ -26,12 +27,11 @@ typedef struct listener_response {
     uint32_t flags;
 } listener_response;
 
-#define NEW_LISTENER            (1U << 3)
-#define LISTENER_SEND           _IOWR('!', 1, listener_response)
-#define LISTENER_CONTINUE       1
-#define SYSTEM_CALL_CLOSE_RANGE 436
-#define CLOSE_UNSHARE           2
-#define NEW_TIME                0x80
+#define NEW_LISTENER      (1U << 3)
+#define LISTENER_SEND     _IOWR('!', 1, listener_response)
+#define LISTENER_CONTINUE 1
+#define CLOSE_UNSHARE     2
+#define NEW_TIME          0x80
 
 /* ---------------------------------------------------------------- the probes */
 
@@ -117,7 +117,7 @@ static bool can_peek(void)
 
 static bool can_own_descriptors(void)
 {
-    return syscall(SYSTEM_CALL_CLOSE_RANGE, UINT32_MAX, UINT32_MAX, CLOSE_UNSHARE) == 0 || unshare(CLONE_FILES) == 0;
+    return syscall(CAIRN_SYS_CLOSE_RANGE, UINT32_MAX, UINT32_MAX, CLOSE_UNSHARE) == 0 || unshare(CLONE_FILES) == 0;
 }
 
 static bool can_restore(void)

@@ -1,5 +1,6 @@
 #include "foundation/os/host/space.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/memory/available.h"
@@ -21,10 +22,6 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#ifndef SYS_quotactl_fd
-#define SYS_quotactl_fd 443 /* Linux 5.14 */
-#endif
-
 #define QUOTA_BLOCK_BYTES 1024
 #define ZFS_TYPE          0x2fc12fc1U
 #define BTRFS_TYPE        0x9123683eU
@@ -39,7 +36,7 @@ static bool ask_quota(int fd, dev_t device, unsigned command, unsigned type, uns
     char path[CAIRN_PATH_BYTES];
     char target[CAIRN_PATH_BYTES] = "";
 
-    if (syscall(SYS_quotactl_fd, fd, request, id, answer) == 0) {
+    if (syscall(CAIRN_SYS_QUOTACTL_FD, fd, request, id, answer) == 0) {
         return true;
     }
     if (errno != ENOSYS && errno != EPERM) {

@@ -1,6 +1,7 @@
 /* One thread, a large page at a time, so that it ends soon after it is told to. */
 #include "foundation/os/memory/populate.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/os/thread.h"
 
 #include <pthread.h>
@@ -15,7 +16,6 @@
 #define MADV_POPULATE_WRITE 23
 #endif
 
-#define PAGE_BYTES  4096
 #define HUGE_BYTES  ((size_t)2 << 20)
 #define WORTH_BYTES ((size_t)8 << 20)
 
@@ -82,7 +82,7 @@ void cairn_copy_sparsely(void *to, const void *from, size_t bytes)
         char *const page = (char *)to + at;
         const char *const source = (const char *)from + at;
 
-        step = PAGE_BYTES - ((uintptr_t)page % PAGE_BYTES);
+        step = CAIRN_PAGE_BYTES - ((uintptr_t)page % CAIRN_PAGE_BYTES);
         step = step < bytes - at ? step : bytes - at;
         if (!is_zero(source, step) || !is_zero(page, step)) {
             memcpy(page, source, step);

@@ -1,5 +1,6 @@
 #include "foundation/os/rank/sample.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
@@ -22,17 +23,9 @@ static int timer;
 
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
-    const mcontext_t *const registers = &((const ucontext_t *)context)->uc_mcontext;
-
     (void)signal;
     (void)info;
-#ifdef __x86_64__
-    atomic_store(&sampled, (uintptr_t)registers->gregs[REG_RIP]);
-#elif defined __aarch64__
-    atomic_store(&sampled, (uintptr_t)registers->pc);
-#else
-    (void)registers;
-#endif
+    atomic_store(&sampled, CAIRN_ARCH_INSTRUCTION((const ucontext_t *)context));
 }
 
 /* Before Linux 5.17 such a timer may expire within a system call (POSIX_CPU_TIMERS_TASK_WORK). */

@@ -1,13 +1,13 @@
 /* The leader's side of writing a part file of format 3.
  *
  * Invariant: under its final name the file is whole and durable, with its links, or it is not there. */
+#include "foundation/arch/core.h"
 #include "protocols/snapshot/part/draft.h"
 #include "protocols/snapshot/part/view.h"
 
 #include <inttypes.h>
 #include <unistd.h>
 
-#define PAGE_BYTES_MIN   4096
 #define STRIPE_BYTES     ((uint64_t)1 << 20) /* Lustre's default */
 #define LONG_RANGE_BYTES (16 * STRIPE_BYTES)
 
@@ -74,7 +74,7 @@ static uint64_t alignment_of(uint64_t capacity, size_t count)
     if (capacity >= LONG_RANGE_BYTES) {
         return STRIPE_BYTES;
     }
-    return page > PAGE_BYTES_MIN ? (uint64_t)page : PAGE_BYTES_MIN;
+    return page > 0 ? (uint64_t)page : CAIRN_PAGE_BYTES;
 }
 
 static void place_parts(cairn_part_file *file, const cairn_described *parts, size_t count, cairn_part_place *places)

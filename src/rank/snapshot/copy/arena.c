@@ -6,7 +6,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PAGE_BYTES 4096
 /* Where memory is scarce, each step is offered to the kernel before the next one. */
 #define SCARCE_STEP_BYTES    (2 * CAIRN_HUGE_PAGE_BYTES)
 #define PLENTIFUL_STEP_BYTES ((size_t)64 << 20)

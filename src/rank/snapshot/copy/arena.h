@@ -4,11 +4,11 @@
 #ifndef CAIRN_PROCESS_SNAPSHOT_COPY_ARENA_H
 #define CAIRN_PROCESS_SNAPSHOT_COPY_ARENA_H
 
+#include "foundation/arch/core.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
-
-#define CAIRN_HUGE_PAGE_BYTES ((size_t)2 << 20)
 
 /* All zeros is an empty one. */
 typedef struct cairn_arena {

@@ -9,8 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define ALIGNMENT  64
-#define PAGE_BYTES 4096
+#define ALIGNMENT 64
 /* Copied at a time. memcpy bypasses the cache only for tens of MiB, which is much faster. */
 #define STEP_BYTES_MIN       ((size_t)8 << 20)
 #define SCARCE_STEP_BYTES    ((size_t)64 << 20)
@@ -210,7 +209,7 @@ static void plan(cairn_copy *copy, size_t capacity)
     for (size_t i = 0; i < order->state_count; i++) {
         const cairn_state *state = &order->states[i];
         const uint64_t bytes = bytes_of(state);
-        const uint64_t lent = i < first_lent ? 0 : smaller(round_up(excess, PAGE_BYTES), bytes);
+        const uint64_t lent = i < first_lent ? 0 : smaller(round_up(excess, CAIRN_PAGE_BYTES), bytes);
 
         copy->pieces[i] = (piece){.source = {.view = view, .release = release, .context = &copy->pieces[i]},
                                   .copy = copy,

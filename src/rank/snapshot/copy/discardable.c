@@ -6,20 +6,19 @@
 #include <sys/mman.h>
 
 /* The kernel's pages are multiples of this. */
-#define PAGE_BYTES 4096
-#define PAGE_WORDS (PAGE_BYTES / sizeof(word))
+#define PAGE_WORDS (CAIRN_PAGE_BYTES / sizeof(word))
 #define NO_WITNESS UINT16_MAX
 
 typedef uint64_t __attribute__((may_alias)) word;
 
 static size_t pages_in(size_t bytes)
 {
-    return (bytes + PAGE_BYTES - 1) / PAGE_BYTES;
+    return (bytes + CAIRN_PAGE_BYTES - 1) / CAIRN_PAGE_BYTES;
 }
 
 static word *page_at(const cairn_discardable *memory, size_t page)
 {
-    return (word *)(void *)(memory->data + (page * PAGE_BYTES));
+    return (word *)(void *)(memory->data + (page * CAIRN_PAGE_BYTES));
 }
 
 static uint16_t find_witness(const word *words)
@@ -79,7 +78,8 @@ bool cairn_discardable_is_intact(const cairn_discardable *memory, size_t begin, 
     atomic_thread_fence(memory_order_seq_cst); /* the caller's reads come first */
     const size_t witnessed = atomic_load(&memory->witnessed);
 
-    for (size_t page = begin / PAGE_BYTES; begin < end && page < pages_in(end < witnessed ? end : witnessed); page++) {
+    for (size_t page = begin / CAIRN_PAGE_BYTES; begin < end && page < pages_in(end < witnessed ? end : witnessed);
+         page++) {
         if (!has_witness(memory, page)) {
             return false;
         }

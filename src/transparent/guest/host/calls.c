@@ -8,27 +8,7 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
-enum { SYSTEM_CALL_RSEQ = 334, SYSTEM_CALL_CLONE3 = 435 }; /* the headers of Linux 4.18 lack these */
-
 #define FRAME_BYTES 512 /* more than the function that ends the start needs */
-
-__asm__(".pushsection .text\n"
-        ".globl guest_switch, guest_abandon\n"
-        ".hidden guest_switch, guest_abandon\n"
-        ".lcomm guest_host_stack, 8\n"
-        "guest_switch:\n"
-        "    push %rbp; push %rbx; push %r12; push %r13; push %r14; push %r15\n"
-        "    mov %rsp, guest_host_stack(%rip)\n"
-        "    mov %rdx, %rsp\n"
-        "    call *%rsi\n"
-        "    mov $1, %eax\n"
-        "1:  mov guest_host_stack(%rip), %rsp\n"
-        "    pop %r15; pop %r14; pop %r13; pop %r12; pop %rbx; pop %rbp\n"
-        "    ret\n"
-        "guest_abandon:\n"
-        "    xor %eax, %eax\n"
-        "    jmp 1b\n"
-        ".popsection\n");
 
 static long end(const char *ending)
 {
@@ -36,13 +16,13 @@ static long end(const char *ending)
     if (guest.is_starting) {
         (void)GUEST_KERNEL(SYS_exit_group, 0);
     }
-    guest_abandon();
+    cairn_arch_abandon();
 }
 
 /* Calls get the stack below the guest's main, whose variables stay valid. */
 static long begin_serving(long function)
 {
-    guest.thread_pointer = cairn_thread_pointer();
+    guest.thread_pointer = cairn_arch_thread_pointer();
     guest.call_stack = ((uint64_t)__builtin_frame_address(0) - FRAME_BYTES) & -(uint64_t)16;
     guest.serve = (void (*)(void *))function;
     return end(NULL);
@@ -154,18 +134,18 @@ static long pass_on(long number, const long a[6])
 long guest_system_call(long number, const long a[6])
 {
     /* clang-format off */
-    switch (number) {
+    switch (cairn_arch_common_call(number, a).number) {
     case SYS_sendto: return GUEST_KERNEL(number, a[0], a[1], a[2], a[3] | MSG_NOSIGNAL, a[4], a[5]);
     case SYS_sendmsg: return GUEST_KERNEL(number, a[0], a[1], a[2] | MSG_NOSIGNAL);
     case SYS_write: return write_one(a);
     case SYS_writev: return write_parts(number, a, (struct iovec *)a[1], (int)a[2]);
     case SYS_recvmsg: case SYS_bind: return guest_unjournaled(number, a);
 
-    case SYS_open: case SYS_openat: case SYS_creat: case SYS_socket: case SYS_accept: case SYS_accept4:
-    case SYS_epoll_create: case SYS_epoll_create1: case SYS_eventfd: case SYS_eventfd2: case SYS_timerfd_create:
+    case SYS_openat: case SYS_socket: case SYS_accept: case SYS_accept4:
+    case SYS_epoll_create1: case SYS_eventfd2: case SYS_timerfd_create:
     case SYS_memfd_create: case SYS_inotify_init1:
         return guest_adopt_descriptor(guest_unjournaled(number, a));
-    case SYS_pipe: case SYS_pipe2: return make_pair(number, a, (int *)a[0]);
+    case SYS_pipe2: return make_pair(number, a, (int *)a[0]);
     case SYS_socketpair: return make_pair(number, a, (int *)a[3]);
     case SYS_dup: return duplicate(a[0]);
     case SYS_fcntl: return control_descriptor(a);
@@ -189,16 +169,16 @@ long guest_system_call(long number, const long a[6])
     case SYS_set_tid_address: return guest.thread;
 
     /* These would change the program. A library can do without their effects. */
-    case SYS_rt_sigaction: case SYS_rt_sigprocmask: case SYS_sigaltstack: case SYS_set_robust_list: case SYS_alarm:
-    case SYS_sched_setaffinity: case SYS_set_mempolicy: case SYS_setpriority:
+    case SYS_rt_sigaction: case SYS_rt_sigprocmask: case SYS_sigaltstack: case SYS_set_robust_list:
+    case SYS_sched_setaffinity: case SYS_set_mempolicy: case SYS_setpriority: case CAIRN_ARCH_SYS_ALARM:
         return 0;
     /* These would too, and it must know that they have failed. */
     case SYS_prlimit64: return a[2] == 0 ? pass_on(number, a) : -EPERM;
-    case SYS_setrlimit: case SYS_mlockall: case SYS_chdir: case SYS_fchdir: case SYS_dup2: case SYS_dup3:
+    case SYS_setrlimit: case SYS_mlockall: case SYS_chdir: case SYS_fchdir: case SYS_dup3:
     case SYS_setitimer: case SYS_timer_create: case SYS_shmat: case SYS_userfaultfd: case SYS_execve:
         return -EPERM;
-    case SYS_clone: case SYS_fork: case SYS_vfork: return -EAGAIN;
-    case SYSTEM_CALL_CLONE3: case SYSTEM_CALL_RSEQ: return -ENOSYS;
+    case SYS_clone: return -EAGAIN;
+    case CAIRN_SYS_CLONE3: case CAIRN_SYS_RSEQ: return -ENOSYS;
 
     default: return pass_on(number, a);
     }

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <x86intrin.h>
 
 #define PAUSE_CYCLES 100000 /* too few for a program to open hundreds of descriptors */
 
@@ -42,7 +41,7 @@ static bool has_lost_descriptors(const cairn_guest_table *table)
     static uint64_t called_at;
     const uint64_t before = called_at;
 
-    called_at = __rdtsc();
+    called_at = CAIRN_ARCH_TICKS_OR(before + PAUSE_CYCLES + 1);
     for (size_t i = 0; called_at - before > PAUSE_CYCLES && i * 64 < table->descriptor_end; i++) {
         if (table->descriptors[i] != 0) {
             const size_t lowest = (i * 64) + (size_t)__builtin_ctzll(table->descriptors[i]);
@@ -68,9 +67,9 @@ bool guest_call(void *request)
         cairn_agent_allow();
         return false;
     }
-    table->host_pointer = cairn_thread_pointer();
+    table->host_pointer = cairn_arch_thread_pointer();
     cairn_guest_set_pointer(table, table->thread_pointer);
-    const bool has_returned = guest_switch(request, guest.serve, guest.call_stack);
+    const bool has_returned = cairn_arch_switch(request, guest.serve, guest.call_stack);
     cairn_guest_set_pointer(table, table->host_pointer);
     const uint64_t held = table->held_signals;
     table->held_signals = table->host_pointer = 0;
@@ -136,7 +135,7 @@ bool guest_start(const char *path, const char *const *environment, char *text, s
     cairn_agent_note_guest_start(true);
     guest_end();
     guest = (guest_state){.table = cairn_agent_guest_table()};
-    guest.table->abandon = (uint64_t)guest_abandon;
+    guest.table->abandon = (uint64_t)cairn_arch_abandon;
     const bool is_started = start(path, environment, text, capacity);
     if (!is_started) {
         guest_end();

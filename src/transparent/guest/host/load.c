@@ -29,14 +29,14 @@ static const char *open_elf(elf_file *file, const char *path)
 {
     const Elf64_Ehdr *header = &file->header;
 
-    file->fd = guest_unjournaled(SYS_open, (const long[5]){(long)path, O_RDONLY | O_CLOEXEC});
+    file->fd = guest_unjournaled(SYS_openat, (const long[5]){AT_FDCWD, (long)path, O_RDONLY | O_CLOEXEC});
     if (file->fd < 0) {
         return strerror((int)-file->fd);
     }
-    const bool is_valid = read_at(file, &file->header, sizeof *header, 0) &&
-                          memcmp(header->e_ident, ELFMAG, SELFMAG) == 0 && header->e_machine == EM_X86_64 &&
-                          header->e_type == ET_DYN && header->e_phnum <= MOST_PARTS &&
-                          read_at(file, file->parts, header->e_phnum * sizeof *file->parts, header->e_phoff);
+    const bool is_valid =
+        read_at(file, &file->header, sizeof *header, 0) && memcmp(header->e_ident, ELFMAG, SELFMAG) == 0 &&
+        header->e_machine == CAIRN_ARCH_ELF_MACHINE && header->e_type == ET_DYN && header->e_phnum <= MOST_PARTS &&
+        read_at(file, file->parts, header->e_phnum * sizeof *file->parts, header->e_phoff);
     return is_valid ? NULL : not_a_program;
 }
 
@@ -60,7 +60,7 @@ static long map_part(const elf_file *file, const Elf64_Phdr *part, uint64_t base
     const int protection = ((part->p_flags & PF_R) != 0 ? PROT_READ : 0) |
                            ((part->p_flags & PF_W) != 0 ? PROT_WRITE : 0) |
                            ((part->p_flags & PF_X) != 0 ? PROT_EXEC : 0);
-    const uint64_t before = part->p_vaddr % GUEST_PAGE_BYTES;
+    const uint64_t before = part->p_vaddr % CAIRN_PAGE_BYTES;
     const uint64_t file_end = base + part->p_vaddr + part->p_filesz;
     const long result = guest_map(base + part->p_vaddr - before, before + part->p_filesz, protection,
                                   MAP_PRIVATE | MAP_FIXED, (int)file->fd, part->p_offset - before);
@@ -113,9 +113,9 @@ static long make_stack(const char *const paths[2], const char *const *environmen
     /* clang-format off */
     const uint64_t vector[] = {
         AT_PHDR, base + loader->e_phoff, AT_PHENT, sizeof(Elf64_Phdr), AT_PHNUM, loader->e_phnum,
-        AT_ENTRY, base + loader->e_entry, AT_PAGESZ, GUEST_PAGE_BYTES, AT_SYSINFO_EHDR, guest.table->vdso,
-        AT_RANDOM, getauxval(AT_RANDOM), AT_CLKTCK, getauxval(AT_CLKTCK), AT_PLATFORM, (uint64_t)"x86_64",
-        AT_SECURE, 0, GUEST_AT_HOST, (uint64_t)guest_system_call, AT_NULL, 0,
+        AT_ENTRY, base + loader->e_entry, AT_PAGESZ, CAIRN_PAGE_BYTES, AT_SYSINFO_EHDR, guest.table->vdso,
+        AT_RANDOM, getauxval(AT_RANDOM), AT_CLKTCK, getauxval(AT_CLKTCK), AT_SECURE, 0,
+        AT_PLATFORM, (uint64_t)CAIRN_ARCH_PLATFORM, GUEST_AT_HOST, (uint64_t)guest_system_call, AT_NULL, 0,
     };
     /* clang-format on */
     uint64_t words = 6 + (sizeof vector / sizeof *vector);

@@ -13,21 +13,6 @@
 guest_state guest;
 static bool is_socket[CAIRN_GUEST_DESCRIPTORS];
 
-/* R8 and R9 are cleared, so that no later call inherits a mark. */
-__asm__(".pushsection .text\n"
-        ".globl guest_kernel, guest_kernel_return\n"
-        ".hidden guest_kernel, guest_kernel_return\n"
-        "guest_kernel:\n"
-        "    .cfi_startproc\n"
-        "    mov %rdi, %rax; mov %rsi, %rdi; mov %rdx, %rsi; mov %rcx, %rdx\n"
-        "    mov %r8, %r10; mov %r9, %r8; mov 8(%rsp), %r9\n"
-        "    syscall\n"
-        "guest_kernel_return:\n"
-        "    xor %r8d, %r8d; xor %r9d, %r9d\n"
-        "    ret\n"
-        "    .cfi_endproc\n"
-        ".popsection\n");
-
 long guest_unjournaled(long number, const long arguments[5])
 {
     return GUEST_KERNEL(number, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4],

@@ -15,8 +15,6 @@
 #include "transparent/guest/link.h"
 #include "transparent/image/guest_table.h"
 
-#define GUEST_PAGE_BYTES ((uint64_t)4096)
-
 typedef struct guest_state {
     cairn_guest_table *table;
     void (*serve)(void *request);
@@ -35,7 +33,7 @@ extern guest_state guest;
 
 static inline uint64_t guest_whole_pages(uint64_t bytes)
 {
-    return (bytes + GUEST_PAGE_BYTES - 1) & -GUEST_PAGE_BYTES;
+    return (bytes + CAIRN_PAGE_BYTES - 1) & -CAIRN_PAGE_BYTES;
 }
 
 /* load.c: sets `entry` and `first_stack`. Returns NULL, or the cause of a failure. */
@@ -46,19 +44,13 @@ long guest_run_start(void);
 
 /* calls.c */
 guest_system_call_function guest_system_call;
-/* Calls the function on another stack. false: the guest has exited or crashed. */
-bool guest_switch(void *request, void (*serve)(void *request), uint64_t stack);
-/* Makes guest_switch return false. */
-_Noreturn void guest_abandon(void);
 
-/* owned.c: the one instruction that makes system calls during the start, and the address behind
- * it. */
-long guest_kernel(long number, long a, long b, long c, long d, long e, long f);
-extern const char guest_kernel_return[];
+/* The one instruction that makes system calls during the start. */
 #define GUEST_KERNEL(...) GUEST_KERNEL_6(__VA_ARGS__, 0, 0, 0, 0, 0, 0, 0)
 #define GUEST_KERNEL_6(number, a, b, c, d, e, f, ...)                                                                  \
-    guest_kernel(number, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e), (long)(f))
-/* A call of at most five arguments, which the journal does not see. */
+    cairn_arch_known_call(number, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e), (long)(f))
+
+/* owned.c: a call of at most five arguments, which the journal does not see. */
 long guest_unjournaled(long number, const long arguments[5]);
 
 long guest_map(uint64_t address, uint64_t bytes, int protection, int flags, int fd, uint64_t offset);

@@ -9,47 +9,19 @@
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <sys/prctl.h>
+#include <sys/time.h>
 #include <sys/wait.h>
-#include <ucontext.h>
-
-#define SA_RESTORER_FLAG 0x04000000
-#define RDFSBASE_BYTES   5
 
 static long failure;
 
-long guest_clone(long flags, uint64_t stack, void (*function)(void));
-void guest_sigreturn(void);
-void guest_try_fsgsbase(void);
-
-__asm__(".pushsection .text\n"
-        ".globl guest_clone, guest_sigreturn, guest_try_fsgsbase\n"
-        ".hidden guest_clone, guest_sigreturn, guest_try_fsgsbase\n"
-        "guest_clone:\n"
-        "    mov $56, %eax\n"
-        "    syscall\n"
-        "    test %rax, %rax\n"
-        "    jnz 1f\n"
-        "    call *%rdx\n"
-        "guest_sigreturn:\n"
-        "    movq $15, %rax\n"
-        "    syscall\n"
-        "guest_try_fsgsbase:\n"
-        "    rdfsbase %rax\n"
-        "1:  ret\n"
-        ".popsection\n");
-
 static void on_signal(int signal, const siginfo_t *info, ucontext_t *context)
 {
-    greg_t *registers = context->uc_mcontext.gregs;
-
     if (signal == SIGSYS && info->si_code > 0) {
-        const long arguments[] = {registers[REG_RDI], registers[REG_RSI], registers[REG_RDX],
-                                  registers[REG_R10], registers[REG_R8],  registers[REG_R9]};
+        const cairn_arch_call call = cairn_arch_call_of(context);
 
-        registers[REG_RAX] = guest_system_call(info->si_syscall, arguments);
-    } else if (signal == SIGILL && registers[REG_RIP] == (greg_t)guest_try_fsgsbase) {
-        guest.table->has_fsgsbase = false;
-        registers[REG_RIP] += RDFSBASE_BYTES;
+        cairn_arch_set_result(context, guest_system_call(info->si_syscall, call.arguments));
+    } else if (signal == SIGILL && cairn_arch_skip_try(context)) {
+        guest.table->can_write_pointer = false;
     } else {
         guest.ending = signal == SIGALRM ? "has not started in time" : "has crashed";
         (void)GUEST_KERNEL(SYS_exit_group, 1);
@@ -60,11 +32,11 @@ static long install_filter(void)
 {
 #define LOAD(offset)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offset)
 #define IS(value, y, n) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, y, n)
-    const uint64_t allowed = (uint64_t)guest_kernel_return;
+    const uint64_t allowed = (uint64_t)cairn_arch_known_return;
     const uint32_t instruction = offsetof(struct seccomp_data, instruction_pointer);
     /* clang-format off */
     struct sock_filter rules[] = {
-        LOAD(offsetof(struct seccomp_data, nr)), IS(SYS_rt_sigreturn, 6, 0), IS(SYS_arch_prctl, 5, 0),
+        LOAD(offsetof(struct seccomp_data, nr)), IS(SYS_rt_sigreturn, 6, 0), IS(CAIRN_ARCH_SYS_THREAD_POINTER, 5, 0),
         LOAD(instruction), IS((uint32_t)allowed, 0, 2), LOAD(instruction + 4), IS((uint32_t)(allowed >> 32U), 1, 0),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_TRAP), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
@@ -78,8 +50,8 @@ static long install_filter(void)
 static void run_child(void)
 {
     const cairn_kernel_action action = {.handler = (uint64_t)on_signal,
-                                        .flags = SA_SIGINFO | SA_RESTART | SA_RESTORER_FLAG,
-                                        .restorer = (uint64_t)guest_sigreturn};
+                                        .flags = SA_SIGINFO | SA_RESTART | CAIRN_SA_RESTORER,
+                                        .restorer = (uint64_t)cairn_arch_sigreturn};
     uint64_t mask = UINT64_MAX;
 
     for (int signal = 1; signal <= SIGSYS; signal++) {
@@ -90,16 +62,13 @@ static void run_child(void)
     }
     (void)GUEST_KERNEL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, NULL, sizeof mask);
     (void)GUEST_KERNEL(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL);
-    (void)GUEST_KERNEL(SYS_alarm, CAIRN_GUEST_START_SECONDS);
+    (void)GUEST_KERNEL(SYS_setitimer, ITIMER_REAL, &(struct itimerval){.it_value.tv_sec = CAIRN_GUEST_START_SECONDS});
     /* The auxiliary vector of a restored program describes another kernel. */
-    guest.table->has_fsgsbase = true;
-    guest_try_fsgsbase();
+    guest.table->can_write_pointer = true;
+    cairn_arch_try_pointer();
     failure = install_filter();
     if (failure == 0) {
-        __asm__ volatile("mov %0, %%rsp; xor %%edx, %%edx; jmp *%1"
-                         :
-                         : "D"(guest.first_stack), "S"(guest.entry)
-                         : "memory");
+        cairn_arch_start_program(guest.first_stack, guest.entry);
     }
     (void)GUEST_KERNEL(SYS_exit_group, 1);
 }
@@ -111,7 +80,7 @@ long guest_run_start(void)
     guest.is_starting = true;
     failure = 0;
     /* It sends no SIGCHLD, and the program's own waits do not see it. */
-    const long child = guest_clone(CLONE_VM | CLONE_FILES | CLONE_VFORK, guest.first_stack, run_child);
+    const long child = cairn_arch_clone(CLONE_VM | CLONE_FILES | CLONE_VFORK, guest.first_stack, run_child);
     guest.is_starting = false;
     if (child > 0) {
         (void)CAIRN_SYSTEM_CALL(SYS_wait4, child, NULL, __WALL);

@@ -12,17 +12,6 @@ _Static_assert(CAIRN_KEEPER_CONTROL == 4, "map_control has the number in a path"
 cairn_agent_process cairn_self;
 _Thread_local cairn_agent_thread cairn_this_thread;
 
-/* An unwinder recognises a signal frame by exactly these instructions, if no frame description
- * covers the byte before them. */
-__asm__(".pushsection .text\n"
-        ".globl cairn_agent_sigreturn\n"
-        ".hidden cairn_agent_sigreturn\n"
-        "    nop\n"
-        "cairn_agent_sigreturn:\n"
-        "    movq $15, %rax\n"
-        "    syscall\n"
-        ".popsection\n");
-
 /* The linker defines these for the section. */
 extern cairn_hidden_function first_hidden[] __asm__("__start_cairn_hidden") __attribute__((visibility("hidden")));
 extern cairn_hidden_function end_of_hidden[] __asm__("__stop_cairn_hidden") __attribute__((visibility("hidden")));
@@ -68,7 +57,7 @@ __attribute__((used)) static void (*const early)(void) = resolved_early;
 
 long cairn_agent_read(const char *path, char *text, size_t capacity)
 {
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
     long bytes = 0;
     long got = fd;
 
@@ -106,7 +95,7 @@ bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
     if (bytes <= buffer->capacity) {
         return true;
     }
-    const size_t capacity = ((2 * bytes) + 4095) & ~(size_t)4095;
+    const size_t capacity = ((2 * bytes) + CAIRN_PAGE_BYTES - 1) & -CAIRN_PAGE_BYTES;
     const long address =
         buffer->data == NULL
             ? CAIRN_SYSTEM_CALL(SYS_mmap, 0, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1)
@@ -245,7 +234,7 @@ void cairn_agent_end_run(int exit_status, const char *text)
 {
     note_refusal(exit_status, text);
     for (;;) {
-        (void)CAIRN_SYSTEM_CALL(SYS_pause);
+        (void)CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, NULL);
     }
 }
 

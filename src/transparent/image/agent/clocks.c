@@ -418,7 +418,7 @@ static void let_main_thread_choose(uint64_t blocked)
         if (is_pending(CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL))) {
             return;
         }
-        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+        cairn_system_nap();
         *(is_main_stopped ? &stopped_ms : &running_ms) -= 1;
     }
 }

@@ -4,6 +4,8 @@
 #ifndef CAIRN_IMAGE_AGENT_CONTINUE_H
 #define CAIRN_IMAGE_AGENT_CONTINUE_H
 
+#include "foundation/arch/arch.h"
+
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,17 +14,10 @@
 #include <time.h>
 #include <ucontext.h>
 
-/* The assembly of continue.c knows the layout up to `stack`. */
 typedef struct cairn_continuation {
-    long return_address, rbx;
-    long arguments[6]; /* the program's */
-    long number;
-    long done;        /* what the call has transferred so far */
-    long expected;    /* if a step returns this, another follows with `second`; 0: none does */
-    long second[2];   /* its second and third argument */
-    long stack;       /* the program's stack pointer; 0: the continuation is not in use */
-    uint64_t age;     /* the lowest is reused if all are in use */
-    int64_t deadline; /* on the program's monotonic clock; 0 until a cut has ended a timed wait */
+    cairn_arch_rest rest; /* it is first, and its `stack` is 0 if the continuation is not in use */
+    uint64_t age;         /* the lowest is reused if all are in use */
+    int64_t deadline;     /* on the program's monotonic clock; 0 until a cut has ended a timed wait */
 
     /* What the steps' arguments point to. */
     struct timespec left;

@@ -23,27 +23,6 @@ static uint32_t saved_round;
 static cairn_thread_state *saved_threads;
 static bool has_main;
 
-/* cairn_cut_call saves the registers that a function must keep, sets *stack, calls the function and
- * returns false. cairn_cut_return makes that call return true, in any thread. */
-bool cairn_cut_call(cairn_thread_state *argument, void (*function)(cairn_thread_state *), void **stack);
-_Noreturn void cairn_cut_return(void *stack);
-
-__asm__(".pushsection .text\n"
-        ".globl cairn_cut_call, cairn_cut_return\n"
-        ".hidden cairn_cut_call, cairn_cut_return\n"
-        "cairn_cut_call:\n"
-        "    push %rbp; push %rbx; push %r12; push %r13; push %r14; push %r15; push %rax\n"
-        "    mov %rsp, (%rdx)\n"
-        "    call *%rsi\n"
-        "    xor %eax, %eax\n"
-        "1:  pop %rcx; pop %r15; pop %r14; pop %r13; pop %r12; pop %rbx; pop %rbp\n"
-        "    ret\n"
-        "cairn_cut_return:\n"
-        "    mov %rdi, %rsp\n"
-        "    mov $1, %eax\n"
-        "    jmp 1b\n"
-        ".popsection\n");
-
 static void wait_while(_Atomic uint32_t *word, uint32_t value)
 {
     (void)CAIRN_SYSTEM_CALL(SYS_futex, word, FUTEX_WAIT, value);
@@ -80,8 +59,9 @@ static void save(cairn_thread_state *thread)
     wake_one(&save_lock);
 }
 
-static void wait_stopped(cairn_thread_state *thread)
+static void wait_stopped(void *state)
 {
+    cairn_thread_state *thread = state;
     cairn_tree_control *control = cairn_self.control;
     _Atomic uint64_t *slot = &control->slots[thread->slot];
     uint64_t expected = cairn_slot_wanted(thread->round, thread->shown.id);
@@ -134,7 +114,7 @@ static bool stop(uint32_t slot, const ucontext_t *context)
         return false;
     }
     /* The vDSO's code and data belong to this kernel. */
-    if ((uint64_t)context->uc_mcontext.gregs[REG_RIP] - vdso_start < vdso_bytes) {
+    if (CAIRN_ARCH_INSTRUCTION(context) - vdso_start < vdso_bytes) {
         (void)atomic_compare_exchange_strong(&control->slots[slot], &wanted, wanted | CAIRN_SLOT_DECLINED);
         notify_owner();
         return false;
@@ -147,12 +127,12 @@ static bool stop(uint32_t slot, const ucontext_t *context)
     thread.is_main = thread.shown.id == cairn_self.pid;
     cairn_children_settle();
     cairn_clocks_enter();
-    return cairn_cut_call(&thread, wait_stopped, &thread.stack);
+    return cairn_arch_suspend(&thread, wait_stopped, &thread.stack);
 }
 
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
-    if (cairn_thread_pointer() == cairn_guest.thread_pointer) {
+    if (cairn_arch_thread_pointer() == cairn_guest.thread_pointer) {
         cairn_guest_on_signal(signal, info, context);
     } else if (info->si_code == SI_QUEUE) {
         const int error_number = errno;
@@ -161,13 +141,13 @@ static void on_signal(int signal, siginfo_t *info, void *context)
         const bool is_restored = stop((uint32_t)info->si_value.sival_int, context);
 
         if (is_restored) {
-            cairn_system_v_continue(context);
+            cairn_arch_abort_call_if(context);
         }
         cairn_continue_learn(info);
         cairn_clocks_leave(context, is_restored);
         errno = error_number;
         if (is_restored) {
-            cairn_frame_fit(context);
+            cairn_arch_fit_frame(context);
         }
     } else if (info->si_code == CAIRN_CODE_CREDENTIALS) {
         cairn_threads_follow(info->si_value.sival_ptr);
@@ -180,7 +160,7 @@ void cairn_cut_claim(void)
 {
     const cairn_kernel_action action = {.handler = (uint64_t)on_signal,
                                         .flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_SA_RESTORER,
-                                        .restorer = (uint64_t)cairn_agent_sigreturn,
+                                        .restorer = (uint64_t)cairn_arch_sigreturn,
                                         .mask = UINT64_MAX};
     cairn_kernel_action old = {0};
 
@@ -207,7 +187,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);
     while (!has_main && thread == saved_threads && !cairn_threads_has_main_exited()) {
-        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+        cairn_system_nap();
     }
     control->restored++;
     notify_owner();
@@ -218,7 +198,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
         CAIRN_SYSTEM_CALL(SYS_getppid) != parent) {
         (void)CAIRN_SYSTEM_CALL(SYS_kill, cairn_self.pid, thread->death_signal);
     }
-    cairn_cut_return(thread->stack);
+    cairn_arch_resume(thread->stack);
 }
 
 static int begin_thread(void *thread)
@@ -312,7 +292,7 @@ __attribute__((constructor)) static void start(void)
     if (stack != NULL && pthread_atfork(NULL, NULL, cairn_cut_after_fork) == 0) {
         cairn_stack_use(stack);
         cairn_settings_start();
-        cairn_frames_start();
+        cairn_arch_start_frames();
         vdso_start = getauxval(AT_SYSINFO_EHDR);
         if (vdso_start != 0) {
             vdso_bytes = cairn_vdso_find((const char *)vdso_start, cairn_shown_process.vdso_functions);

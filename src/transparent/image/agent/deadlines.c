@@ -97,7 +97,7 @@ static clockid_t clock_of(const pthread_cond_t *condition)
 CAIRN_WRAPPER int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *time)
 {
     return UNTIL(clock_of(condition), time,
-                 CAIRN_NEXT_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, kernel));
+                 CAIRN_NEXT_VERSION(pthread_cond_timedwait, CAIRN_ARCH_GLIBC("2.3.2"))(condition, mutex, kernel));
 }
 
 CAIRN_WRAPPER int sem_timedwait(sem_t *semaphore, const struct timespec *time)
@@ -194,7 +194,7 @@ static timer_setter *next_timer_settime(void)
     if (next == NULL) {
         void *library = __GLIBC_PREREQ(2, 34) ? RTLD_NEXT : dlopen("librt.so.1", RTLD_NOW);
 
-        next = (timer_setter *)dlvsym(library, "timer_settime", "GLIBC_2.3.3");
+        next = (timer_setter *)dlvsym(library, "timer_settime", CAIRN_ARCH_GLIBC("2.3.3"));
     }
     return next;
 }

@@ -12,6 +12,7 @@ typedef struct dlopen_call {
     void *function;
 } dlopen_call;
 
+/* The wrapper of dlopen is in assembly, and jumps to what this returns (arch/arch.h). */
 dlopen_call cairn_prepare_dlopen(const char *name, const void *caller);
 
 static bool is_in_executable(const void *address)
@@ -40,18 +41,3 @@ dlopen_call cairn_prepare_dlopen(const char *name, const void *caller)
     cairn_objects_loading(call.name);
     return call;
 }
-
-/* dlopen searches the paths of the library that it returns to, so the wrapper jumps to it. */
-__asm__(".pushsection .text\n"
-        ".globl dlopen\n"
-        ".type dlopen, @function\n"
-        "dlopen:\n"
-        "    endbr64\n"
-        "    push %rsi\n"
-        "    mov 8(%rsp), %rsi\n"
-        "    call cairn_prepare_dlopen\n"
-        "    pop %rsi\n"
-        "    mov %rax, %rdi\n"
-        "    jmp *%rdx\n"
-        ".size dlopen, . - dlopen\n"
-        ".popsection\n");

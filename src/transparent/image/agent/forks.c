@@ -8,8 +8,7 @@
 #include <stdarg.h>
 #include <unistd.h>
 
-/* The headers of Linux 4.18 lack these. */
-enum { SYSTEM_CALL_CLONE3 = 435, WITH_PIDFD = 0x1000 };
+#define WITH_PIDFD 0x1000 /* CLONE_PIDFD, which the headers of Linux 4.18 lack */
 
 typedef struct clone3_arguments {
     uint64_t flags, pidfd, child_id, parent_id, exit_signal, stack, stack_bytes, thread_pointer;
@@ -74,11 +73,13 @@ static bool returns_like_fork(long number, const long arguments[6])
 {
     const clone3_arguments *given = (const clone3_arguments *)arguments[0];
 
-    if (number == SYSTEM_CALL_CLONE3) {
+    if (number == CAIRN_SYS_CLONE3) {
         return cairn_is_readable(given, sizeof *given) && given->stack == 0 && (given->flags & CSIGNAL) == 0 &&
                is_like_fork(given->flags | given->exit_signal);
     }
-    return number == SYS_fork || (number == SYS_clone && arguments[1] == 0 && is_like_fork((uint64_t)arguments[0]));
+    const cairn_arch_call call = cairn_arch_common_call(number, arguments);
+
+    return call.number == SYS_clone && call.arguments[1] == 0 && is_like_fork((uint64_t)call.arguments[0]);
 }
 
 bool cairn_forks_call(long number, const long arguments[6], long *result)

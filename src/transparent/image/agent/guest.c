@@ -68,7 +68,7 @@ static void keep_action(int signal)
     (void)cairn_agent_set_mask(UINT64_MAX);
     if (CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &action, 8) == 0 && action.handler == (uint64_t)SIG_DFL &&
         (action.flags & SA_RESETHAND) != 0) {
-        action.handler = (uint64_t)cairn_handler_entry;
+        action.handler = (uint64_t)cairn_arch_handler_entry;
         (void)cairn_agent_set_action(signal, &action, NULL);
     }
 }
@@ -107,7 +107,7 @@ void cairn_guest_on_signal(int signal, siginfo_t *info, ucontext_t *context)
     }
     if (signal == SIGSEGV && !is_for_handler(info)) {
         keep_action(signal);
-        context->uc_mcontext.gregs[REG_RIP] = (greg_t)cairn_guest.abandon;
+        cairn_arch_continue_at(context, cairn_guest.abandon);
         return;
     }
     cairn_guest_set_pointer(&cairn_guest, cairn_guest.host_pointer);

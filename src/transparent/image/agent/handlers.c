@@ -13,12 +13,8 @@
 #define SIGNALS      64
 #define FILTER_FLAGS ((uint64_t)(SA_SIGINFO | SA_ONSTACK) | SA_RESETHAND) /* in which its actions differ */
 
-/* The kernel's ucontext has a shorter mask than glibc's, and the siginfo follows it. */
-#define INFO_OF(context) ((siginfo_t *)(void *)((char *)&(context)->uc_sigmask + sizeof(uint64_t)))
-
 cairn_kernel_action cairn_program_actions[SIGNALS + 1];
-_Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by a shift");
-_Static_assert(offsetof(ucontext_t, uc_sigmask) + sizeof(uint64_t) == 304, "the entry finds the siginfo there");
+_Static_assert(sizeof(cairn_kernel_action) == 32, "the entry indexes the actions");
 
 static _Atomic bool is_changing;
 static _Atomic bool takes_faults;
@@ -49,60 +45,6 @@ bool cairn_signal_filter_drops(const siginfo_t *info)
 
 /* ---------------------------------------------------------------- delivery */
 
-ucontext_t *cairn_handler_place(int signal, ucontext_t *context);
-void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask);
-extern const char cairn_handler_has_frame[], cairn_handler_has_blocked[];
-
-/* The entry blocks all signals, which tells it the mask that the kernel has chosen for the handler.
- * It then continues on the frame that cairn_handler_place returns, or returns if that is NULL.
- * Code that has read the action by a raw system call may call it as a function, without a frame. */
-__asm__(".pushsection .text\n"
-        ".globl cairn_handler_entry, cairn_handler_has_frame, cairn_handler_has_blocked\n"
-        ".hidden cairn_handler_entry, cairn_handler_has_frame, cairn_handler_has_blocked\n"
-        "cairn_handler_entry:\n"
-        "    .cfi_startproc\n"
-        "    mov %edi, %r8d\n"
-        "    lea 8(%rsp), %rax\n"
-        "    cmp %rax, %rdx\n"
-        "    jne 2f\n"
-        "cairn_handler_has_frame:\n"
-        "    mov cairn_guest(%rip), %rax\n" /* its thread_pointer */
-        "    cmp %fs:0, %rax\n"
-        "    je 4f\n"
-        "    mov $14, %eax\n" /* rt_sigprocmask */
-        "    mov $2, %edi\n"  /* SIG_SETMASK */
-        "    lea 3f(%rip), %rsi\n"
-        "    lea -8(%rsp), %rdx\n"
-        "    mov $8, %r10d\n"
-        "    syscall\n"
-        "cairn_handler_has_blocked:\n"
-        "    mov %r8d, %edi\n"
-        "    mov %r8d, %ebx\n"
-        "    mov -8(%rsp), %r12\n"
-        "    lea 8(%rsp), %rsi\n"
-        "    push %rax; .cfi_adjust_cfa_offset 8\n"
-        "    call cairn_handler_place\n"
-        "    pop %rcx; .cfi_adjust_cfa_offset -8\n"
-        "    test %rax, %rax\n"
-        "    jz 1f\n"
-        "    lea -8(%rax), %rsp\n"
-        "    mov %ebx, %edi\n"
-        "    mov %rax, %rsi\n"
-        "    mov %r12, %rdx\n"
-        "    jmp cairn_handler_run\n"
-        "1:  ret\n"
-        "2:  shl $5, %r8\n"
-        "    lea cairn_program_actions(%rip), %rax\n"
-        "    mov (%rax, %r8), %rax\n"
-        "    test %rax, %rax\n"
-        "    jz 1b\n"
-        "    jmp *%rax\n"
-        "4:  lea 304(%rdx), %rsi\n" /* INFO_OF */
-        "    jmp cairn_guest_on_signal\n"
-        "    .cfi_endproc\n"
-        "3:  .quad -1\n"
-        ".popsection\n");
-
 static void die_of(int signal)
 {
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &(cairn_kernel_action){0}, NULL, 8);
@@ -114,16 +56,11 @@ static void die_of(int signal)
  * while a handler runs. That frame is moved first, and its entry begins again. */
 static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-recursion): once for each frame
 {
-    greg_t *registers = context->uc_mcontext.gregs;
-    const uintptr_t at = (uintptr_t)registers[REG_RIP];
-    const greg_t outer = registers[REG_RSP] + (greg_t)sizeof(void *);
+    int outer_signal = 0;
+    ucontext_t *outer = cairn_arch_interrupted_entry(context, &outer_signal);
 
-    if (at >= (uintptr_t)cairn_handler_entry && at < (uintptr_t)cairn_handler_has_blocked &&
-        (at >= (uintptr_t)cairn_handler_has_frame || registers[REG_RDX] == outer)) {
-        registers[REG_RDI] = registers[at == (uintptr_t)cairn_handler_entry ? REG_RDI : REG_R8];
-        registers[REG_RDX] = (greg_t)deliver((int)registers[REG_RDI], (ucontext_t *)outer);
-        registers[REG_RSP] = registers[REG_RDX] - (greg_t)sizeof(void *);
-        registers[REG_RIP] = (greg_t)cairn_handler_entry;
+    if (outer != NULL) {
+        cairn_arch_repeat_entry(context, outer_signal, deliver(outer_signal, outer));
     }
     context = cairn_stack_deliver(context, (cairn_program_actions[signal].flags & SA_ONSTACK) != 0);
     if (context == NULL) {
@@ -134,7 +71,7 @@ static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-re
 
 ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
 {
-    if (is_filtered(signal) && cairn_signal_filter_drops(INFO_OF(context))) {
+    if (is_filtered(signal) && cairn_signal_filter_drops(cairn_arch_signal_info(context))) {
         const int error_number = errno;
 
         cairn_clocks_leave(context, false);
@@ -164,7 +101,7 @@ void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
     }
     const cairn_interrupted outer = cairn_continue_before_handler(context, (action->flags & SA_RESTART) != 0);
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, NULL, 8);
-    ((void (*)(int, siginfo_t *, void *))handler)(signal, INFO_OF(context), context);
+    ((void (*)(int, siginfo_t *, void *))handler)(signal, cairn_arch_signal_info(context), context);
     cairn_continue_after_handler(&outer);
     cairn_stack_return(context);
 }
@@ -188,7 +125,7 @@ static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
 {
     const bool is_fault = signal == SIGSEGV && takes_faults;
 
-    if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_handler_entry ||
+    if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_arch_handler_entry ||
         (action.handler == (uint64_t)SIG_DFL && !is_filtered(signal) && !is_fault)) {
         return action;
     }
@@ -201,10 +138,10 @@ static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
         /* An image must not hold a signal that is yet to be judged: its next launch may have no
          * signal filter. */
         action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
-        action.restorer = (uint64_t)cairn_agent_sigreturn;
+        action.restorer = (uint64_t)cairn_arch_sigreturn;
     }
     action.flags |= SA_RESTART | (is_fault ? SA_SIGINFO : 0U);
-    action.handler = (uint64_t)cairn_handler_entry;
+    action.handler = (uint64_t)cairn_arch_handler_entry;
     return action;
 }
 
@@ -213,7 +150,8 @@ static void install(int signal)
     cairn_kernel_action now = {0};
 
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &now, 8);
-    cairn_kernel_action action = now.handler == (uint64_t)cairn_handler_entry ? cairn_program_actions[signal] : now;
+    cairn_kernel_action action =
+        now.handler == (uint64_t)cairn_arch_handler_entry ? cairn_program_actions[signal] : now;
 
     action.restorer = now.restorer;
     action = wrap(signal, action);
@@ -256,7 +194,7 @@ void cairn_handlers_take_cancel(void)
 static void begin_change(void)
 {
     while (atomic_exchange(&is_changing, true)) {
-        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+        cairn_system_nap();
     }
 }
 
@@ -269,7 +207,7 @@ void cairn_handlers_take_faults(void)
     begin_change();
     takes_faults = true;
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, SIGSEGV, NULL, &now, 8);
-    if (now.handler == (uint64_t)SIG_DFL || now.handler == (uint64_t)cairn_handler_entry) {
+    if (now.handler == (uint64_t)SIG_DFL || now.handler == (uint64_t)cairn_arch_handler_entry) {
         install(SIGSEGV);
     }
     is_changing = false;
@@ -304,7 +242,7 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
     }
     const int result = CAIRN_NEXT(sigaction)(signal, action, old);
 
-    if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_handler_entry) {
+    if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_arch_handler_entry) {
         const uint64_t own_flags = FILTER_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;
 
         old->sa_handler = (sighandler_t)before.handler;

@@ -156,18 +156,18 @@ static void start_standin(const char *launcher, char **argv)
     free((void *)variables);
 }
 
-/* Makes a system call on CAIRN_GUESS_FILE. Returns whether that has succeeded. */
+/* Makes a system call on CAIRN_GUESS_FILE, without flags. Returns whether that has succeeded. */
 static bool call_on_guess(long number)
 {
     char path[sizeof cairn_self.control->script.dir + sizeof CAIRN_GUESS_FILE];
 
     (void)snprintf(path, sizeof path, "%s/" CAIRN_GUESS_FILE, cairn_agent_script_dir());
-    return CAIRN_SYSTEM_CALL(number, path, F_OK) == 0;
+    return CAIRN_SYSTEM_CALL(number, AT_FDCWD, path) == 0;
 }
 
 void cairn_agent_note_lone_mpi(void)
 {
-    if (cairn_agent_script_dir() != NULL && call_on_guess(SYS_access)) {
+    if (cairn_agent_script_dir() != NULL && call_on_guess(SYS_faccessat)) {
         cairn_self.control->is_script_after_all = true;
         refuse(CAIRN_EXIT_USAGE, program_invocation_short_name,
                "has called MPI_Init without a launcher, in a job that was taken for a job script. If the job is to "
@@ -181,7 +181,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
 {
     const cairn_tree_control *const control = cairn_agent_attach();
     char path[PATH_MAX];
-    const long length = CAIRN_SYSTEM_CALL(SYS_readlink, "/proc/self/exe", path, sizeof path - 1);
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", path, sizeof path - 1);
 
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(path) : NO_LAUNCHER;
@@ -206,7 +206,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
                "`cairn run --transparent --script`");
     }
     if (kind == LAUNCHER) {
-        (void)call_on_guess(SYS_unlink);
+        (void)call_on_guess(SYS_unlinkat);
     }
     start_standin(path, argv);
     char reason[200];

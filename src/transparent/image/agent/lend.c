@@ -33,8 +33,9 @@ static void send_descriptor(const cairn_tree_control *control)
     }
     if (connect_to_owner(control, socket)) {
         const bool is_memory = control->lent == CAIRN_LEND_MEMORY;
-        const long fd =
-            is_memory ? CAIRN_SYSTEM_CALL(SYS_open, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC) : control->lent;
+        const long fd = is_memory
+                            ? CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC)
+                            : control->lent;
         struct msghdr message = CAIRN_PASS_MESSAGE("", 1, CAIRN_PASS_FDS(1));
 
         cairn_pass_attach(&message, &(int){(int)fd}, 1);

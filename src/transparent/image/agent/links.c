@@ -63,7 +63,7 @@ static uint64_t count_kept_by_part(long parts, const char *name, uint64_t inode)
  * (journal/claims/board.c). */
 static uint64_t count_kept_by_all(const char *directory, uint64_t inode)
 {
-    const long own = CAIRN_SYSTEM_CALL(SYS_open, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const long own = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const long parts = CAIRN_SYSTEM_CALL(SYS_openat, own, "parts", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     (void)CAIRN_SYSTEM_CALL(SYS_close, own);

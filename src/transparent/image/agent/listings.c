@@ -69,7 +69,7 @@ CAIRN_WRAPPER struct dirent64 *readdir64(DIR *directory)
     return next_entry(directory);
 }
 
-/* The two types are the same on x86-64. */
+/* The two types are the same on 64-bit processors. */
 CAIRN_WRAPPER struct dirent *readdir(DIR *directory)
 {
     return (struct dirent *)next_entry(directory);

@@ -4,7 +4,8 @@
  *     state.c      what only the kernel knows       settings.c  nice values, prctl and such
  *     timers.c     POSIX timers                     lend.c      descriptors for the owner
  *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
- *     guest.c      the table of a guest
+ *     guest.c      the table of a guest             dlopen.c    $ORIGIN
+ *     listings.c   entries of directories
  *
  * Time, and calls that a cut interrupts:
  *
@@ -25,19 +26,17 @@
  * In threads/:
  *
  *     threads.c    new threads, and their ids       stacks.c    the agent's own stacks
- *     notify.c     threads that glibc starts        frames.c    vector registers in signal frames
- *     robust.c     robust mutexes
+ *     notify.c     threads that glibc starts        robust.c    robust mutexes
  *
  * In ids/:
  *
  *     ids.c        ids in calls                     children.c  fork, spawn and wait
  *     clone.c      the ids of restored threads      paths.c     paths in /proc
- *     proc.c       the contents of /proc            dlopen.c    $ORIGIN
- *     owners.c     other users and groups           broker.c    asks the keeper outside
- *     listings.c   entries of directories
+ *     proc.c       the contents of /proc            owners.c    other users and groups
+ *     broker.c     asks the keeper outside
  *
  * reads/ tells the owner which files are read, and writes/ lets writes pass the journal's filter.
- * Each has a map of its own.
+ * Each has a map of its own. The assembly is in the processor's directory (foundation/arch/arch.h).
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -53,6 +52,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stddef.h>
 
 #define CAIRN_WRAPPER __attribute__((visibility("default")))
@@ -84,8 +84,6 @@ typedef struct cairn_agent_process {
     _Atomic uint32_t restores;
     const char *_Atomic refusal; /* what the program has used that cannot be saved */
 } cairn_agent_process;
-
-#define CAIRN_SYSTEM_CALL_RSEQ 334 /* older headers lack it */
 
 typedef struct cairn_rseq {
     uint64_t area; /* 0: none */
@@ -133,10 +131,6 @@ static inline long cairn_agent_set_action(int signal, const cairn_kernel_action 
 {
     return CAIRN_SYSTEM_CALL(SYS_rt_sigaction, cairn_marked(CAIRN_MARK_AGENT, signal), action, old, 8);
 }
-
-/* Where a handler returns to that is installed without the C library. */
-#define CAIRN_SA_RESTORER 0x04000000
-void cairn_agent_sigreturn(void);
 
 /* Reads the start of a file as a string. Returns its length, or a negative errno. */
 long cairn_agent_read(const char *path, char *text, size_t capacity);
@@ -193,16 +187,6 @@ void cairn_settings_restore(const cairn_settings *of_thread);
 /* For syscall(2), like cairn_agent_syscall. */
 bool cairn_settings_call(long number, const long arguments[6], long *result);
 
-/* frames.c: the first three are for the process. */
-void cairn_frames_start(void);
-void cairn_frames_save(void);
-void cairn_frames_restore(void);
-void cairn_frame_restore(const ucontext_t *context);
-size_t cairn_frame_state_bytes(const ucontext_t *context);
-/* The last step of a handler that may have lived through a restore, with all signals blocked. It
- * may return from the handler. */
-void cairn_frame_fit(ucontext_t *context);
-
 /* threads.c: glibc takes the agent's signal when it starts its first thread. After
  * cairn_threads_prepare that has happened. */
 void cairn_threads_prepare(void);
@@ -226,7 +210,8 @@ typedef struct cairn_thread_state {
     const ucontext_t *context;
     int death_signal;
     int32_t *id_word;
-    uint64_t gs_base, robust_list, robust_list_bytes;
+    cairn_arch_thread registers;
+    uint64_t robust_list, robust_list_bytes;
     char name[16];
     cairn_rseq rseq;
     cairn_settings settings;
@@ -243,17 +228,24 @@ void cairn_state_restore_thread(const cairn_thread_state *thread);
 const char *cairn_timers_save(void);
 void cairn_timers_restore(void);
 
-/* gate.c: first in the handler of a cut, and before each handler of the program. */
-void cairn_gate_interrupt(ucontext_t *context);
+/* First in the handler of a cut, and before each handler of the program (writes/writes.h). The rest
+ * of an interrupted write goes to the journal. */
+static inline void cairn_gate_interrupt(ucontext_t *context)
+{
+    cairn_arch_interrupt_gate(context, CAIRN_MARK_PASS);
+}
+
 /* tally.c: while all threads are stopped. No image has the journal's table. */
 void cairn_tallies_drop(void);
 
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_tree_control *control);
 
-/* handlers.c: the program's actions, and the handler that the kernel has in their place. */
+/* handlers.c: the program's actions. The kernel has cairn_arch_handler_entry in their place. */
 extern cairn_kernel_action cairn_program_actions[];
-extern const char cairn_handler_entry[];
+/* cairn_arch_handler_entry calls these two. */
+ucontext_t *cairn_handler_place(int signal, ucontext_t *context);
+void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask);
 /* Takes over the handlers that the kernel has. */
 void cairn_handlers_start(void);
 void cairn_handlers_restore(void);

@@ -20,9 +20,6 @@
 #define TRANSFER_MAX    0x7ffff000 /* the kernel moves no more bytes in one call */
 #define MEMORY_DEVICES  1          /* the major number of /dev/zero and /dev/urandom */
 
-/* The headers of Linux 4.18 lack these. */
-enum { SYSTEM_CALL_IO_PGETEVENTS = 333, SYSTEM_CALL_EPOLL_PWAIT2 = 441 };
-
 static long smaller(long a, long b)
 {
     return a < b ? a : b;
@@ -69,7 +66,7 @@ static bool continue_sleep(cairn_continuation *call, long *step)
         if (step[3] == 0) {
             step[3] = (long)&call->left;
         }
-        step[2] = call->arguments[3] != 0 || call->deadline != 0 ? step[3] : step[2];
+        step[2] = call->rest.arguments[3] != 0 || call->deadline != 0 ? step[3] : step[2];
         call->deadline = 1;
         return true;
     }
@@ -78,27 +75,24 @@ static bool continue_sleep(cairn_continuation *call, long *step)
 
 static bool continue_events(cairn_continuation *call, long *step)
 {
-    step[1] -= call->done;
-    step[2] -= call->done;
-    step[3] += call->done * (long)sizeof(struct io_event);
+    step[1] -= call->rest.done;
+    step[2] -= call->rest.done;
+    step[3] += call->rest.done * (long)sizeof(struct io_event);
     return step[1] > 0 && shorten(call, &step[4], 0);
 }
 
 static bool continue_wait(cairn_continuation *call, long *step)
 {
-    switch (call->number) {
-    case SYS_pause:
+    switch (cairn_arch_common_call(call->rest.number, step).number) {
     case SYS_rt_sigsuspend:
-    case SYS_select: /* for these three, the kernel writes what is left into the timeout */
-    case SYS_pselect6:
+    case SYS_pselect6: /* for these two, the kernel writes what is left into the timeout */
     case SYS_ppoll:
         return true;
-    case SYS_poll:
+    case CAIRN_ARCH_SYS_POLL:
         return shorten_ms(call, &step[2]);
-    case SYS_epoll_wait:
     case SYS_epoll_pwait:
         return shorten_ms(call, &step[3]);
-    case SYSTEM_CALL_EPOLL_PWAIT2:
+    case CAIRN_SYS_EPOLL_PWAIT2:
         return shorten(call, &step[3], 0);
     case SYS_rt_sigtimedwait:
         return shorten(call, &step[2], 0);
@@ -134,7 +128,7 @@ static bool has_time(cairn_continuation *call, long fd, int option, long *result
         ns_left(call, (total.tv_sec * CAIRN_NS) + (total.tv_usec * 1000)) > 0) {
         return true;
     }
-    *result = call->number == SYS_connect && socket_option(fd, SO_DOMAIN) != AF_UNIX ? -EINPROGRESS : -EAGAIN;
+    *result = call->rest.number == SYS_connect && socket_option(fd, SO_DOMAIN) != AF_UNIX ? -EINPROGRESS : -EAGAIN;
     return false;
 }
 
@@ -170,7 +164,7 @@ static bool skip_in_vector(cairn_continuation *call, long *step, bool is_message
     const struct msghdr *message = (const struct msghdr *)step[1];
     struct iovec *parts = is_message ? message->msg_iov : (struct iovec *)step[1];
     size_t count = is_message ? message->msg_iovlen : (size_t)(int)step[2];
-    size_t skipped = (size_t)call->done;
+    size_t skipped = (size_t)call->rest.done;
 
     for (; count > 0 && skipped >= parts->iov_len; count--, parts++) {
         skipped -= parts->iov_len;
@@ -178,14 +172,14 @@ static bool skip_in_vector(cairn_continuation *call, long *step, bool is_message
     if (count == 0) {
         return false;
     }
-    const long bytes = smaller((long)(parts->iov_len - skipped), wanted - call->done);
+    const long bytes = smaller((long)(parts->iov_len - skipped), wanted - call->rest.done);
 
     call->part = (struct iovec){(char *)parts->iov_base + skipped, (size_t)bytes};
     call->messages[0] = (struct msghdr){.msg_iov = &call->part, .msg_iovlen = 1};
     call->messages[1] = (struct msghdr){.msg_iov = parts + 1, .msg_iovlen = count - 1};
-    call->expected = count > 1 && wanted == TRANSFER_MAX ? bytes : 0;
-    call->second[0] = is_message ? (long)&call->messages[1] : (long)(parts + 1);
-    call->second[1] = is_message ? step[2] : (long)count - 1;
+    call->rest.expected = count > 1 && wanted == TRANSFER_MAX ? bytes : 0;
+    call->rest.second[0] = is_message ? (long)&call->messages[1] : (long)(parts + 1);
+    call->rest.second[1] = is_message ? step[2] : (long)count - 1;
     step[1] = is_message ? (long)&call->messages[0] : (long)&call->part;
     step[2] = is_message ? step[2] : 1;
     return true;
@@ -195,18 +189,18 @@ static bool skip_bytes(const cairn_continuation *call, long *address_and_count, 
 {
     const long count = address_and_count[1] < 0 ? wanted : smaller(address_and_count[1], wanted);
 
-    address_and_count[0] += call->done;
-    address_and_count[1] = count - call->done;
-    return count > call->done;
+    address_and_count[0] += call->rest.done;
+    address_and_count[1] = count - call->rest.done;
+    return count > call->rest.done;
 }
 
 /* `wanted` is the count that the call waits for, if its buffers are as large. */
 static bool skip_done(cairn_continuation *call, long *step, long wanted)
 {
-    if (call->done >= wanted) {
+    if (call->rest.done >= wanted) {
         return false;
     }
-    switch (call->number) {
+    switch (call->rest.number) {
     case SYS_recvmsg:
     case SYS_sendmsg:
         return skip_in_vector(call, step, true, wanted);
@@ -229,8 +223,9 @@ static bool continue_write(cairn_continuation *call, long *step, long flags, lon
     }
     const mode_t type = cairn_type_of(step[0]);
 
-    return call->done == 0 || ((S_ISFIFO(type) || S_ISSOCK(type) || S_ISCHR(type)) && (flags & MSG_DONTWAIT) == 0 &&
-                               cairn_is_blocking(step[0]) && skip_done(call, step, TRANSFER_MAX));
+    return call->rest.done == 0 ||
+           ((S_ISFIFO(type) || S_ISSOCK(type) || S_ISCHR(type)) && (flags & MSG_DONTWAIT) == 0 &&
+            cairn_is_blocking(step[0]) && skip_done(call, step, TRANSFER_MAX));
 }
 
 /* The kernel has overwritten the capacity for control data. A program that asks for it must accept
@@ -239,13 +234,13 @@ static bool continue_receive(cairn_continuation *call, long *step, long flags)
 {
     const long wanted = (flags & MSG_WAITALL) != 0 ? TRANSFER_MAX : socket_option(step[0], SO_RCVLOWAT);
 
-    if (call->done >= wanted || (flags & (MSG_DONTWAIT | MSG_OOB | MSG_ERRQUEUE)) != 0 || !cairn_is_blocking(step[0]) ||
-        socket_option(step[0], SO_TYPE) != SOCK_STREAM ||
-        (call->number == SYS_recvmsg && ((const struct msghdr *)step[1])->msg_control != NULL)) {
+    if (call->rest.done >= wanted || (flags & (MSG_DONTWAIT | MSG_OOB | MSG_ERRQUEUE)) != 0 ||
+        !cairn_is_blocking(step[0]) || socket_option(step[0], SO_TYPE) != SOCK_STREAM ||
+        (call->rest.number == SYS_recvmsg && ((const struct msghdr *)step[1])->msg_control != NULL)) {
         return false;
     }
     if ((flags & MSG_PEEK) != 0) {
-        call->done = 0;
+        call->rest.done = 0;
         return true;
     }
     return skip_done(call, step, wanted);
@@ -259,15 +254,16 @@ static bool continue_read(cairn_continuation *call, long *step, long flags, long
 
     (void)CAIRN_SYSTEM_CALL(SYS_fstat, step[0], &about);
     if (S_ISSOCK(about.st_mode)) {
-        return has_time(call, step[0], SO_RCVTIMEO, result) && (call->done == 0 || continue_receive(call, step, flags));
+        return has_time(call, step[0], SO_RCVTIMEO, result) &&
+               (call->rest.done == 0 || continue_receive(call, step, flags));
     }
     if (S_ISCHR(about.st_mode) && major(about.st_rdev) == MEMORY_DEVICES) {
-        return call->done == 0 || skip_done(call, step, TRANSFER_MAX);
+        return call->rest.done == 0 || skip_done(call, step, TRANSFER_MAX);
     }
     if (!read_terminal_limits(step[0], &bytes, &tenths)) {
-        return call->done == 0;
+        return call->rest.done == 0;
     }
-    if (call->done > 0) { /* with a timeout between bytes, the cut counts as a pause */
+    if (call->rest.done > 0) { /* with a timeout between bytes, the cut counts as a pause */
         return tenths == 0 && cairn_is_blocking(step[0]) && skip_done(call, step, bytes);
     }
     *result = 0;
@@ -278,7 +274,7 @@ static bool continue_read(cairn_continuation *call, long *step, long flags, long
  * or socket only what is there. */
 static bool continue_copy(cairn_continuation *call, long *step, long *result)
 {
-    const bool is_sendfile = call->number == SYS_sendfile;
+    const bool is_sendfile = call->rest.number == SYS_sendfile;
     const long from = step[is_sendfile ? 1 : 0];
     const long to = step[is_sendfile ? 0 : 2];
     long *count = &step[is_sendfile ? 3 : 4];
@@ -286,11 +282,11 @@ static bool continue_copy(cairn_continuation *call, long *step, long *result)
     if (!has_time(call, to, SO_SNDTIMEO, result) || !has_time(call, from, SO_RCVTIMEO, result)) {
         return false;
     }
-    if (call->done == 0) {
+    if (call->rest.done == 0) {
         return true;
     }
-    *count = (*count < 0 ? TRANSFER_MAX : smaller(*count, TRANSFER_MAX)) - call->done;
-    if (call->number == SYS_splice) {
+    *count = (*count < 0 ? TRANSFER_MAX : smaller(*count, TRANSFER_MAX)) - call->rest.done;
+    if (call->rest.number == SYS_splice) {
         step[5] |= SPLICE_F_NONBLOCK;
     }
     return *count > 0 && cairn_is_blocking(to) && !S_ISFIFO(cairn_type_of(to)) && !S_ISSOCK(cairn_type_of(from));
@@ -299,27 +295,27 @@ static bool continue_copy(cairn_continuation *call, long *step, long *result)
 /* On a stream the last message may be incomplete, which its length tells the program. */
 static bool continue_messages(cairn_continuation *call, long *step, long *result)
 {
-    const bool receives = call->number == SYS_recvmmsg;
+    const bool receives = call->rest.number == SYS_recvmmsg;
     const struct timespec *timeout = receives ? (const struct timespec *)step[4] : NULL;
     const long count = receives ? (unsigned)step[2] : smaller((unsigned)step[2], UIO_MAXIOV);
 
-    if (call->done > 0 &&
-        (call->done >= count || (step[3] & (MSG_DONTWAIT | MSG_WAITFORONE)) != 0 || !cairn_is_blocking(step[0]) ||
+    if (call->rest.done > 0 &&
+        (call->rest.done >= count || (step[3] & (MSG_DONTWAIT | MSG_WAITFORONE)) != 0 || !cairn_is_blocking(step[0]) ||
          (timeout != NULL && timeout->tv_sec + timeout->tv_nsec == 0) ||
          (!receives && socket_option(step[0], SO_TYPE) == SOCK_STREAM))) {
         return false;
     }
-    if (call->done > 0 && receives) { /* the kernel has kept the interruption as an error for the next call */
+    if (call->rest.done > 0 && receives) { /* the kernel has kept the interruption as an error for the next call */
         (void)socket_option(step[0], SO_ERROR);
     }
-    step[1] += call->done * (long)sizeof(struct mmsghdr);
-    step[2] = count - call->done;
+    step[1] += call->rest.done * (long)sizeof(struct mmsghdr);
+    step[2] = count - call->rest.done;
     return has_time(call, step[0], receives ? SO_RCVTIMEO : SO_SNDTIMEO, result);
 }
 
 bool cairn_remainder(cairn_continuation *call, long step[static 6], long *result)
 {
-    switch (call->number) {
+    switch (call->rest.number) {
     case SYS_read:
     case SYS_pread64:
     case SYS_readv:
@@ -328,14 +324,14 @@ bool cairn_remainder(cairn_continuation *call, long step[static 6], long *result
         return continue_read(call, step, 0, result);
     case SYS_recvfrom:
     case SYS_recvmsg:
-        return continue_read(call, step, step[call->number == SYS_recvmsg ? 2 : 3], result);
+        return continue_read(call, step, step[call->rest.number == SYS_recvmsg ? 2 : 3], result);
     case SYS_write:
     case SYS_writev:
     case SYS_pwritev2:
         return continue_write(call, step, 0, result);
     case SYS_sendto:
     case SYS_sendmsg:
-        return continue_write(call, step, step[call->number == SYS_sendmsg ? 2 : 3], result);
+        return continue_write(call, step, step[call->rest.number == SYS_sendmsg ? 2 : 3], result);
     case SYS_recvmmsg:
     case SYS_sendmmsg:
         return continue_messages(call, step, result);
@@ -346,14 +342,14 @@ bool cairn_remainder(cairn_continuation *call, long step[static 6], long *result
     case SYS_accept:
     case SYS_accept4:
     case SYS_connect:
-        return call->done == 0 &&
-               has_time(call, step[0], call->number == SYS_connect ? SO_SNDTIMEO : SO_RCVTIMEO, result);
+        return call->rest.done == 0 &&
+               has_time(call, step[0], call->rest.number == SYS_connect ? SO_SNDTIMEO : SO_RCVTIMEO, result);
     case SYS_getrandom:
         return skip_bytes(call, step, TRANSFER_MAX);
     case SYS_io_getevents:
-    case SYSTEM_CALL_IO_PGETEVENTS:
+    case CAIRN_SYS_IO_PGETEVENTS:
         return continue_events(call, step);
     default:
-        return call->done == 0 && continue_wait(call, step);
+        return call->rest.done == 0 && continue_wait(call, step);
     }
 }

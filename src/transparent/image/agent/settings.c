@@ -13,9 +13,8 @@
 
 /* The headers of Linux 4.18 lack most of these. */
 enum { GET_SPECULATION = 52, SET_SPECULATION, SET_USER_DISPATCH = 59, SET_MDWE = 65, GET_MDWE, SET_MERGE, GET_MERGE };
-enum { GET_CPUID = 0x1011, SET_CPUID };
 enum { MEMBARRIER_REGISTERS = 4 | 16 | 64 | 256, MEMBARRIER_GET_REGISTRATIONS = 512 };
-enum { POLICY_DEADLINE = 6, LOCK_ON_FAULT = 4, PAGE_BYTES = 4096, PROTECTION_KEYS = 16 };
+enum { POLICY_DEADLINE = 6, LOCK_ON_FAULT = 4, PROTECTION_KEYS = 16 };
 
 #define OOM_PATH   "/proc/thread-self/oom_score_adj"
 #define OOM_OFFSET 1000 /* makes the score positive */
@@ -75,6 +74,16 @@ static long set_speculation(const setting *which, long value)
     return CAIRN_SYSTEM_CALL(SYS_prctl, SET_SPECULATION, which->get_option, value & ~1);
 }
 
+static long get_of_processor(const setting *which)
+{
+    return cairn_arch_get_setting(which->get_option);
+}
+
+static long set_of_processor(const setting *which, long value)
+{
+    return cairn_arch_set_setting(which->set_option, value);
+}
+
 #define GETTER(name, ...)                                                                                              \
     static long name(const setting *which)                                                                             \
     {                                                                                                                  \
@@ -94,9 +103,6 @@ GETTER(get_io_priority, SYS_ioprio_get, 1, 0)
 SETTER(set_io_priority, SYS_ioprio_set, 1, 0, value)
 GETTER(get_personality, SYS_personality, UINT32_MAX)
 SETTER(set_personality, SYS_personality, value)
-GETTER(get_cpuid, SYS_arch_prctl, GET_CPUID)
-SETTER(set_cpuid, SYS_arch_prctl, SET_CPUID, value)
-GETTER(get_descriptor_table, SYS_modify_ldt, 0, &(uint64_t){0}, sizeof(uint64_t))
 SETTER(set_locking, SYS_mlockall, value)
 SETTER(set_policy, SYS_sched_setscheduler, 0, value >> 8, &(struct sched_param){(int)(value & 0xff)})
 SETTER(set_memory_policy, SYS_set_mempolicy, value & 0xffff, &(long){value >> 16}, NODE_BITS + 1)
@@ -144,7 +150,7 @@ static long set_oom_score(const setting *which, long value)
     const int32_t score = (int32_t)value - OOM_OFFSET;
     char text[16] = "-";
     const char *end = cairn_agent_digits(text + (score < 0), score < 0 ? -score : score);
-    const long fd = CAIRN_SYSTEM_CALL(SYS_open, OOM_PATH, O_WRONLY | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, OOM_PATH, O_WRONLY | O_CLOEXEC);
     const long result = fd < 0 ? fd : CAIRN_SYSTEM_CALL(SYS_write, fd, text, end - text);
 
     (void)which;
@@ -176,16 +182,16 @@ static long set_barriers(const setting *which, long value)
 /* The flags of mlockall show in a new page: it cannot be discarded, and may be present already. */
 static long get_locking(const setting *which)
 {
-    const long page = CAIRN_SYSTEM_CALL(SYS_mmap, 0, PAGE_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1);
+    const long page = CAIRN_SYSTEM_CALL(SYS_mmap, 0, CAIRN_PAGE_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1);
     unsigned char is_present = 0;
 
     (void)which;
     if (page < 0) {
         return page == -EAGAIN ? MCL_FUTURE : page;
     }
-    (void)CAIRN_SYSTEM_CALL(SYS_mincore, page, PAGE_BYTES, &is_present);
-    const bool is_locked = CAIRN_SYSTEM_CALL(SYS_madvise, page, PAGE_BYTES, MADV_DONTNEED) == -EINVAL;
-    (void)CAIRN_SYSTEM_CALL(SYS_munmap, page, PAGE_BYTES);
+    (void)CAIRN_SYSTEM_CALL(SYS_mincore, page, CAIRN_PAGE_BYTES, &is_present);
+    const bool is_locked = CAIRN_SYSTEM_CALL(SYS_madvise, page, CAIRN_PAGE_BYTES, MADV_DONTNEED) == -EINVAL;
+    (void)CAIRN_SYSTEM_CALL(SYS_munmap, page, CAIRN_PAGE_BYTES);
     return is_locked ? MCL_FUTURE | ((is_present & 1) != 0 ? 0 : LOCK_ON_FAULT) : 0;
 }
 
@@ -232,7 +238,7 @@ static long get_keys(const setting *which)
 
     (void)which;
     for (int key = 1; key < PROTECTION_KEYS; key++) {
-        if (CAIRN_SYSTEM_CALL(SYS_pkey_mprotect, UINT64_C(1) << 63, PAGE_BYTES, PROT_NONE, key) == -ENOMEM) {
+        if (CAIRN_SYSTEM_CALL(SYS_pkey_mprotect, UINT64_C(1) << 63, CAIRN_PAGE_BYTES, PROT_NONE, key) == -ENOMEM) {
             keys |= 1L << key;
         }
     }
@@ -258,6 +264,10 @@ static long set_keys(const setting *which, long value)
 
 /* ---------------------------------------------------------------- the list */
 
+#define KEPT(which, text)    {get_of_processor, set_of_processor, text, which, which},
+#define REFUSED(which, text) {get_of_processor, NULL, text, which, 0},
+
+/* clang-format off */
 /* An undumpable process cannot write its files in /proc, and a policy resets the timer slack. */
 static const setting process_settings[] = {
     {get_oom_score, set_oom_score, NULL, 0, 0},
@@ -268,7 +278,7 @@ static const setting process_settings[] = {
     {get_option, set_option, "cannot forbid writable code (PR_SET_MDWE)", GET_MDWE, SET_MDWE},
     {get_option, set_option, "cannot make it undumpable", PR_GET_DUMPABLE, PR_SET_DUMPABLE},
     {get_keys, set_keys, "cannot allocate its protection keys (pkey_alloc)", 0, 0},
-    {get_descriptor_table, NULL, "has a local descriptor table (modify_ldt)", 0, 0},
+    CAIRN_ARCH_PROCESS_SETTINGS(KEPT, REFUSED)
     {0},
 };
 
@@ -285,13 +295,14 @@ static const setting thread_settings[] = {
     {get_option, set_option, "cannot set PR_SET_NO_NEW_PRIVS", PR_GET_NO_NEW_PRIVS, PR_SET_NO_NEW_PRIVS},
     {get_option, set_option, "cannot set PR_SET_KEEPCAPS", PR_GET_KEEPCAPS, PR_SET_KEEPCAPS},
     {get_option_by_pointer, set_option, "cannot forbid rdtsc", PR_GET_TSC, PR_SET_TSC},
-    {get_cpuid, set_cpuid, "cannot forbid cpuid", 0, 0},
+    CAIRN_ARCH_THREAD_SETTINGS(KEPT, REFUSED)
     {get_deadline_policy, NULL, "has a thread with the policy SCHED_DEADLINE", 0, 0},
     {get_credentials, NULL, "has changed its user or its groups", 0, 0},
     {get_capabilities, NULL, "has given up capabilities", 0, 0},
     {get_access_to_keeper, NULL, "has restricted itself with Landlock", 0, 0},
     {0},
 };
+/* clang-format on */
 
 _Static_assert(sizeof thread_settings / sizeof *thread_settings <= CAIRN_SETTINGS &&
                    CAIRN_SETTINGS <= sizeof cairn_self.control->inherited[0] / sizeof(int64_t),
@@ -382,7 +393,7 @@ static void note_call(long number, const long arguments[6])
     case SYS_membarrier:
         barriers |= arguments[0] & MEMBARRIER_REGISTERS;
         break;
-    case CAIRN_SYSTEM_CALL_RSEQ:
+    case CAIRN_SYS_RSEQ:
         cairn_this_thread.rseq = (cairn_rseq){(uint64_t)arguments[0], (uint32_t)arguments[1], (uint32_t)arguments[3]};
         if ((int)arguments[2] != 0) {
             cairn_this_thread.rseq.area = 0;
@@ -420,7 +431,7 @@ bool cairn_settings_call(long number, const long arguments[6], long *result)
         return true;
     }
     if (number != SYS_prctl && number != SYS_seccomp && number != SYS_membarrier && number != SYS_add_key &&
-        number != CAIRN_SYSTEM_CALL_RSEQ) {
+        number != CAIRN_SYS_RSEQ) {
         return false;
     }
     const int option = number == SYS_prctl ? (int)arguments[0] : 0;

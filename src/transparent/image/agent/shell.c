@@ -65,7 +65,7 @@ static void prepare_child(const shell_start *start)
         return;
     }
     (void)(start->pipe == start->target ? CAIRN_SYSTEM_CALL(SYS_fcntl, start->target, F_SETFD, 0)
-                                        : CAIRN_SYSTEM_CALL(SYS_dup2, start->pipe, start->target));
+                                        : CAIRN_SYSTEM_CALL(SYS_dup3, start->pipe, start->target));
     for (const command_stream *other = streams; other != NULL; other = other->next) {
         if (other->fd != start->target) {
             (void)CAIRN_SYSTEM_CALL(SYS_close, other->fd);

@@ -35,6 +35,6 @@ void cairn_shield_note_death(int32_t real_id, int signal)
 
     while (is_hidden && cairn_ring_has(&control->deaths, real_id, signal)) {
         (void)cairn_agent_set_mask(UINT64_MAX);
-        (void)CAIRN_SYSTEM_CALL(SYS_pause);
+        (void)CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, NULL);
     }
 }

@@ -5,7 +5,6 @@
 #include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/agent/system_v.h"
 
-#include <asm/prctl.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -13,8 +12,7 @@
 
 #define SIGNALS 64
 
-#define RSEQ_SIGNATURE 0x53053053 /* glibc's */
-#define RSEQ_BYTES     32
+#define RSEQ_BYTES 32
 
 /* glibc has these from 2.35 on. */
 extern const ptrdiff_t __rseq_offset __attribute__((weak)); // NOLINT(readability-identifier-naming): glibc's
@@ -150,7 +148,7 @@ static uint64_t save_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_CHILD_SUBREAPER, &is_subreaper);
     refuse(cairn_settings_save(NULL));
-    cairn_frames_save();
+    cairn_arch_save_frames();
     cairn_paths_save();
     cairn_objects_save();
     cairn_tallies_drop();
@@ -182,7 +180,7 @@ void cairn_state_restore_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
     cairn_settings_restore(NULL);
-    cairn_frames_restore();
+    cairn_arch_restore_frames(cairn_agent_require);
     /* A periodic timer shows 0 while its SIGALRM is pending, and that value would turn it off. */
     if (!timerisset(&interval_timers[ITIMER_REAL].it_value)) {
         interval_timers[ITIMER_REAL].it_value = interval_timers[ITIMER_REAL].it_interval;
@@ -205,7 +203,7 @@ static cairn_rseq library_rseq(uint64_t thread_pointer)
     }
     const uint64_t area = thread_pointer + (uint64_t)__rseq_offset;
     return (cairn_rseq){((const int32_t *)area)[1] >= 0 ? area : 0, __rseq_size < RSEQ_BYTES ? RSEQ_BYTES : __rseq_size,
-                        RSEQ_SIGNATURE};
+                        CAIRN_ARCH_RSEQ_SIGNATURE};
 }
 
 /* The kernel looks at an impossible address only if the thread has no area. */
@@ -213,7 +211,7 @@ static void save_rseq(cairn_thread_state *thread)
 {
     thread->rseq =
         cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : library_rseq(thread->shown.thread_pointer);
-    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
+    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
         refuse("has registered restartable sequences (rseq) without the C library");
     }
 }
@@ -221,7 +219,7 @@ static void save_rseq(cairn_thread_state *thread)
 static void restore_rseq(const cairn_rseq *rseq)
 {
     const long result =
-        rseq->area != 0 ? CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, rseq->area, rseq->bytes, 0, rseq->signature) : 0;
+        rseq->area != 0 ? CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, rseq->area, rseq->bytes, 0, rseq->signature) : 0;
 
     if (result != 0) {
         cairn_agent_require(cairn_this_thread.rseq.area != 0 ? result : 0, "cannot register restartable sequences");
@@ -239,8 +237,7 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
         }
     }
     thread->shown.process = (uint64_t)&cairn_shown_process;
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_GET_FS, &thread->shown.thread_pointer);
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_GET_GS, &thread->gs_base);
+    thread->shown.thread_pointer = cairn_arch_save_thread(&thread->registers);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_NAME, thread->name);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_PDEATHSIG, &thread->death_signal);
     (void)CAIRN_SYSTEM_CALL(SYS_get_robust_list, 0, &thread->robust_list, &thread->robust_list_bytes);
@@ -254,9 +251,8 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
 /* glibc keeps the thread's old id, because the locks that it holds name their owner by it. */
 void cairn_state_restore_thread(const cairn_thread_state *thread)
 {
-    cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_SET_FS, thread->shown.thread_pointer),
-                        "cannot set a thread pointer");
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_SET_GS, thread->gs_base);
+    cairn_agent_require(cairn_arch_set_thread_pointer(thread->shown.thread_pointer), "cannot set a thread pointer");
+    cairn_arch_restore_thread(&thread->registers);
     cairn_this_thread.real_id = (int32_t)CAIRN_SYSTEM_CALL(SYS_set_tid_address, thread->id_word);
     cairn_this_thread.library_id = thread->shown.library_id;
     cairn_this_thread.id_word = thread->id_word;
@@ -266,7 +262,7 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
         cairn_robust_restore();
     }
     restore_rseq(&thread->rseq);
-    cairn_frame_restore(thread->context);
+    cairn_arch_restore_frame(thread->context, cairn_agent_require);
     cairn_settings_restore(&thread->settings);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, thread->name);
     restore_pending(thread->shown.id);

@@ -234,41 +234,8 @@ static long atomically(long (*function)(cairn_ipc_kind, const long *), cairn_ipc
 /* ---------------------------------------------------------------- calls that wait */
 
 /* A thread must be able to stop in these, so a restore may come between the translation of an id
- * and the call. cairn_system_v_enter makes the call only if *restores is still `expected`, and
- * returns -ERESTART otherwise. So does a thread that is restored between the two. */
-long cairn_system_v_enter(long number, const long arguments[5], const _Atomic uint32_t *restores, uint32_t expected);
-extern const char cairn_system_v_compare[] __attribute__((visibility("hidden")));
-extern const char cairn_system_v_call[] __attribute__((visibility("hidden")));
-extern const char cairn_system_v_stale[] __attribute__((visibility("hidden")));
-
-_Static_assert(ERESTART == 85, "the assembly has the number");
-__asm__(".pushsection .text\n"
-        ".globl cairn_system_v_enter, cairn_system_v_compare, cairn_system_v_call, cairn_system_v_stale\n"
-        ".hidden cairn_system_v_enter, cairn_system_v_compare, cairn_system_v_call, cairn_system_v_stale\n"
-        "cairn_system_v_enter:\n"
-        "    .cfi_startproc\n"
-        "    mov %rdi, %rax; mov %rdx, %r9; mov %ecx, %r11d; xor %ecx, %ecx\n"
-        "    mov (%rsi), %rdi; mov 16(%rsi), %rdx; mov 24(%rsi), %r10; mov 32(%rsi), %r8; mov 8(%rsi), %rsi\n"
-        "cairn_system_v_compare:\n"
-        "    cmp (%r9), %r11d\n"
-        "    jne cairn_system_v_stale\n"
-        "cairn_system_v_call:\n"
-        "    syscall\n"
-        "    ret\n"
-        "cairn_system_v_stale:\n"
-        "    mov $-85, %rax\n"
-        "    ret\n"
-        "    .cfi_endproc\n"
-        ".popsection\n");
-
-void cairn_system_v_continue(ucontext_t *context)
-{
-    greg_t *registers = context->uc_mcontext.gregs;
-
-    if (registers[REG_RIP] > (greg_t)cairn_system_v_compare && registers[REG_RIP] <= (greg_t)cairn_system_v_call) {
-        registers[REG_RIP] = (greg_t)cairn_system_v_stale;
-    }
-}
+ * and the call. So the call is made only if the number of restores is still the same, and returns
+ * -ERESTART otherwise. So it does in a thread that is restored after that test. */
 
 /* msgsnd and msgrcv of the C library are cancellation points. */
 static long enter_or_cancel(long number, const long *a, uint32_t restores)
@@ -277,7 +244,7 @@ static long enter_or_cancel(long number, const long *a, uint32_t restores)
 
     // NOLINTNEXTLINE(cert-pos47-c,concurrency-thread-canceltype-asynchronous): as glibc does around a call
     (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &type);
-    const long result = cairn_system_v_enter(number, a, &cairn_self.restores, restores);
+    const long result = cairn_arch_call_if(number, a, &cairn_self.restores, restores);
     (void)pthread_setcanceltype(type, NULL);
     return result;
 }
@@ -303,7 +270,7 @@ static long wait_in(long number, cairn_ipc_kind kind, const long *given, bool ma
         }
         const cairn_watch watch = cairn_watch_begin();
         const long result = may_cancel ? enter_or_cancel(number, a, restores)
-                                       : cairn_system_v_enter(number, a, &cairn_self.restores, restores);
+                                       : cairn_arch_call_if(number, a, &cairn_self.restores, restores);
         const bool is_cut = cairn_watch_end(&watch, cairn_agent_result(result)) && result == -EINTR;
 
         errno = watch.error_number;

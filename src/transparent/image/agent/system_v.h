@@ -5,7 +5,6 @@
 #include "transparent/image/ipc/table.h"
 
 #include <stdbool.h>
-#include <ucontext.h>
 
 /* For syscall(2): makes the call if it is one of System V. *result is then what syscall returns,
  * and errno is set. */
@@ -16,8 +15,6 @@ bool cairn_system_v_syscall(long number, const long arguments[6], long *result);
 const char *cairn_system_v_save(void);
 /* In one thread of each restored process. */
 void cairn_system_v_restore(void);
-/* In each restored thread, with the registers that it continues with. */
-void cairn_system_v_continue(ucontext_t *context);
 
 /* The rest is for system_v_state.c, from system_v.c. The ids are the kernel's. */
 

@@ -25,7 +25,7 @@ static _Atomic bool reads_overruns;
 CAIRN_WRAPPER int timer_getoverrun(timer_t timer)
 {
     reads_overruns = true;
-    return CAIRN_NEXT_VERSION(timer_getoverrun, "GLIBC_2.3.3")(timer);
+    return CAIRN_NEXT_VERSION(timer_getoverrun, CAIRN_ARCH_GLIBC("2.3.3"))(timer);
 }
 
 static bool read_list(void)

@@ -14,20 +14,19 @@
 #include <threads.h>
 #include <unistd.h>
 
-#define NS_PER_MS  1000000
-#define PAGE_BYTES 4096
+#define NS_PER_MS 1000000
 
 /* rt_sigprocmask reads its set before it finds the operation invalid. */
 bool cairn_is_readable(const void *data, size_t bytes)
 {
-    const uintptr_t own_page = (uintptr_t)__builtin_frame_address(0) / PAGE_BYTES;
-    const uintptr_t first = (uintptr_t)data / PAGE_BYTES;
-    const uintptr_t last = ((uintptr_t)data + bytes - 1) / PAGE_BYTES;
+    const uintptr_t own_page = (uintptr_t)__builtin_frame_address(0) / CAIRN_PAGE_BYTES;
+    const uintptr_t first = (uintptr_t)data / CAIRN_PAGE_BYTES;
+    const uintptr_t last = ((uintptr_t)data + bytes - 1) / CAIRN_PAGE_BYTES;
     bool is_readable = first != 0 && last >= first;
 
     for (uintptr_t page = first; is_readable && page <= last; page++) {
         is_readable =
-            page == own_page || CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, -1, page * PAGE_BYTES, NULL, 8) != -EFAULT;
+            page == own_page || CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, -1, page * CAIRN_PAGE_BYTES, NULL, 8) != -EFAULT;
     }
     return is_readable || bytes == 0;
 }

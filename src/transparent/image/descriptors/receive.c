@@ -31,7 +31,7 @@ static long place(int *socket, int fd, const fd_request *request)
         *socket = result < 0 ? *socket : (int)result;
     }
     if (fd != request->number) {
-        result = result < 0 ? result : call(SYS_dup2, fd, request->number, 0, 0);
+        result = result < 0 ? result : call(SYS_dup3, fd, request->number, 0, 0);
         (void)call(SYS_close, fd, 0, 0, 0);
     }
     return result < 0 ? result : call(SYS_fcntl, request->number, F_SETFD, request->argument, 0);
@@ -45,7 +45,7 @@ static long add_spent_watch(const fd_request *request)
     event.events |= (event.events & EPOLLONESHOT) != 0 ? EPOLLIN | EPOLLOUT : 0;
     long result = call(SYS_epoll_ctl, request->number, EPOLL_CTL_ADD, request->argument, (long)&event);
 
-    result = result < 0 ? result : call(SYS_epoll_wait, request->number, (long)&event, 1, 0);
+    result = result < 0 ? result : call(SYS_epoll_pwait, request->number, (long)&event, 1, 0);
     return result != 0 ? result
                        : call(SYS_epoll_ctl, request->number, EPOLL_CTL_MOD, request->argument, (long)&request->event);
 }

@@ -15,43 +15,13 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+/* The entry calls it on a stack of the loader's own (arch/arch.h). */
 _Noreturn void cairn_loader_main(const uint64_t *initial_stack);
-
-/* The kernel's stack is unmapped with all else. */
-__asm__(".pushsection .bss\n"
-        ".balign 64\n"
-        ".skip 65536\n"
-        "stack_end:\n"
-        ".popsection\n"
-        ".pushsection .text\n"
-        ".globl _start\n"
-        "_start:\n"
-        "    mov %rsp, %rdi\n"
-        "    lea stack_end(%rip), %rsp\n"
-        "    call cairn_loader_main\n"
-        ".popsection\n");
 
 static cairn_order orders[CAIRN_BATCH_ORDERS];
 static int fds[CAIRN_BATCH_FDS];
 static size_t fd_count;
 static int owner = CAIRN_LOADER_SOCKET;
-
-/* The compiler calls these two. */
-void *memcpy(void *to, const void *from, size_t bytes)
-{
-    void *at = to;
-
-    __asm__ volatile("rep movsb" : "+D"(at), "+S"(from), "+c"(bytes) : : "memory");
-    return to;
-}
-
-void *memset(void *to, int value, size_t bytes)
-{
-    void *at = to;
-
-    __asm__ volatile("rep stosb" : "+D"(at), "+c"(bytes) : "a"(value) : "memory");
-    return to;
-}
 
 static _Noreturn void fail(void)
 {
@@ -101,7 +71,7 @@ static long fork_loader(uint64_t flags)
 {
     const long pid = CAIRN_SYSTEM_CALL(SYS_clone, flags | SIGCHLD);
 
-    if (pid == 0 && CAIRN_SYSTEM_CALL(SYS_dup2, fds[0], owner) < 0) {
+    if (pid == 0 && CAIRN_SYSTEM_CALL(SYS_dup3, fds[0], owner) < 0) {
         fail();
     }
     if (pid == 0) {
@@ -156,6 +126,8 @@ static long execute(const cairn_order *order)
     case CAIRN_ORDER_DESCRIPTORS:
         receive_descriptors();
         return 0;
+    case CAIRN_ORDER_POINTER:
+        return cairn_arch_set_thread_pointer(with[0]);
     case CAIRN_ORDER_ENTER:
         (void)CAIRN_SYSTEM_CALL(SYS_close, owner);
         ((void (*)(uint64_t, uint64_t))with[0])(with[1], with[2]);

@@ -18,8 +18,6 @@
 #define CAIRN_LOADER_VDSO    UINT64_C(0x180000) /* for a vDSO that is not the one of the image */
 #define CAIRN_LOADER_END     UINT64_C(0x200000)
 
-#define CAIRN_VDSO_JUMP_BYTES 5
-
 enum { CAIRN_LOADER_SOCKET = 0, CAIRN_LOADER_PIPE = 1 };
 enum { CAIRN_BATCH_ORDERS = 256, CAIRN_BATCH_FDS = 16 };
 
@@ -33,7 +31,8 @@ typedef enum cairn_order_kind {
     CAIRN_ORDER_EXECUTABLE,  /* tries PR_SET_MM_MAP: the address of its argument, and an index as for MAP */
     CAIRN_ORDER_TERMINAL,    /* TIOCSCTTY, with an index as for MAP */
     CAIRN_ORDER_DESCRIPTORS, /* descriptors/receive.h; no reply follows */
-    CAIRN_ORDER_ENTER        /* a function and its two arguments; no reply follows */
+    CAIRN_ORDER_ENTER,       /* a function and its two arguments; no reply follows */
+    CAIRN_ORDER_POINTER      /* sets the thread pointer */
 } cairn_order_kind;
 
 typedef struct cairn_order {

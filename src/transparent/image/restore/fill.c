@@ -5,7 +5,6 @@
 
 #define ADVICE_POPULATE_WRITE 23                      /* the headers of Linux 4.18 lack it */
 #define POPULATE_BYTES        (16 * CAIRN_PAGE_BYTES) /* from here on, one call is faster than a fault for each page */
-#define HUGE_PAGE_BYTES       (UINT64_C(2) << 20)
 
 static void fill_piece(cairn_batch *batch, uint64_t address, const unsigned char *data, uint64_t bytes)
 {
@@ -70,8 +69,8 @@ static void fill_small(cairn_image_restore *restore, const cairn_image_mapping *
 
 void cairn_restore_fill(cairn_image_restore *restore, const cairn_image_mapping *mapping, uint64_t start, uint64_t end)
 {
-    const uint64_t huge_start = (start + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    const uint64_t huge_end = end / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    const uint64_t huge_start = (start + CAIRN_HUGE_PAGE_BYTES - 1) / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
+    const uint64_t huge_end = end / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
 
     if (huge_start < huge_end) {
         fill_small(restore, mapping, start, huge_start);

@@ -9,7 +9,6 @@
 #define ADVICE_GUARD_INSTALL 102 /* the headers of Linux 4.18 lack it */
 
 #define READ_WRITE (PROT_READ | PROT_WRITE)
-#define STUB_BYTES 32
 
 static void protect(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t protection)
 {
@@ -40,41 +39,25 @@ void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso)
                                    .start = CAIRN_LOADER_SCRATCH, .end = CAIRN_LOADER_VDSO, .protection = READ_WRITE});
 }
 
-/* A stub has a jump to this kernel's function, and behind it a system call for when there is none.
- * A thread may have been stopped in either, so their places are fixed. */
-static void write_stub(unsigned char *stub, uint64_t target, uint32_t number)
-{
-    static const unsigned char jump[] = {0xff, 0x25, 0, 0, 0, 0};             /* jmp *0(%rip) */
-    static const unsigned char call[] = {0xb8, 0, 0, 0, 0, 0x0f, 0x05, 0xc3}; /* mov $0, %eax; syscall; ret */
-    unsigned char *second = stub + (STUB_BYTES / 2);
-
-    memcpy(stub, jump, sizeof jump);
-    memcpy(stub + sizeof jump, &target, sizeof target);
-    memcpy(second, call, sizeof call);
-    memcpy(second + 1, &number, sizeof number);
-}
-
 /* glibc has the addresses of the functions of the first vDSO, which under another kernel is plain
  * memory. Each gets a jump to a stub in the page before, where that vDSO had its data. */
 static void redirect_vdso(cairn_image_restore *restore, const cairn_image_process *process, uint64_t vdso)
 {
-    static const uint32_t numbers[CAIRN_VDSO_FUNCTIONS] = {SYS_clock_gettime, SYS_gettimeofday, SYS_time,
-                                                           SYS_getcpu,        SYS_clock_getres, SYS_getrandom};
+#define NUMBER_OF(name, number) number,
+    static const uint32_t numbers[CAIRN_VDSO_FUNCTIONS] = {CAIRN_ARCH_VDSO_FUNCTIONS(NUMBER_OF)};
     const uint64_t page = process->first_vdso - CAIRN_PAGE_BYTES;
-    unsigned char stubs[CAIRN_VDSO_FUNCTIONS][STUB_BYTES] = {0};
-    unsigned char jumps[CAIRN_VDSO_FUNCTIONS][CAIRN_VDSO_JUMP_BYTES];
+    unsigned char stubs[CAIRN_VDSO_FUNCTIONS][CAIRN_ARCH_VDSO_STUB_BYTES] = {0};
+    unsigned char jumps[CAIRN_VDSO_FUNCTIONS][CAIRN_ARCH_JUMP_BYTES];
     cairn_batch *batch = &restore->batch;
 
     for (size_t i = 0; i < CAIRN_VDSO_FUNCTIONS; i++) {
-        const uint64_t stub = page + (i * STUB_BYTES);
+        const uint64_t stub = page + (i * CAIRN_ARCH_VDSO_STUB_BYTES);
         const uint64_t function = process->first_vdso + process->vdso_functions[i];
-        const uint64_t pages = function + CAIRN_VDSO_JUMP_BYTES - process->first_vdso;
-        const uint32_t distance = (uint32_t)(stub - (function + CAIRN_VDSO_JUMP_BYTES));
+        const uint64_t pages = function + CAIRN_ARCH_JUMP_BYTES - process->first_vdso;
         const bool has_new = restore->vdso.functions[i] != 0 && i != CAIRN_VDSO_GETRANDOM;
 
-        write_stub(stubs[i], has_new ? vdso + restore->vdso.functions[i] : stub + (STUB_BYTES / 2), numbers[i]);
-        jumps[i][0] = 0xe9;
-        memcpy(&jumps[i][1], &distance, sizeof distance);
+        cairn_arch_write_vdso_stub(stubs[i], stub, has_new ? vdso + restore->vdso.functions[i] : 0, numbers[i]);
+        cairn_arch_write_jump(jumps[i], function, stub);
         if (process->vdso_functions[i] != 0) {
             protect(batch, process->first_vdso, pages, READ_WRITE);
             cairn_batch_fill(batch, function, jumps[i], sizeof jumps[i]);

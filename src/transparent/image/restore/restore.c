@@ -1,16 +1,15 @@
 /* Makes a tree of an image. Everything is checked and opened before a process starts. Then one
  * loader forks into the shape of the tree, each copy gets its memory and descriptors, and its agent
  * does the rest. */
+#include "foundation/arch/arch.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/namespace.h"
 #include "transparent/image/descriptors/sharing.h"
-#include "transparent/image/host/cpu.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
 
-#include <asm/prctl.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -149,7 +148,8 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
         batch->status =
             cairn_descriptors_send(restore->descriptors, running_index, pids, process->socket, batch->error);
     }
-    CAIRN_BATCH_CALL(batch, "cannot set a thread pointer", SYS_arch_prctl, ARCH_SET_FS, saved->thread_pointer);
+    cairn_batch_add(batch, "cannot set a thread pointer",
+                    (cairn_order){CAIRN_ORDER_POINTER, 0, {saved->thread_pointer}});
     cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_ENTER, 0, {saved->entry, vdso, restore->vdso.code_bytes}});
     (void)cairn_batch_post(batch);
 }

@@ -24,11 +24,11 @@ bool jn_action_interrupts(int signal, const jn_action *action)
     return is_asynchronous(signal) && action->handler > (uint64_t)SIG_IGN && (action->flags & SA_RESTART) == 0;
 }
 
-/* The kernel passes the context also without SA_SIGINFO, and puts it behind the return address. A
- * child process can read this action, and may call it as a function. */
+/* The kernel passes the context also without SA_SIGINFO. A child process can read this action, and
+ * may call it as a function. */
 static void enter(int signal, siginfo_t *info, void *context)
 {
-    if (context == (void **)__builtin_frame_address(0) + 2) {
+    if (CAIRN_ARCH_IS_OWN_FRAME(context)) {
         cairn_cancel_restart(context);
     }
     ((handler *)handlers[signal])(signal, info, context);

@@ -1,5 +1,6 @@
 #include "transparent/journal/intercept/caller.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
@@ -11,8 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define PAGE 4096
 
 void jn_caller_forget(jn_caller_cache *cache)
 {
@@ -103,7 +102,7 @@ pid_t jn_process_of(pid_t thread)
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
-        const size_t bytes = jn_min(PAGE - ((address + done) % PAGE), CAIRN_PATH_BYTES - done);
+        const size_t bytes = jn_min(CAIRN_PAGE_BYTES - ((address + done) % CAIRN_PAGE_BYTES), CAIRN_PATH_BYTES - done);
         const int failure = cairn_peek(thread, address + done, text + done, bytes);
 
         if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {

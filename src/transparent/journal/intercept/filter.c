@@ -27,7 +27,7 @@
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
-#define IF(is_on, call) ((is_on) ? (call) : JN_X32_BIT) /* no call with that bit gets so far */
+#define IF(is_on, call) ((is_on) ? (call) : CAIRN_ARCH_NO_CALL) /* no call with that bit gets so far */
 #define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
@@ -37,26 +37,26 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
     /* clang-format off */
     struct sock_filter rules[] = {
-        LOAD(arch), IS(AUDIT_ARCH_X86_64, 1, 0), STOP,
-        LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(JN_X32_BIT, 0, 1), STOP,
+        LOAD(arch), IS(CAIRN_ARCH_AUDIT, 1, 0), STOP,
+        LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(CAIRN_ARCH_NO_CALL, 0, 1), STOP,
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
         IS(SYS_openat, 0, 7), LOAD(args[2]), HAS(WRITES, 1, stops_reads ? 0 : 4), HAS(O_PATH | O_DIRECTORY, 3, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
-        IS(SYS_open, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2), HAS(O_PATH | O_DIRECTORY, 1, 0),
-            STOP, ALLOW,
+        IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
+            HAS(O_PATH | O_DIRECTORY, 1, 0), STOP, ALLOW,
         ALWAYS(IF(stops_reads, SYS_execve)),
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
         IS(SYS_rt_sigaction, 0, 6),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 3, 0), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
-        ALWAYS(IF(stops_vforks, SYS_vfork)), ALWAYS(IF(stops_vforks, JN_SYS_CLONE3)),
+        ALWAYS(IF(stops_vforks, CAIRN_ARCH_SYS_VFORK)), ALWAYS(IF(stops_vforks, CAIRN_SYS_CLONE3)),
         IS(IF(stops_vforks, SYS_clone), 0, 4), LOAD(args[0]), HAS(CLONE_VFORK, 0, 1), STOP, ALLOW,
         /* A ring changes files without system calls. Libraries do without, as on an older
          * kernel. */
-        IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
+        IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(IF(stops_arrivals, SYS_fcntl), 0, 6),

@@ -2,41 +2,29 @@
 #ifndef CAIRN_JOURNAL_INTERCEPT_FILTER_H
 #define CAIRN_JOURNAL_INTERCEPT_FILTER_H
 
+#include "foundation/arch/arch.h"
+
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/syscall.h>
 
-/* Calls that the headers of Linux 4.18 lack, on x86-64. */
-enum {
-    JN_SYS_IO_URING_SETUP = 425,
-    JN_SYS_IO_URING_ENTER = 426,
-    JN_SYS_CLONE3 = 435,
-    JN_SYS_OPENAT2 = 437,
-    JN_SYS_PIDFD_GETFD = 438,
-    JN_SYS_FCHMODAT2 = 452,
-    JN_SYS_SETXATTRAT = 463
-};
-#define JN_X32_BIT      0x40000000
 #define JN_FICLONE      0x40049409 /* linux/fs.h cannot be included beside the C library's headers */
 #define JN_FICLONERANGE 0x4020940d
 
 /* The calls that are always stopped, and that never wait for a pipe or a socket. */
 /* clang-format off */
 #define JN_FILE_CALLS(X)                                                                                               \
-    X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(JN_SYS_IO_URING_ENTER)                    \
-    X(SYS_creat) X(JN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                   \
-    X(SYS_rename) X(SYS_renameat) X(SYS_renameat2) X(SYS_link) X(SYS_linkat) X(SYS_symlink) X(SYS_symlinkat)           \
-    X(SYS_mkdir) X(SYS_mkdirat) X(SYS_mknod) X(SYS_mknodat) X(SYS_unlink) X(SYS_unlinkat) X(SYS_rmdir)                 \
-    X(SYS_chmod) X(SYS_fchmod) X(SYS_fchmodat) X(JN_SYS_FCHMODAT2)                                                     \
-    X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(JN_SYS_SETXATTRAT) X(SYS_bind)                                 \
-    X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
+    X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(CAIRN_SYS_IO_URING_ENTER)                 \
+    X(CAIRN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                             \
+    X(SYS_renameat) X(SYS_renameat2) X(SYS_linkat) X(SYS_symlinkat) X(SYS_mkdirat) X(SYS_mknodat) X(SYS_unlinkat)      \
+    X(SYS_fchmod) X(SYS_fchmodat) X(CAIRN_SYS_FCHMODAT2) X(SYS_utimensat) X(SYS_bind)                                  \
+    X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(CAIRN_SYS_SETXATTRAT) CAIRN_ARCH_FILE_CALLS(X)
 
 /* The calls that make a descriptor which can be written to, and that never wait. They are stopped
  * where agents may remember descriptors (image/tallies.h). So are accept, recvmsg, and the commands
  * of fcntl that duplicate or change O_APPEND. */
 #define JN_DESCRIPTOR_CALLS(X)                                                                                         \
-    X(SYS_dup) X(SYS_dup2) X(SYS_dup3) X(JN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)              \
-    X(SYS_pipe) X(SYS_pipe2) X(SYS_socket) X(SYS_socketpair) X(SYS_eventfd) X(SYS_eventfd2)
+    X(SYS_dup) X(SYS_dup3) X(CAIRN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)                       \
+    X(SYS_pipe2) X(SYS_socket) X(SYS_socketpair) X(SYS_eventfd2) CAIRN_ARCH_DESCRIPTOR_CALLS(X)
 /* clang-format on */
 
 /* Of a call that the filter has stopped. */

@@ -28,12 +28,12 @@ bool jn_forks_answer(jn_channel *channel, const jn_call *call)
 {
     uint64_t flags = 0;
 
-    if (call->number != SYS_vfork && call->number != SYS_clone && call->number != JN_SYS_CLONE3 &&
+    if (call->number != CAIRN_ARCH_SYS_VFORK && call->number != SYS_clone && call->number != CAIRN_SYS_CLONE3 &&
         (call->number != SYS_fchmod || (int)call->arguments[0] != BEFORE_FORK)) {
         return false;
     }
     if (syscall(SYS_tgkill, channel->opener, call->thread, 0) == 0) {
-        if (call->number == JN_SYS_CLONE3) {
+        if (call->number == CAIRN_SYS_CLONE3) {
             (void)cairn_peek(call->thread, call->arguments[0], &flags, sizeof flags);
         }
         if ((flags & CLONE_THREAD) == 0) {

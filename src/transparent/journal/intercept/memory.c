@@ -1,5 +1,6 @@
 #include "transparent/journal/intercept/memory.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
@@ -10,7 +11,6 @@
 #include <poll.h>
 #include <unistd.h>
 
-#define PAGE      4096U
 #define TRACER_MS 10000
 
 /* ---------------------------------------------------------------- lent memory */
@@ -165,7 +165,7 @@ int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, siz
 int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
-        const size_t in_page = PAGE - ((address + done) % PAGE);
+        const size_t in_page = CAIRN_PAGE_BYTES - ((address + done) % CAIRN_PAGE_BYTES);
         const size_t wanted = done == 0 ? 256 : CAIRN_PATH_BYTES - done; /* most paths are short */
         const size_t bytes = in_page < wanted ? in_page : wanted;
         const int failure = jn_peek(channel, thread, address + done, text + done, bytes);

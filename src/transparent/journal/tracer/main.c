@@ -20,7 +20,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/audit.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -31,11 +30,9 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/user.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define USER64_CS      0x33
 #define ERESTARTSYS    512 /* the kernel's: restart if the handler has SA_RESTART */
 #define ERESTARTNOINTR 513 /* restart in any case */
 
@@ -51,17 +48,13 @@ static void tell(const jn_call *message)
 
 static void report_call(pid_t thread)
 {
-    struct user_regs_struct r;
+    cairn_arch_traced traced;
 
-    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
-        /* `int 0x80` in a 64-bit program is told by the two bytes before the return address. */
-        const long code = ptrace(PTRACE_PEEKTEXT, thread, (void *)(r.rip - 2), NULL);
-        const bool is_native = r.cs == USER64_CS && (code & 0xffff) != 0x80cd;
+    if (cairn_arch_read_traced(thread, &traced)) {
+        jn_call call = {.thread = thread, .number = (int32_t)traced.call.number, .architecture = traced.audit};
 
-        tell(&(jn_call){.thread = thread,
-                        .number = (int32_t)r.orig_rax,
-                        .architecture = is_native ? AUDIT_ARCH_X86_64 : AUDIT_ARCH_I386,
-                        .arguments = {r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9}});
+        memcpy(call.arguments, traced.call.arguments, sizeof call.arguments);
+        tell(&call);
     }
 }
 
@@ -126,34 +119,32 @@ static bool open_may_wait(pid_t thread, int directory, uint64_t address, uint64_
 }
 
 /* Whether the call could not have been interrupted without the filter. */
-static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
+static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
 {
-    switch (r->orig_rax) {
+    const uint64_t *a = (const uint64_t *)call.arguments;
+
+    switch (call.number) {
     case SYS_write:
     case SYS_writev:
     case SYS_pwritev2:
     case SYS_sendfile:
-        return is_ready(thread, (int)r->rdi);
-    case SYS_open:
-        return !open_may_wait(thread, AT_FDCWD, r->rdi, r->rsi);
+        return is_ready(thread, (int)a[0]);
     case SYS_openat:
-        return !open_may_wait(thread, (int)r->rdi, r->rsi, r->rdx);
+        return !open_may_wait(thread, (int)a[0], a[1], a[2]);
     case SYS_ioctl:
-        return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
+        return (uint32_t)a[1] == JN_FICLONE || (uint32_t)a[1] == JN_FICLONERANGE;
     case SYS_fcntl:
-        return (int)r->rsi == F_DUPFD || (int)r->rsi == F_DUPFD_CLOEXEC || (int)r->rsi == F_SETFL;
+        return (int)a[1] == F_DUPFD || (int)a[1] == F_DUPFD_CLOEXEC || (int)a[1] == F_SETFL;
     case SYS_accept:
     case SYS_accept4:
-        return is_nonblocking(thread, (int)r->rdi);
+        return is_nonblocking(thread, (int)a[0]);
     case SYS_recvmsg:
     case SYS_recvmmsg:
-        return ((r->orig_rax == SYS_recvmsg ? r->rdx : r->r10) & MSG_DONTWAIT) != 0 ||
-               is_nonblocking(thread, (int)r->rdi);
+        return ((call.number == SYS_recvmsg ? a[2] : a[3]) & MSG_DONTWAIT) != 0 || is_nonblocking(thread, (int)a[0]);
     case SYS_mmap:
     case SYS_execve:
-    case SYS_vfork:
     case SYS_clone:
-    case JN_SYS_CLONE3:
+    case CAIRN_SYS_CLONE3:
     case SYS_rt_sigaction:
 #define CASE(call) case call:
         JN_FILE_CALLS(CASE)
@@ -166,12 +157,13 @@ static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
 
 static void restart_call(pid_t thread)
 {
-    struct user_regs_struct r;
+    cairn_arch_traced traced;
 
-    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0 && (long)r.rax == -ERESTARTSYS &&
-        is_uninterruptible(thread, &r)) {
-        r.rax = (unsigned long long)-ERESTARTNOINTR;
-        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
+    if (!cairn_arch_read_traced(thread, &traced) || traced.result != -ERESTARTSYS) {
+        return;
+    }
+    if (is_uninterruptible(thread, cairn_arch_common_call(traced.call.number, traced.call.arguments))) {
+        cairn_arch_set_traced_result(thread, -ERESTARTNOINTR);
     }
 }
 
@@ -249,39 +241,15 @@ static bool pass_memory(void)
     return true;
 }
 
-/* Skips the call, and returns to its instruction. */
-static void set_back(pid_t thread)
-{
-    struct user_regs_struct r;
-
-    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
-        r.rax = r.orig_rax;
-        r.orig_rax = UINT64_MAX;
-        r.rip -= 2;
-        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
-    }
-}
-
-static void skip(pid_t thread, uint64_t result)
-{
-    struct user_regs_struct r;
-
-    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
-        r.rax = result;
-        r.orig_rax = UINT64_MAX;
-        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
-    }
-}
-
 static void obey(jn_call *message)
 {
     const long everything =
         PTRACE_O_TRACESECCOMP | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_EXITKILL;
 
     if (message->flags == JN_REPEAT) {
-        set_back(message->thread);
+        cairn_arch_repeat_traced(message->thread);
     } else if (message->flags == JN_COMPLETE) {
-        skip(message->thread, message->arguments[0]);
+        cairn_arch_skip_traced(message->thread, (long)message->arguments[0]);
     }
     if (message->flags == JN_RESUME || message->flags == JN_REPEAT || message->flags == JN_COMPLETE) {
         (void)ptrace(PTRACE_CONT, message->thread, NULL, NULL);

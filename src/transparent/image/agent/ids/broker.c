@@ -61,7 +61,7 @@ int cairn_agent_open_memfd(pid_t pid, int fd)
     (void)cairn_agent_proc_path(path, pid, "/fd/");
     *cairn_agent_digits(path + strlen(path), fd) = '\0';
     return (int)cairn_agent_result(
-        REPEAT(CAIRN_SYSTEM_CALL(SYS_open, path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)));
+        REPEAT(CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)));
 }
 
 int cairn_agent_open_external(uint64_t id)

@@ -61,26 +61,6 @@ pid_t cairn_after_vfork(long result)
     return after_child((pid_t)cairn_agent_result(result));
 }
 
-/* The child overwrites the stack, so the return address is kept in a register. */
-__asm__(".pushsection .text\n"
-        ".globl vfork\n"
-        ".type vfork, @function\n"
-        "vfork:\n"
-        "    endbr64\n"
-        "    push %rax\n"
-        "    call cairn_before_child\n"
-        "    pop %rax\n"
-        "    pop %rdx\n"
-        "    mov $58, %eax\n"
-        "    syscall\n"
-        "    push %rdx\n"
-        "    mov %rax, %rdi\n"
-        "    test %rax, %rax\n"
-        "    jnz cairn_after_vfork\n"
-        "    ret\n"
-        ".size vfork, . - vfork\n"
-        ".popsection\n");
-
 /* Returns `given`, or `copy` with another signal mask. After actions, a relative path may name
  * another file; it is nearly always the same. */
 static const posix_spawnattr_t *shield(const posix_spawnattr_t *given, const char *path, bool searches,

@@ -14,10 +14,6 @@
 #include <sys/pidfd.h>
 #endif
 
-/* The headers of Linux 4.18 lack these. */
-#define SYSTEM_CALL_PIDFD_SEND_SIGNAL 424
-#define SYSTEM_CALL_PIDFD_OPEN        434
-
 #define IO_PRIORITY_OF_USER 3
 
 /* Where a system call has ids. */
@@ -54,7 +50,7 @@ static unsigned ids_in(long number, const long arguments[6])
     case SYS_getpid:
     case SYS_gettid:
     case SYS_getppid:
-    case SYS_getpgrp:
+    case CAIRN_ARCH_SYS_GETPGRP:
         return RESULT;
     case SYS_getpgid:
     case SYS_getsid:
@@ -82,7 +78,7 @@ static unsigned ids_in(long number, const long arguments[6])
     case SYS_prlimit64:
     case SYS_migrate_pages:
     case SYS_move_pages:
-    case SYSTEM_CALL_PIDFD_OPEN:
+    case CAIRN_SYS_PIDFD_OPEN:
         return FIRST;
     case SYS_getpriority:
     case SYS_setpriority:
@@ -194,7 +190,7 @@ bool cairn_agent_syscall(long number, const long arguments[6], long *result)
         *result = cairn_paths_statx(arguments);
         return true;
     }
-    if (number == SYSTEM_CALL_PIDFD_SEND_SIGNAL) {
+    if (number == CAIRN_SYS_PIDFD_SEND_SIGNAL) {
         note_signal_by_descriptor((int)arguments[0], (int)arguments[1]);
     }
     if (ids != 0) {
@@ -225,7 +221,7 @@ CAIRN_WRAPPER pid_t getppid(void)
 
 CAIRN_WRAPPER pid_t getpgrp(void)
 {
-    return (pid_t)own_id(SYS_getpgrp);
+    return (pid_t)own_id(SYS_getpgid);
 }
 
 CAIRN_WRAPPER pid_t getpgid(pid_t pid)
@@ -283,13 +279,13 @@ CAIRN_WRAPPER int raise(int signal)
 #if __GLIBC_PREREQ(2, 36)
 CAIRN_WRAPPER int pidfd_open(pid_t pid, unsigned flags)
 {
-    return TRANSLATE(SYSTEM_CALL_PIDFD_OPEN, pid, flags);
+    return TRANSLATE(CAIRN_SYS_PIDFD_OPEN, pid, flags);
 }
 
 CAIRN_WRAPPER int pidfd_send_signal(int fd, int signal, siginfo_t *info, unsigned flags)
 {
     note_signal_by_descriptor(fd, signal);
-    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYSTEM_CALL_PIDFD_SEND_SIGNAL, fd, signal, info, flags));
+    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(CAIRN_SYS_PIDFD_SEND_SIGNAL, fd, signal, info, flags));
 }
 #endif
 

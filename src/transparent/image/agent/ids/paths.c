@@ -21,7 +21,7 @@ static bool is_link_lost;
 void cairn_paths_save(void)
 {
     if (executable[0] == '\0') {
-        (void)CAIRN_SYSTEM_CALL(SYS_readlink, PROC "thread-self/exe", executable, PATH_MAX - 1);
+        (void)CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, PROC "thread-self/exe", executable, PATH_MAX - 1);
     }
     cairn_shown_process.restores = cairn_self.restores;
 }
@@ -29,7 +29,7 @@ void cairn_paths_save(void)
 void cairn_paths_restore(void)
 {
     static char link[PATH_MAX]; /* all threads write the same */
-    const long bytes = CAIRN_SYSTEM_CALL(SYS_readlink, PROC "thread-self/exe", link, sizeof link);
+    const long bytes = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, PROC "thread-self/exe", link, sizeof link);
 
     is_link_lost = bytes != (long)strlen(executable) || memcmp(link, executable, (size_t)bytes) != 0;
 }
@@ -265,8 +265,8 @@ int cairn_paths_statx(const long arguments[6])
                               (unsigned)arguments[3], (struct statx *)arguments[4]);
 }
 
-/* Which of the names a program calls depends on the glibc with which it was built. On x86-64 all
- * versions have the same structure. */
+/* Which of the names a program calls depends on the glibc with which it was built. On 64-bit
+ * processors all versions have the same structure. */
 #define WRAP_STAT(name, old_name, directory, path, flags, ...)                                                         \
     WRAPPER(int, name, __VA_ARGS__)                                                                                    \
     {                                                                                                                  \
@@ -304,7 +304,7 @@ typedef long any_function(long a, long b, long c, long d, long e);
     }
 #define WRAP(name, path, follows) WRAP_VERSION(name, NULL, path, follows)
 
-WRAP_VERSION(realpath, "GLIBC_2.3", a, true)
+WRAP_VERSION(realpath, CAIRN_ARCH_GLIBC("2.3"), a, true)
 WRAP(__realpath_chk, a, true)
 WRAP(canonicalize_file_name, a, true)
 WRAP(access, a, true)

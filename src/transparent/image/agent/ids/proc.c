@@ -151,7 +151,7 @@ static bool lists_ids(DIR *directory)
     char target[32] = "";
 
     *cairn_agent_digits(path + strlen(path), dirfd(directory)) = '\0';
-    (void)CAIRN_SYSTEM_CALL(SYS_readlink, path, target, sizeof target - 1);
+    (void)CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, path, target, sizeof target - 1);
     return strcmp(target, "/proc") == 0 ||
            (strncmp(target, "/proc/", strlen("/proc/")) == 0 && strcmp(strrchr(target, '/'), "/task") == 0);
 }

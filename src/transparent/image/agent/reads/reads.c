@@ -113,7 +113,7 @@ static void note(cairn_reads *reads, const char *path, const uint64_t *time)
 
     while (!put(reads, prefix, path, length, opened)) {
         ring(reads);
-        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+        cairn_system_nap();
     }
     atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_relaxed);
 }
@@ -134,7 +134,7 @@ static __attribute__((noinline)) void note_descriptor(cairn_reads *reads, int fd
     char path[CAIRN_READ_LONG_BYTES] = "";
 
     *cairn_agent_digits(link + strlen(link), fd) = '\0';
-    const long length = CAIRN_SYSTEM_CALL(SYS_readlink, link, path, sizeof path - 1);
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, link, path, sizeof path - 1);
 
     if (length > 0 && path[0] == '/') {
         path[length] = '\0';

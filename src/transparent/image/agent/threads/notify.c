@@ -25,9 +25,9 @@ WRAP(aio_write, NULL, (struct aiocb *request), request)
 WRAP(aio_write64, NULL, (struct aiocb64 *request), request)
 WRAP(aio_fsync, NULL, (int operation, struct aiocb *request), operation, request)
 WRAP(aio_fsync64, NULL, (int operation, struct aiocb64 *request), operation, request)
-WRAP(lio_listio, "GLIBC_2.4", (int mode, struct aiocb *const list[], int count, struct sigevent *event),
+WRAP(lio_listio, CAIRN_ARCH_GLIBC("2.4"), (int mode, struct aiocb *const list[], int count, struct sigevent *event),
      mode, list, count, event)
-WRAP(lio_listio64, "GLIBC_2.4", (int mode, struct aiocb64 *const list[], int count, struct sigevent *event),
+WRAP(lio_listio64, CAIRN_ARCH_GLIBC("2.4"), (int mode, struct aiocb64 *const list[], int count, struct sigevent *event),
      mode, list, count, event)
 /* clang-format on */
 
@@ -175,7 +175,7 @@ static int create_timer(clockid_t clock, const struct sigevent *given, timer_t *
     if (event.sigev_notify == SIGEV_THREAD_ID) {
         event._sigev_un._tid = cairn_ids_real(event._sigev_un._tid);
     }
-    const int result = CAIRN_NEXT_VERSION(timer_create, "GLIBC_2.3.3")(
+    const int result = CAIRN_NEXT_VERSION(timer_create, CAIRN_ARCH_GLIBC("2.3.3"))(
         cairn_self.control != NULL ? cairn_clock_real_id(clock) : clock, given != NULL ? &event : NULL, id);
     cairn_agent_allow();
     return result;
@@ -219,7 +219,7 @@ CAIRN_WRAPPER int timer_create(clockid_t clock, struct sigevent *event, timer_t 
 /* The kernel does not give out the id again soon. */
 CAIRN_WRAPPER int timer_delete(timer_t id)
 {
-    const int result = CAIRN_NEXT_VERSION(timer_delete, "GLIBC_2.3.3")(id);
+    const int result = CAIRN_NEXT_VERSION(timer_delete, CAIRN_ARCH_GLIBC("2.3.3"))(id);
 
     if (result == 0 && listener != 0) {
         thread_timer **link = &timers;

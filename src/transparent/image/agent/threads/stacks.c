@@ -15,7 +15,6 @@
 /* Only touched pages cost memory. The kernel piles up a frame for each pending signal, and Go runs
  * its handlers here. */
 #define STACK_BYTES ((size_t)256 << 10)
-#define RED_ZONE    128
 #define AUTODISARM  INT32_MIN /* SS_AUTODISARM */
 
 static const stack_t disabled = {.ss_flags = SS_DISABLE};
@@ -26,18 +25,6 @@ static _Thread_local stack_t program;
 static pthread_key_t key;
 static bool has_key;
 static _Atomic bool is_adopted;
-
-/* sigaltstack as if the thread were on no alternate stack. All signals must be blocked. */
-static long exchange(const stack_t *next, stack_t *old)
-{
-    long result = SYS_sigaltstack;
-
-    __asm__ volatile("mov %%rsp, %%rdx; xor %%esp, %%esp; syscall; mov %%rdx, %%rsp"
-                     : "+a"(result)
-                     : "D"(next), "S"(old)
-                     : "rcx", "rdx", "r11", "memory");
-    return result;
-}
 
 static stack_t own_stack(void)
 {
@@ -61,13 +48,13 @@ static void arm(void)
 {
     const stack_t stack = own_stack();
 
-    (void)exchange(&stack, &program);
+    (void)cairn_arch_exchange_stack(&stack, &program);
 }
 
 static void disarm(void)
 {
-    if (exchange(&program, NULL) != 0) {
-        (void)exchange(&disabled, NULL);
+    if (cairn_arch_exchange_stack(&program, NULL) != 0) {
+        (void)cairn_arch_exchange_stack(&disabled, NULL);
     }
 }
 
@@ -147,32 +134,9 @@ void cairn_stack_note_adoption(void)
 
 /* ---------------------------------------------------------------- the program's handlers */
 
-/* A frame is the return address, the context, the siginfo, and then the state of the
- * floating-point unit, which is aligned to 64. Returns NULL if the frame would reach `limit`. */
-static ucontext_t *move_frame(ucontext_t *context, uintptr_t top, uintptr_t limit)
-{
-    const uintptr_t state = (uintptr_t)context->uc_mcontext.fpregs;
-    const size_t state_bytes = cairn_frame_state_bytes(context);
-    const uintptr_t new_state = (top - state_bytes) & ~(uintptr_t)63;
-    const uintptr_t distance = new_state - state;
-    ucontext_t *moved = (ucontext_t *)((uintptr_t)context + distance);
-    uintptr_t from = (uintptr_t)context - sizeof(void *);
-    uintptr_t to = from + distance;
-    size_t bytes = state + state_bytes - from;
-
-    if (to <= limit) {
-        return NULL;
-    }
-    /* A sanitizer's memcpy would object to the target. If that is not writable, the process dies
-     * of SIGSEGV, as when the kernel cannot write a frame. */
-    __asm__ volatile("rep movsb" : "+D"(to), "+S"(from), "+c"(bytes) : : "memory");
-    moved->uc_mcontext.fpregs = (fpregset_t)new_state;
-    return moved;
-}
-
 ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate)
 {
-    const uintptr_t pointer = (uintptr_t)context->uc_mcontext.gregs[REG_RSP];
+    const uintptr_t pointer = cairn_arch_stack_pointer(context);
 
     if (!is_own(&context->uc_stack) || is_on_own_stack(pointer)) {
         return context;
@@ -181,11 +145,12 @@ ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate)
         if (is_adopted) {
             return context;
         }
-        const bool is_nested = is_on_program_stack(pointer - RED_ZONE);
+        const bool is_nested = is_on_program_stack(pointer - CAIRN_ARCH_RED_ZONE);
         const bool enters = wants_alternate && program.ss_size > 0 && !is_nested;
         const uintptr_t bottom = enters || is_nested ? (uintptr_t)program.ss_sp : 0;
 
-        context = move_frame(context, enters ? bottom + program.ss_size : pointer - RED_ZONE, bottom);
+        context =
+            cairn_arch_move_frame(context, enters ? bottom + program.ss_size : pointer - CAIRN_ARCH_RED_ZONE, bottom);
     }
     if (context != NULL) {
         context->uc_stack = program;
@@ -215,7 +180,7 @@ void cairn_stack_return(ucontext_t *context)
 {
     (void)cairn_agent_set_mask(UINT64_MAX);
     take_stack_from(context);
-    cairn_frame_fit(context);
+    cairn_arch_fit_frame(context);
 }
 
 /* ---------------------------------------------------------------- what the program sees */

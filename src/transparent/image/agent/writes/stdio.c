@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
-#define PAGE_BYTES      4096U
 #define WRITE_ENTRY     15
 #define NO_CANCELLATION 2 /* in _flags2: the mode "c" of fopen */
 
@@ -49,12 +48,12 @@ void cairn_stdio_redirect(void)
         return;
     }
     void **entry = &functions[WRITE_ENTRY];
-    const uintptr_t page = (uintptr_t)entry / PAGE_BYTES * PAGE_BYTES;
+    const uintptr_t page = (uintptr_t)entry / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
 
     if (is_writable((void *)entry)) {
         *entry = (void *)write_stream;
-    } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
+    } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
         *entry = (void *)write_stream;
-        (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, PAGE_BYTES, PROT_READ);
+        (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ);
     }
 }

@@ -1,6 +1,5 @@
 /* Lets the C library's writes pass the journal's filter (image/tallies.h).
  *
- *     gate.c      the one instruction that makes marked calls
  *     tally.c     the journal's table, and the writes that it counts
  *     writes.c    the wrappers; what each descriptor is
  *     stdio.c     leads stdio here
@@ -14,8 +13,6 @@
 #include "transparent/image/tallies.h"
 
 #include <sys/uio.h>
-
-#define CAIRN_NOT_MADE (-4001) /* in place of a call's result; the assembly has it too */
 
 typedef struct cairn_write {
     long number;
@@ -34,20 +31,17 @@ typedef struct cairn_write_moment {
     bool appends;   /* a finding: it is a file with O_APPEND */
 } cairn_write_moment;
 
-/* gate.c: counts the cuts, and the program's signal handlers. */
-extern _Thread_local volatile uint64_t cairn_interruptions;
-
-/* These make a call with a mark, unless the thread has been interrupted since it read that
- * count. They return what the kernel does, or CAIRN_NOT_MADE. */
-long cairn_gate_enter(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
-
+/* A signal handler may give a descriptor another file, and a cut ends all tallies. So a call may
+ * pass the filter only if neither has come since the descriptor was examined. These make a call
+ * with a mark unless cairn_interruptions has changed. They return what the kernel does, or
+ * CAIRN_NOT_MADE. */
 static inline long cairn_gate_call(long number, uint32_t mark, int fd, const long rest[static 3],
                                    uint64_t interruptions)
 {
     const uint64_t descriptor = cairn_marked(mark, fd);
 
     return CAIRN_NAMED(number, fd, rest[0],
-                       cairn_gate_enter(descriptor, rest[0], rest[1], rest[2], interruptions, number));
+                       cairn_arch_gate(descriptor, rest[0], rest[1], rest[2], interruptions, number));
 }
 
 static inline long cairn_gate_write(const cairn_write *call, uint32_t mark, uint64_t interruptions)

@@ -1,8 +1,9 @@
 /* The section: a text with the names of the features, each followed by a space; u64 XCR0; u32 the
  * size of the XSAVE area; and a u32 offset for each bit of XCR0. */
-#include "transparent/image/host/cpu.h"
+#include "foundation/arch/arch.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/pack.h"
 #include "foundation/base/text.h"
 
 #include <cpuid.h>

@@ -2,10 +2,11 @@
  * size that the kernel would give it, and otherwise drops the vector registers without a word. So a
  * frame is rebuilt if a restore has brought it to a processor with other registers, and a thread
  * whose frame has the tiles of AMX is made one for which the kernel keeps them. */
-#include "transparent/image/agent/parts.h"
+#include "foundation/arch/arch.h"
 
 #include <alloca.h>
 #include <cpuid.h>
+#include <errno.h>
 #include <string.h>
 
 #define XSAVE_LEAF  0xd
@@ -46,11 +47,34 @@ static xsave_area *area_of(const ucontext_t *context)
     return area->magic == FIRST_MAGIC ? area : NULL;
 }
 
-size_t cairn_frame_state_bytes(const ucontext_t *context)
+static size_t state_bytes_of(const ucontext_t *context)
 {
     const xsave_area *area = area_of(context);
 
     return area != NULL ? area->bytes_with_magic : offsetof(xsave_area, in_use);
+}
+
+/* A frame is the return address, the context, the siginfo, and then the state of the
+ * floating-point unit, which is aligned to 64. */
+ucontext_t *cairn_arch_move_frame(ucontext_t *context, uintptr_t top, uintptr_t limit)
+{
+    const uintptr_t state = (uintptr_t)context->uc_mcontext.fpregs;
+    const size_t state_bytes = state_bytes_of(context);
+    const uintptr_t new_state = (top - state_bytes) & ~(uintptr_t)63;
+    const uintptr_t distance = new_state - state;
+    ucontext_t *moved = (ucontext_t *)((uintptr_t)context + distance);
+    uintptr_t from = (uintptr_t)context - sizeof(void *);
+    uintptr_t to = from + distance;
+    size_t bytes = state + state_bytes - from;
+
+    if (to <= limit) {
+        return NULL;
+    }
+    /* A sanitizer's memcpy would object to the target. If that is not writable, the process dies
+     * of SIGSEGV, as when the kernel cannot write a frame. */
+    __asm__ volatile("rep movsb" : "+D"(to), "+S"(from), "+c"(bytes) : : "memory");
+    moved->uc_mcontext.fpregs = (fpregset_t)new_state;
+    return moved;
 }
 
 static bool uses_tiles(const ucontext_t *context)
@@ -85,29 +109,29 @@ static xsave_layout read_layout(void)
     return layout;
 }
 
-void cairn_frames_start(void)
+void cairn_arch_start_frames(void)
 {
     host = read_layout();
 }
 
 /* A permission outlasts a stay on a processor without AMX. */
-void cairn_frames_save(void)
+void cairn_arch_save_frames(void)
 {
     uint64_t now = 0;
 
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, GET_PERMITTED, &now);
+    (void)cairn_system_call(SYS_arch_prctl, GET_PERMITTED, (long)&now, 0, 0, 0, 0);
     permitted |= now;
 }
 
 /* No thread has an alternate stack yet, so none can be too small for the permission. */
-void cairn_frames_restore(void)
+void cairn_arch_restore_frames(cairn_arch_require *require)
 {
     const xsave_layout before = host;
 
     host = read_layout();
     has_changed |= host.components != before.components || host.bytes != before.bytes;
     if ((permitted & host.components & TILE_DATA) != 0) {
-        cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_arch_prctl, REQUEST_PERMISSION, TILE_NUMBER), "cannot enable AMX");
+        require(cairn_system_call(SYS_arch_prctl, REQUEST_PERMISSION, TILE_NUMBER, 0, 0, 0, 0), "cannot enable AMX");
     }
 }
 
@@ -126,12 +150,12 @@ static void use_a_tile(void)
                      : "memory");
 }
 
-void cairn_frame_restore(const ucontext_t *context)
+void cairn_arch_restore_frame(const ucontext_t *context, cairn_arch_require *require)
 {
     const xsave_area *area = area_of(context);
 
     if (uses_tiles(context) && (host.components & TILE_DATA) == 0) {
-        cairn_agent_require(-ENOTSUP, "a thread is using the tiles of AMX");
+        require(-ENOTSUP, "a thread is using the tiles of AMX");
     }
     if (area != NULL && (area->components & host.components & TILE_DATA) != 0) {
         use_a_tile();
@@ -140,7 +164,7 @@ void cairn_frame_restore(const ucontext_t *context)
 
 /* The owner has checked that all components but PKRU have their old offsets. PKRU keeps its present
  * value, since no memory with a protection key is saved. */
-void cairn_frame_fit(ucontext_t *context)
+void cairn_arch_fit_frame(ucontext_t *context)
 {
     const xsave_area *old = has_changed ? area_of(context) : NULL;
 
@@ -160,7 +184,7 @@ void cairn_frame_fit(ucontext_t *context)
     area->components = components;
     area->in_use &= components & ~PKRU;
     context->uc_mcontext.fpregs = (fpregset_t)(void *)area;
-    __asm__ volatile("xsave64 (%0); mov %1, %%rsp; jmp cairn_agent_sigreturn"
+    __asm__ volatile("xsave64 (%0); mov %1, %%rsp; jmp cairn_arch_sigreturn"
                      :
                      : "r"(area), "r"(context), "a"((uint32_t)PKRU), "d"(0)
                      : "memory");

@@ -1,0 +1,66 @@
+/* The part of arch.h that exists on every processor, and that code outside --transparent uses. It
+ * needs nothing of the C library, so protocol cores can include it. A processor without a directory
+ * of its own gets the portable definitions at the end. */
+#ifndef CAIRN_ARCH_CORE_H
+#define CAIRN_ARCH_CORE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* System calls that the headers of Linux 4.18 lack. All processors number them alike. */
+enum {
+    CAIRN_SYS_PIDFD_SEND_SIGNAL = 424,
+    CAIRN_SYS_IO_URING_SETUP = 425,
+    CAIRN_SYS_IO_URING_ENTER = 426,
+    CAIRN_SYS_PIDFD_OPEN = 434,
+    CAIRN_SYS_CLONE3 = 435,
+    CAIRN_SYS_CLOSE_RANGE = 436,
+    CAIRN_SYS_OPENAT2 = 437,
+    CAIRN_SYS_PIDFD_GETFD = 438,
+    CAIRN_SYS_EPOLL_PWAIT2 = 441,
+    CAIRN_SYS_QUOTACTL_FD = 443,
+    CAIRN_SYS_FUTEX_WAITV = 449,
+    CAIRN_SYS_FCHMODAT2 = 452,
+    CAIRN_SYS_FUTEX_WAIT = 455,
+    CAIRN_SYS_SETXATTRAT = 463
+};
+
+#if defined(__x86_64__) && defined(__LP64__)
+#include "foundation/arch/x86_64/core.h"
+#define CAIRN_ARCH_PORT "foundation/arch/x86_64/arch.h"
+#else
+
+#define CAIRN_PAGE_BYTES      UINT64_C(4096) /* the smallest that Linux has */
+#define CAIRN_HUGE_PAGE_BYTES ((size_t)2 << 20)
+
+/* The address at which a signal has interrupted a thread, from its ucontext_t; 0: unknown. */
+#ifdef __aarch64__
+#define CAIRN_ARCH_INSTRUCTION(context) ((uintptr_t)(context)->uc_mcontext.pc)
+#else
+#define CAIRN_ARCH_INSTRUCTION(context) ((void)(context), (uintptr_t)0)
+#endif
+
+/* The processor's clock, or the argument where it has none. */
+#define CAIRN_ARCH_TICKS_OR(otherwise) (otherwise)
+
+/* For each round of a loop that waits for another core. */
+static inline void cairn_arch_pause(void)
+{
+}
+
+/* A store to a cache line that another core has read waits until that core has given it up. This
+ * begins that early. Any address is harmless. */
+static inline void cairn_prefetch_for_store(const void *address)
+{
+    __builtin_prefetch(address, 1);
+}
+
+/* Leaves the vector registers in a state that does not slow the job down. Every call of Cairn does
+ * this before it returns to the job or calls it back. */
+static inline void cairn_registers_clean(void)
+{
+}
+
+#endif
+
+#endif
