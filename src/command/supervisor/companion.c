@@ -1,6 +1,7 @@
 #include "command/supervisor/companion.h"
 
 #include "command/supervisor/launcher/inspect.h"
+#include "foundation/arch/core.h"
 #include "foundation/base/array.h"
 
 #include <unistd.h>
@@ -13,7 +14,7 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
     char tools[CAIRN_PATH_BYTES];
 
     if (!CAIRN_HAVE_TRANSPARENT) {
-#if defined(__x86_64__) && defined(__LP64__)
+#ifdef CAIRN_ARCH_PORT
         return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this Cairn was built with CAIRN_TRANSPARENT=OFF");
 #else
         return cairn_fail(error, CAIRN_E_INVALID, "--transparent: process images exist for x86-64 Linux only");
