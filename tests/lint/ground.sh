@@ -1,6 +1,6 @@
 #!/bin/sh
-# Each basic mechanism has one home in src/foundation: base, os or rundir. This finds code elsewhere
-# in src/ and jobs/ that does the same by hand.
+# Each basic mechanism has one home in src/foundation: base, os, rundir or arch. This finds code
+# elsewhere in src/ and jobs/ that does the same by hand.
 # usage: ground.sh SOURCE_DIR
 set -eu
 work=$(mktemp -d)
@@ -11,6 +11,10 @@ call() {
     echo "(^|[^[:alnum:]_>.])($1)[(]"
 }
 names=$(sed -nE 's/^(ENTRY|TRANSIENT)\([A-Z_]+, "([a-z.-]+).*/\2/p' src/foundation/rundir/paths.def | sort -u | paste -s -d '|')
+# The system calls of x86-64 that aarch64 lacks.
+older='_sysctl|access|alarm|arch_prctl|chmod|l?chown|creat|dup2|epoll_(create|wait)|eventfd|v?fork|futimesat|getdents'
+older="$older|getpgrp|[gs]et_thread_area|inotify_init|ioperm|iopl|(read|sym|un)?link|l?stat|(mk|rm)dir|mknod|modify_ldt"
+older="$older|open|pause|pipe|poll|rename|select|signalfd|sysfs|time|uselib|ustat|utimes?"
 
 # Columns: the rule, its home, what to use instead, a sample that breaks it, and the pattern.
 cat >"$work/rules" <<RULES
@@ -29,6 +33,11 @@ arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallo
 numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
 variables;rundir;rundir/config.h;getenv("CAIRN_DIR");"CAIRN_[A-Z_]+(=[^ ]*)?"
 paths;rundir;rundir/paths.h;f("%s/run.json", dir);("%[.0-9*]*s/|path_join[(].*, ")($names)([/"%]|$)
+assembly;arch;arch/arch.h;__asm__("pause");(^|[:;{]) *_*asm_*[(]|\b_*asm_* +(_*volatile|goto|inline)|\bregister .*asm
+registers;arch;arch/arch.h;at = r[REG_RIP];\bREG_(R[A-Z0-9]{1,2}|EFL)\b|mcontext|\bgreg_t|user_(fp)?regs|PTRACE_([GS]ET(FP)?REG|(PEEK|POKE)USER)
+processors;arch;arch/arch.h or arch/core.h;#ifdef __x86_64__;__(x86_64|amd64|i386|aarch64|arm|powerpc(64)?|SSE[0-9_]*|AVX[0-9A-Z]*)__|__ARM_|__riscv|\b(EM|AUDIT_ARCH)_[A-Z]|__builtin_(ia32|cpu)_|(intrin|cpuid|arm_neon)[.]h|"GLIBC_2
+calls;arch;a call that all processors have, or arch/arch.h;syscall(SYS_open, path);\b(SYS|__NR)_($older)\b|(SYS|SYSTEM_CALL)_[A-Za-z0-9_]+( +| = )[0-9]
+pages;arch;CAIRN_PAGE_BYTES of arch/core.h;#define PAGE_BYTES 4096;PAGE[A-Z_]*[ =][^,]*\b(4096|0x1000)[UL]*\b|[~&%] ?([(][a-z0-9_]+[)])?(409[56]|0xfff)[UL]*\b
 RULES
 
 # Columns: the rule, a file that may break it, and why.
@@ -52,13 +61,20 @@ clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
 memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_readv
 memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
 memory src/transparent/image/introduce.h opens its own memory in the agent and the loader, without the library
-memory src/transparent/journal/tracer/main.c reads one instruction of a thread that it traces
+memory src/foundation/arch/x86_64/outside/traced.c reads one instruction of a traced thread
 variables src/command/cli/run/usage.c names them in its help
 variables src/command/cli/sbatch/usage.c names them in its man page
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/journal/claims/sharing.c has a link of that name among the claims
+processors src/extras/scan/import/import_vectors.c has vector kernels beside portable ones
+processors src/extras/scan/read/batch_columns.c has vector kernels beside portable ones
+processors src/extras/scan/read/native.c has vector kernels beside portable ones
+processors src/extras/scan/table/csv.h has vector kernels beside portable ones
+processors src/extras/scan/table/vectors.c has vector kernels beside portable ones
+processors src/extras/scan/table/vectors_four.h has vector kernels beside portable ones
+pages src/protocols/snapshot/part/blocks.c cuts stored parts into blocks, which are the same on all processors
 EXCEPTIONS
 
 # The code, without comments, as FILE:LINE:TEXT. A line that only closes or breaks is printed as
