@@ -225,7 +225,7 @@ static int status_of(int directory, const char *path, struct stat *status, int f
     }
     if (result == 0 && S_ISREG(status->st_mode)) {
         status->st_nlink =
-            cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
+            (nlink_t)cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
     }
     return (int)cairn_agent_result(result);
 }
