@@ -8,6 +8,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debug.h"
 #include "rank/runtime/allowance.h"
 #include "rank/runtime/modules.h"
 #include "rank/runtime/standstill.h"
@@ -28,6 +29,26 @@ static cairn_status check_clock(cairn_error *error)
                           clock);
     }
     return CAIRN_OK;
+}
+
+/* The directory of a plain mpirun may yet be refused, so cairn_open_run precedes its log. */
+static cairn_status start_debug_log(cairn_process *p, bool is_spawned)
+{
+    char step[32] = "";
+
+    if (p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    if (cairn_config_is_set(CONFIG_STEP)) {
+        (void)snprintf(step, sizeof step, "step%.0f/", cairn_config_number(CONFIG_STEP, 0));
+    }
+    cairn_debug_set_rank(p->self, p->self >= p->count);
+    const cairn_status status = cairn_rundir_debug_start(step, &p->error);
+
+    if (is_spawned || cairn_config_is_set(CONFIG_RUN)) {
+        cairn_rundir_debug_open(p->dir, step[0] != '\0');
+    }
+    return status;
 }
 
 /* What each module has from the begin on. */
@@ -107,6 +128,7 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
         status = cairn_open_run(p, &latest);
     }
     if (status == CAIRN_OK) {
+        cairn_rundir_debug_open(p->dir, cairn_config_is_set(CONFIG_STEP));
         cairn_allowance_start(p);
         status = cairn_standstill_open(p);
     }
@@ -169,6 +191,9 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     status = cairn_config_read(CONFIG_SPARES, &spares, &p->error);
     status = status == CAIRN_OK ? check_clock(&p->error) : status;
     status = status == CAIRN_OK ? cairn_process_read_environment(p) : status;
+    if (status == CAIRN_OK) {
+        status = start_debug_log(p, spawned);
+    }
     if (!spawned) { /* also after a failure, or the ranks' agreements would not match */
         const cairn_status gathered = cairn_hosts_gather(p, p->peers - options.later);
 

@@ -7,6 +7,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -30,6 +31,7 @@ cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cai
         return status;
     }
     console->copy.dir = dir;
+    cairn_rundir_debug_open(dir, console->diversion.step != 0);
     int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE);
 
     console->log = fd >= 0 ? fdopen(fd, "a") : NULL;
@@ -266,6 +268,7 @@ void cairn_console_print(cairn_console *console, cairn_notify_level level, const
     cairn_console_log(console, line.text, line.bytes);
     (void)snprintf(console->last_message, sizeof console->last_message, "%.*s", (int)(line.bytes - line.message - 1),
                    line.text + line.message);
+    CAIRN_DEBUG(DEBUG_MESSAGE, "%.*s", (int)(line.bytes - line.message - 1), line.text + line.message);
 }
 
 void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)

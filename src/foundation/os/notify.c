@@ -1,4 +1,5 @@
 #include "foundation/os/notify.h"
+#include "foundation/os/debug_log.h"
 
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
@@ -36,6 +37,7 @@ static void write_message(int fd, cairn_notify_level level, const char *format, 
     cairn_notify_line line;
 
     cairn_notify_format(&line, level, NULL, format, arguments);
+    CAIRN_DEBUG(DEBUG_MESSAGE, "%.*s", (int)(line.bytes - line.message - 1), line.text + line.message);
     if (cairn_write_all(fd, line.text, line.bytes) && level == CAIRN_ERROR) {
         cairn_notify_await_reader(fd);
     }

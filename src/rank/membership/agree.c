@@ -85,6 +85,7 @@ static void propose(cairn_process *p)
     }
     for (; process != CAIRN_NO_RANK && count < CAIRN_TXN_MAX; process = next_to_lose(p, process + 1), count++) {
         cairn_note(p, TRACE_SUSPICION, process, 0, 0);
+        cairn_detector_log_suspect(p, process, "is proposed as lost");
         cairn_lost_key(p, process, all->keys[count]);
         all->missing[count] = (cairn_compare){.kind = CAIRN_COMPARE_MODIFIED, .key = all->keys[count]};
         all->puts[count] =

@@ -1,5 +1,6 @@
 /* The shell of the failure detector (detector/suspicion/suspicion.h). */
 #include "foundation/base/invariant.h"
+#include "foundation/os/debug_log.h"
 #include "protocols/spanning/spanning.h"
 #include "rank/coord/consensus.h"
 #include "rank/membership/evidence.h"
@@ -53,6 +54,11 @@ static bool is_absent(void *context, uint32_t peer)
     const cairn_process *p = d->process;
 
     return peer < p->count ? !cairn_alive(p, peer) : p->ranks[peer] == CAIRN_NO_RANK || is_empty_place(d, peer);
+}
+
+static const char *role_of(const cairn_process *p, uint32_t peer)
+{
+    return peer < p->count ? "rank" : "spare";
 }
 
 static uint32_t host_of(void *context, uint32_t peer)
@@ -117,6 +123,9 @@ static void ended(void *context, uint32_t peer)
 {
     cairn_process *p = ((cairn_detector *)context)->process;
 
+    if (cairn_consensus_leads(p)) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "%s %u has ended, as a watcher of its process has seen", role_of(p, peer), peer);
+    }
     cairn_link_mute(p->link, peer);
     cairn_report_memory_kill(p);
     cairn_consensus_ended(p, peer);
@@ -313,6 +322,17 @@ bool cairn_detector_ended(const cairn_process *p, uint32_t peer)
 double cairn_detector_silence(const cairn_process *p, uint32_t peer)
 {
     return core_of(p) != NULL ? (double)cairn_suspicion_silence(core_of(p), peer) * 1e-6 : 0.0;
+}
+
+void cairn_detector_log_suspect(const cairn_process *p, uint32_t peer, const char *decision)
+{
+    if (cairn_detector_ended(p, peer)) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "%s %u %s: its process has ended", role_of(p, peer), peer, decision);
+    } else {
+        CAIRN_DEBUG(DEBUG_FAILURE, "%s %u %s: it has been silent for %.3f s (%s)", role_of(p, peer), peer, decision,
+                    cairn_detector_silence(p, peer),
+                    p->membership->lost_after > 0.0 ? "the user has set the limit" : "the limit is adaptive");
+    }
 }
 
 /* ---------------------------------------------------------------- what other ranks send */

@@ -1,6 +1,7 @@
 /* When a process dies and the others go on: what is dropped, what ends, who is told. That a process
  * is lost is not decided here. */
 #include "foundation/base/array.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/coord/consensus.h"
@@ -24,6 +25,7 @@ void cairn_fenced(cairn_process *p)
 {
     /* Not through exit(): what is left in stdio's buffers may have been said by another one by now.
      * And its last sign of life stays that of a process that was killed. */
+    CAIRN_DEBUG(DEBUG_FAILURE, "this process exits: it is alive, but the others have declared it lost");
     if (p->self < p->count) {
         cairn_notify(CAIRN_NOTE, "rank %u: declared lost by the others", p->self);
     }
@@ -124,6 +126,9 @@ static void lose(cairn_process *p, uint32_t who)
     membership *own = p->membership;
     const bool reports = own->lost[who] == LOST_TO_REPORT;
 
+    if (reports) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "rank %u is declared lost: a majority has accepted this rank's proposal", who);
+    }
     cairn_drive_from(p, who); /* what it sent before its end */
     cairn_note(p, TRACE_DEATH, who, 0, 0);
     p->hooks->lost(p); /* releases what was held, too */

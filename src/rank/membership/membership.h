@@ -84,6 +84,8 @@ bool cairn_detector_suspects(const cairn_process *p, uint32_t peer);
 uint32_t cairn_detector_next_suspect(const cairn_process *p, uint32_t first);
 uint32_t cairn_detector_next_ended(const cairn_process *p, uint32_t first);
 double cairn_detector_silence(const cairn_process *p, uint32_t peer); /* seconds */
+/* Writes a decision about a suspect to the debug log, with the evidence. */
+void cairn_detector_log_suspect(const cairn_process *p, uint32_t peer, const char *decision);
 bool cairn_detector_ended(const cairn_process *p, uint32_t peer);     /* the kernel has said so */
 void cairn_detector_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_SUSPICION came */
 void cairn_detector_here(cairn_process *p, const cairn_frame *frame); /* CONTROL_HERE came */

@@ -4,6 +4,7 @@
 #include "rank/recovery/recover_parts.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "rank/membership/launch_history.h"
 #include "rank/recovery/partner/partner.h"
@@ -83,6 +84,7 @@ static void print(recovery *r, uint32_t view, const char *text, size_t length)
         (void)snprintf(times, sizeof times, ", noticed after %.2f s, %.2f s in all", r->noticed - r->heard,
                        cairn_monotonic() - r->heard);
     }
+    CAIRN_DEBUG(DEBUG_FAILURE, "%.*s%s", (int)length, text, times);
     cairn_notify(CAIRN_NOTE, "%.*s%s", (int)length, text, times); /* in one write: other ranks print, too */
     r->heard = 0.0;
     r->announced = view;

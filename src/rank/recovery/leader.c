@@ -1,5 +1,6 @@
 /* The leader surveys the suspects, has lost processes replaced, and ends a launch that cannot
  * recover. */
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "rank/recovery/recover_parts.h"
 #include "rank/runtime/tracing.h"
@@ -71,6 +72,8 @@ static void go_further_back(cairn_process *p)
                      (unsigned long long)event.number);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
+    CAIRN_DEBUG(DEBUG_RESTORE, "snapshot %llu is passed over for snapshot %llu: a rank cannot get its part",
+                (unsigned long long)event.number, (unsigned long long)event.older);
     recovery_act(p, &event);
 }
 
@@ -109,6 +112,7 @@ static uint32_t list_suspects(cairn_process *p, double now)
         lost += peer < p->count;
         if (peer < p->count && r->heard <= 0.0) {
             cairn_note(p, TRACE_SUSPICION, peer, 0, 0);
+            cairn_detector_log_suspect(p, peer, "is suspected");
             r->heard = now - cairn_detector_silence(p, peer);
             r->noticed = now;
         }
@@ -161,6 +165,9 @@ static void survey(cairn_process *p, double now)
     }
     recovery_act(p, &(rc_event){.kind = RC_SURVEY, .survey = &found});
     if (lost == 0 && !awaits_recovery(p)) {
+        if (r->heard > 0.0) {
+            CAIRN_DEBUG(DEBUG_FAILURE, "no rank is suspected any more");
+        }
         r->heard = 0.0; /* it spoke again in time */
     }
     consider_ending(p, now);
@@ -197,6 +204,7 @@ void cairn_recovery_drive(cairn_process *p, double now)
     if (leads != r->leads) {
         rc_event event = {.kind = RC_LEADS, .yes = leads};
 
+        CAIRN_DEBUG(DEBUG_FAILURE, "this process %s", leads ? "is elected to decide on failures" : "leads no more");
         r->leads = leads;
         recovery_act(p, &event);
     }

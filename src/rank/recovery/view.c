@@ -7,6 +7,7 @@
 #include "rank/recovery/recover_parts.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/coord/keys.h"
@@ -15,6 +16,7 @@
 #include "rank/recovery/partner/partner.h"
 #include "rank/runtime/tracing.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 /* For a rank to be spawned; then the anchor takes the place. `cairn run` waits 20 s for all that. */
@@ -100,6 +102,17 @@ static bool submit(cairn_process *p, const uint8_t *value, size_t bytes, uint64_
     return cairn_submit_txn(p, &txn, on_answer, p->recovery) == CAIRN_OK;
 }
 
+static void log_proposal(const cairn_process *p, const rc_view *proposal)
+{
+    char decision[100];
+
+    for (uint32_t i = p->recovery->moved; i < proposal->move_count; i++) {
+        (void)snprintf(decision, sizeof decision, "is proposed for replacement by spare %" PRIu32 " in view %" PRIu32,
+                       proposal->moves[i].rank, proposal->number);
+        cairn_detector_log_suspect(p, proposal->moves[i].process, decision);
+    }
+}
+
 /* A proposal that is not submitted counts as answered, and the next survey repeats it. */
 static void propose(cairn_process *p, const rc_view *proposal)
 {
@@ -111,6 +124,9 @@ static void propose(cairn_process *p, const rc_view *proposal)
 
     r->answered = true;
     if (value != NULL && (voided != 0 || cairn_commit_newest(p, r->before) <= proposal->snapshot)) {
+        if (CAIRN_DEBUG_IS_ON(DEBUG_FAILURE)) {
+            log_proposal(p, proposal);
+        }
         rc_view_put(value, proposal);
         r->answered = !submit(p, value, bytes, voided);
     }
@@ -123,6 +139,9 @@ static void end_later(cairn_process *p, rc_obstacle obstacle)
     recovery *r = p->recovery;
     const bool spawns = obstacle == RC_NO_SPARE && spawn_is_possible(p);
 
+    CAIRN_DEBUG(DEBUG_FAILURE, "no recovery in place is possible yet: %s; the launch ends unless that changes in %g s",
+                obstacle == RC_NO_SPARE ? "no spare is left" : "no snapshot is committed",
+                spawns ? SPARE_SECONDS : DOUBT_SECONDS);
     r->obstacle = obstacle;
     r->end_at = cairn_monotonic() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
 }
@@ -138,6 +157,10 @@ static void move_process(cairn_process *p, uint32_t process, uint32_t spare)
     cairn_copies_lost(p, process);
     cairn_link_carry(p->link, process, spare);
     p->recovery->taking = p->recovery->taking || p->self == spare;
+    if (p->self == spare) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "this spare replaces rank %" PRIu32 ", which is declared lost", process);
+        cairn_debug_set_rank(process, false);
+    }
     cairn_move_peer(p, process, spare);
     cairn_consensus_moved(p, process, spare);
     cairn_detector_moved(p, process, spare);
@@ -159,6 +182,11 @@ static void install(cairn_process *p)
     const rc_view *view = rc_current(&r->core);
     const bool was_spare = p->self >= p->count;
 
+    if (view->proposer == recovery_own_rank(p)) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "view %" PRIu32 " is agreed on, so the ranks recover in place", view->number);
+        CAIRN_DEBUG(DEBUG_RESTORE, "snapshot %" PRIu64 " is chosen: it is the newest that view %" PRIu32 " can use",
+                    view->snapshot, view->number);
+    }
     end_if_finishing(p);
     cairn_say_result(p, -1);
     for (; r->moved < view->move_count; r->moved++) {

@@ -3,6 +3,7 @@
  *
  * Either it needs a message that was sent after the cut, and abandons the attempt; or it needs
  * none, and the attempt waits for it without end. */
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
@@ -29,6 +30,8 @@ void cairn_absence_abandoned(cairn_process *p, uint64_t attempt)
     char what[200];
 
     own->abandoned++;
+    CAIRN_DEBUG(DEBUG_SNAPSHOT, "this rank gives up snapshot %" PRIu64 ": it waits for a message from after the cut",
+                attempt);
     if (!cl_seen(p->checkpoint->core) || (own->since_abandoned && p->step != CAIRN_NO_STEP)) {
         (void)snprintf(what, sizeof what, "snapshot %" PRIu64 " abandoned, since this rank passes no safe point",
                        attempt);

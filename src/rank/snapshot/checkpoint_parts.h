@@ -300,6 +300,7 @@ typedef struct checkpoint {
     double not_before;        /* after a failed write: no snapshot by itself before */
     uint32_t failures;        /* attempts in a row that could not be written   */
     uint32_t retries;         /* attempts in a row that a rank has refused for the moment */
+    const char *postponed;    /* why a due snapshot waits, as the debug log has it; or NULL */
     bool retry_due;           /* ... and the last one is to be repeated, on level.wanted */
     char why_unsaved[160];    /* a rank has refused the last snapshot; "": none has */
     bool stop_requested;      /* SIGUSR2 */
@@ -502,9 +503,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
 void cairn_schedule_begin(cairn_process *p);
 
 /* --- initiate.c --- */
-void cairn_snapshot_begin(cairn_process *p); /* an attempt */
+void cairn_snapshot_begin(cairn_process *p, const char *why); /* an attempt; `why` is for the debug log */
 /* Requests a snapshot in DIR, unless one was recorded a moment ago. */
-void cairn_snapshot_requested(cairn_process *p);
+void cairn_snapshot_requested(cairn_process *p, const char *why);
 
 /* --- levels.c --- */
 /* The log's value for the newest local snapshot, which the caller frees; NULL: there is none. */

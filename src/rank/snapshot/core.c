@@ -4,6 +4,7 @@
 #include "rank/snapshot/captured/parts.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 #include "rank/runtime/tracing.h"
@@ -83,12 +84,38 @@ static void end_recording(cairn_process *p)
     }
 }
 
+static const char *describe_reason(cl_reason reason)
+{
+    switch (reason) {
+    case CL_REASON_HELD:
+        return "a rank needed a message that was sent after the sender's cut";
+    case CL_REASON_FINISHED:
+        return "a rank will reach no more safe points";
+    case CL_REASON_FAILED:
+        return "a rank has refused it, or a part or the commit record could not be written";
+    case CL_REASON_NO_SPACE:
+        return "the disk is full";
+    case CL_REASON_REPLACED:
+        return "the next attempt aims at an earlier step";
+    case CL_REASON_LOST:
+        return "a rank is lost; it may still have been committed";
+    case CL_REASON_SUPERSEDED:
+        return "a later attempt has overtaken it";
+    case CL_REASON_NONE:
+        break;
+    }
+    return "no reason is known";
+}
+
 static void note_abandoned(cairn_process *p, uint64_t attempt, cl_reason reason)
 {
     checkpoint *own = p->checkpoint;
     const bool failed = reason == CL_REASON_FAILED || reason == CL_REASON_NO_SPACE;
     const bool shared = cairn_level_of(p, attempt) == CAIRN_LEVEL_SHARED;
 
+    if (p->self == COORDINATOR) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "snapshot %" PRIu64 " is abandoned: %s", attempt, describe_reason(reason));
+    }
     end_recording(p);
     if (own->cut != NULL && own->cut->head.number == attempt) {
         cairn_cut_forget(p);
@@ -115,9 +142,16 @@ static void note_abandoned(cairn_process *p, uint64_t attempt, cl_reason reason)
 
 static void tell_supervisor(const cairn_process *p, const cut *c)
 {
+    static const char *const places[CAIRN_LEVELS] = {
+        [CAIRN_LEVEL_SHARED] = "in DIR", [CAIRN_LEVEL_LOCAL] = "on the hosts", [CAIRN_LEVEL_MEMORY] = "in memory"};
     const checkpoint *own = p->checkpoint;
 
     if (p->self == COORDINATOR) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT,
+                    "snapshot %" PRIu64 " is committed %s, %.3f s after its cut: %" PRIu64 " bytes, of which %" PRIu64
+                    " had no copy; ranks waited up to %.3f s",
+                    c->head.number, places[cairn_level_of(p, c->head.number)], own->stats.latency,
+                    own->parts.totals.bytes, own->parts.totals.lent_bytes, own->parts.totals.blocked);
         cairn_launch_history_paused(own->parts.totals.blocked);
         if (cairn_level_of(p, c->head.number) != CAIRN_LEVEL_MEMORY) {
             cairn_launch_history_wrote(own->parts.totals.bytes);

@@ -1,25 +1,39 @@
 /* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "rank/membership/launch_history.h"
 
+#include <inttypes.h>
 #include <math.h>
 
 #define SIGNAL_MERGE_SECONDS 0.5
 #define ANNOUNCE_SECONDS     1.0
 #define UNRESTORED_SECONDS   2.0 /* a job that is to stop is given so long to call cairn_restore */
 
-void cairn_snapshot_begin(cairn_process *p)
+static void log_begin(const cairn_process *p, const char *why)
 {
+    const uint64_t latest = cl_latest(p->checkpoint->core);
+
+    if (cl_idle(p->checkpoint->core)) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "snapshot %" PRIu64 " begins: %s", latest + 1, why);
+    } else {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "a snapshot is merged into the one that is under way, or follows it: %s", why);
+    }
+}
+
+void cairn_snapshot_begin(cairn_process *p, const char *why)
+{
+    log_begin(p, why);
     p->checkpoint->attempt_began = cairn_monotonic();
     cairn_core_event(p, CL_INITIATE, 0);
 }
 
 /* mpirun forwards a signal to all ranks, and it reaches some of them after they have recorded the
  * snapshot that it caused. Only the coordinator knows yet whether that one goes to DIR. */
-void cairn_snapshot_requested(cairn_process *p)
+void cairn_snapshot_requested(cairn_process *p, const char *why)
 {
     checkpoint *own = p->checkpoint;
     const bool is_recent = cairn_monotonic() - own->recorded_at <= SIGNAL_MERGE_SECONDS;
@@ -31,7 +45,7 @@ void cairn_snapshot_requested(cairn_process *p)
         cairn_core_event(p, CL_INITIATE, is_recent ? cl_latest(own->core) : 0);
     } else if (!is_recent || (own->level.on && own->level.of != CAIRN_LEVEL_SHARED)) {
         own->level.wanted = CAIRN_LEVEL_SHARED;
-        cairn_snapshot_begin(p);
+        cairn_snapshot_begin(p, why);
     }
 }
 
@@ -143,6 +157,62 @@ static void announce_recording(cairn_process *p, double now)
     }
 }
 
+/* Why no snapshot may begin now, or NULL. */
+static const char *why_wait(const checkpoint *own, double now)
+{
+    /* The first try of a last snapshot does not wait for the pause after a failed write. */
+    if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
+        return "the job computes for a while after an attempt that has failed, or made it wait";
+    }
+    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space
+     * for K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
+    if (own->prunes > 0 && (!own->stop_requested || own->disk_was_full)) {
+        return "an old snapshot is being removed";
+    }
+    /* The core would begin the last snapshot as soon as a recorded one ends, before the pruning. */
+    if (own->disk_was_full && cl_get_standing(own->core) >= CL_RECORDED) {
+        return "the disk has been full, and the previous snapshot is still being written";
+    }
+    return NULL;
+}
+
+/* The log has each reason once, when it first delays a snapshot. */
+static bool is_postponed(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+    const char *const why = why_wait(own, now);
+
+    if (why == NULL || !CAIRN_DEBUG_IS_ON(DEBUG_SNAPSHOT)) {
+        own->postponed = NULL;
+        return why != NULL;
+    }
+    const bool is_periodic = cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot && cl_idle(own->core);
+
+    if (why != own->postponed && (own->stop_requested ? !own->stop_begun : own->retry_due || is_periodic)) {
+        own->postponed = why;
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "the next snapshot is postponed: %s (%.2f s of pause are left)", why,
+                    fmax(own->not_before - now, 0.0));
+    }
+    return true;
+}
+
+static void begin_periodic(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    char why[160] = "";
+
+    if (CAIRN_DEBUG_IS_ON(DEBUG_SNAPSHOT) && own->pace.is_automatic) {
+        (void)snprintf(
+            why, sizeof why,
+            "it is due by the automatic interval of %.6g s, for a cost of %.3g s and %.0f s between failures",
+            own->pace.choice.seconds, own->pace.facts.cost, own->pace.choice.mtbf);
+    } else if (CAIRN_DEBUG_IS_ON(DEBUG_SNAPSHOT)) {
+        (void)snprintf(why, sizeof why, "it is due by the interval of %g s", own->interval);
+    }
+    own->level.wanted = CAIRN_LEVEL_SHARED;
+    cairn_snapshot_begin(p, why);
+}
+
 void cairn_schedule_drive(cairn_process *p, double now)
 {
     checkpoint *own = p->checkpoint;
@@ -175,21 +245,12 @@ void cairn_schedule_drive(cairn_process *p, double now)
     if (!own->can_snapshot || p->finishing || p->stopped || own->undecided) {
         return;
     }
-    /* The first try of a last snapshot does not wait for the pause after a failed write. */
-    if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
-        return;
-    }
-    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space
-     * for K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
-    if (own->prunes > 0 && (!own->stop_requested || own->disk_was_full)) {
-        return;
-    }
-    /* The core would begin the last snapshot as soon as a recorded one ends, before the pruning. */
-    if (own->disk_was_full && cl_get_standing(own->core) >= CL_RECORDED) {
+    if (is_postponed(p, now)) {
         return;
     }
     if (own->stop_requested && !own->stop_begun) {
         /* Merged into an attempt that is not recorded yet, or the one after. */
+        log_begin(p, "the job is to stop, and this is its last snapshot");
         own->retries = own->stop_requested_at > 0.0 ? own->retries : 0;
         own->stop_begun = true;
         own->stop_requested_at = now;
@@ -201,12 +262,11 @@ void cairn_schedule_drive(cairn_process *p, double now)
     } else if (!own->stop_requested && cl_idle(own->core)) {
         if (own->retry_due) {
             own->retry_due = false;
-            cairn_snapshot_begin(p);
+            cairn_snapshot_begin(p, "the previous attempt was refused for a passing reason");
         } else if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
-            own->level.wanted = CAIRN_LEVEL_SHARED;
-            cairn_snapshot_begin(p);
+            begin_periodic(p);
         } else if (cairn_levels_due(p, now)) {
-            cairn_snapshot_begin(p);
+            cairn_snapshot_begin(p, "it is due by the interval of local storage or of memory");
         }
     }
 }
@@ -226,8 +286,11 @@ cairn_status cairn_snapshot(cairn_process *p)
                                            : "before cairn_restore");
     }
     if (p->checkpoint->level.on) {
-        cairn_snapshot_requested(p);
+        cairn_snapshot_requested(p, "the program has called cairn_snapshot");
     } else {
+        if (p->self == COORDINATOR) { /* all ranks may call it */
+            log_begin(p, "the program has called cairn_snapshot");
+        }
         cairn_core_event(p, CL_INITIATE, 0);
     }
     cairn_exit_call(p);

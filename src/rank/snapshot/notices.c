@@ -1,8 +1,10 @@
 /* What ranks tell each other beside the snapshot protocol. */
 #include "rank/snapshot/captured/parts.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -122,6 +124,14 @@ static void report_cause(cairn_process *p, const refusal_notice *message)
     }
 }
 
+static const char *describe_refusal(refusal_kind kind)
+{
+    if (kind == REFUSAL_LOST_COPY) {
+        return "because the kernel has taken the memory of its copy";
+    }
+    return kind == REFUSAL_TEMPORARY ? "for a passing reason" : "for a lasting reason";
+}
+
 /* A rank passes on only a refusal that is worse than those before it. That precedes its RECORDED
  * or ABANDON, so the coordinator has the worst one before the attempt fails. */
 static void take_refusal(cairn_process *p, const refusal_notice *message)
@@ -140,6 +150,11 @@ static void take_refusal(cairn_process *p, const refusal_notice *message)
         return;
     }
     own->refused = heard;
+    if (p->self == COORDINATOR) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "rank %" PRIu32 " refuses snapshot %" PRIu64 " %s%s%.*s", heard.rank, heard.attempt,
+                    describe_refusal(heard.kind), heard.has_cause ? ": " : "",
+                    heard.has_cause ? (int)sizeof message->cause.text : 0, message->cause.text);
+    }
     if (p->self != COORDINATOR) {
         send_notice(p, spanning_parent(&tree, p->self), &message->notice, sizeof *message);
     } else if (heard.kind == REFUSAL_LOST_COPY) {

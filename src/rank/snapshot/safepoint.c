@@ -273,7 +273,7 @@ static void serve_planned(cairn_process *p)
     serve_safepoint(p);
     while (!cl_idle(p->checkpoint->core) && cairn_monotonic() < limit && cairn_pause(p, &w) == CAIRN_OK) {
     }
-    cairn_snapshot_begin(p);
+    cairn_snapshot_begin(p, "the rehearsal has planned it");
     serve_safepoint(p);
 }
 

@@ -2,6 +2,7 @@
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -72,6 +73,8 @@ static void schedule_retry(cairn_process *p, uint64_t attempt, double now)
     const double took = refusal_of(p, attempt).kind == REFUSAL_LOST_COPY ? 0.0 : now - own->attempt_began;
 
     own->not_before = now + (took > pause ? took : pause);
+    CAIRN_DEBUG(DEBUG_SNAPSHOT, "snapshot %" PRIu64 " is tried again in %.2f s: retry %u of %d", attempt,
+                own->not_before - now, (unsigned)own->retries, RETRIES_MAX);
     own->level.wanted = cairn_level_of(p, attempt);
     own->retry_due = true;
     own->stop_begun = false;
@@ -159,6 +162,8 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     if (failed) {
         double pause = FAILED_PAUSE_SECONDS * (double)(1u << (own->failures > 7 ? 6 : own->failures - 1));
 
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "no snapshot begins for %g s; failures in a row: %u", pause,
+                    (unsigned)own->failures);
         own->not_before = now + pause;
     }
     if (!committed) {
@@ -185,6 +190,12 @@ void cairn_schedule_begin(cairn_process *p)
     own->attempt_began = cairn_monotonic();
     cairn_pace_begin(p);
     own->next_snapshot = next_in_dir(p, true, own->attempt_began);
+    if (p->self == COORDINATOR && !own->can_snapshot) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "this launch takes no snapshots: it has no consensus log");
+    } else if (p->self == COORDINATOR && cairn_snapshot_period(p) >= 0.0) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "the next snapshot in DIR is due in %.6g s",
+                    own->next_snapshot - own->attempt_began);
+    }
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);
     if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */

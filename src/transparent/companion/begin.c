@@ -3,6 +3,7 @@
  * reported once, and one that the check finds leaves the files untouched. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "rank/snapshot/captured.h"
@@ -74,6 +75,9 @@ static bool has_misread(const companion *c, uint64_t bytes, failure *own)
 
 static cairn_status agree(const companion *c, const failure *own, uint64_t *worst)
 {
+    if (own->number != 0 && own->ending.text[0] != '\0') {
+        CAIRN_DEBUG(DEBUG_RESTORE, "this rank cannot begin: %s", own->ending.text);
+    }
     *worst = own->number;
     return cairn_allreduce(c->process, worst, worst, 1, CAIRN_U64, CAIRN_MAX);
 }
@@ -194,6 +198,10 @@ cairn_status begin_program(companion *c)
     }
     if (c->snapshot > 0 && c->program.tree != NULL) {
         cairn_tree_resume(c->program.tree);
+    }
+    if (c->snapshot > 0 && c->rank == 0) {
+        CAIRN_DEBUG(DEBUG_RESTORE, "all %u programs are restored from snapshot %llu, and continue", c->count,
+                    (unsigned long long)c->snapshot);
     }
     c->is_replacement = false;
     c->has_run = true;

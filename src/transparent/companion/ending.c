@@ -1,6 +1,7 @@
 /* The ends of a rank other than success: its death, and the end of the whole run. */
 #include "transparent/companion/companion.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
@@ -28,6 +29,7 @@ void ending_join(companion *c, int status)
 void ending_declare(companion *c, const cairn_ending *ending)
 {
     if (!c->is_ending) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "this rank ends the run with status %d: %s", ending->status, ending->text);
         c->ending = *ending;
     }
     ending_join(c, ending->status);
@@ -139,6 +141,8 @@ void ending_die(companion *c)
     const int signal = c->program.signal;
     cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 
+    CAIRN_DEBUG(DEBUG_FAILURE, "this rank fails: a process of its program has died of signal %d (%s)", signal,
+                strsignal(signal));
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
     obstacles_flush_warning(c);
     cairn_report_memory_kill(c->process);

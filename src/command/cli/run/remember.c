@@ -50,7 +50,7 @@ bool run_is_one_time(const cairn_usage_row *row)
 {
     return has_any_name(row->name,
                         CAIRN_ARGV("dir", "start-over", "other-input", "force", "from", "from-finished", "kill",
-                                   "quiet", "obey-stop", "take-over", "unless-done", "ignore-cpu-features"));
+                                   "quiet", "obey-stop", "take-over", "unless-done", "ignore-cpu-features", "verbose"));
 }
 
 bool run_is_search_path(const char *variable)

@@ -13,14 +13,17 @@
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
 #include "foundation/base/array.h"
+#include "foundation/base/build.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debug.h"
 #include "protocols/snapshot/interval.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #define CONTINUE       RUN_CONTINUE
 #define DIR_HEADROOM   128 /* for the names of the files in DIR */
@@ -471,7 +474,7 @@ int run_check_for_script(const run_settings *settings)
     options->kind = cairn_script_run;
     options->in_place = options->spares != NO_SPARES;
     cairn_error error;
-    if (cairn_carrier_check(options, &error) != CAIRN_OK) {
+    if (cairn_rundir_debug_check(&error) != CAIRN_OK || cairn_carrier_check(options, &error) != CAIRN_OK) {
         return cairn_cli_usage_error(settings->usage->name, "%s", error.text);
     }
     return take_steps(&line, steps, CAIRN_COUNT_OF(steps));
@@ -482,12 +485,20 @@ int run_start(const run_settings *settings)
 {
     run_settings next = *settings;
     run_mode mode = RUN_AS_RANKS;
+    cairn_error error;
 
+    if (cairn_rundir_debug_start("supervisor", &error) != CAIRN_OK) {
+        return cairn_cli_usage_error(settings->usage->name, "%s", error.text);
+    }
+    CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s begins as process %d (commit %s)", settings->usage->name, (int)getpid(),
+                cairn_source_commit);
     for (;;) {
         bool is_changed = false;
         const int status = start(&next, &mode, &is_changed);
 
         if (!is_changed) {
+            CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
+            cairn_debug_end();
             return status;
         }
         fprintf(stderr, "cairn: %s: starting again %s\n", settings->usage->name,

@@ -6,6 +6,7 @@
 #include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
+#include "foundation/rundir/config.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -107,6 +108,10 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
     if (settings->given.has_failed) {
         (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory for the options");
         return cairn_cli_fail(settings->usage->name, &error);
+    }
+    if (row->id == 'v') { /* DIR remembers the variable, which an earlier release ignores */
+        cairn_config_set(CONFIG_LOG, "all");
+        return RUN_CONTINUE;
     }
     if (row->id == OPTION_KILL) {
         return add_kill_orders(settings, value);

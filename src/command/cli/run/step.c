@@ -14,6 +14,7 @@
 #include "command/supervisor/translation/translation.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -156,6 +157,16 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     return status;
 }
 
+/* The script's supervisor has checked the topics. */
+static void start_debug_log(const char *dir, uint32_t step)
+{
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "step%u", step);
+    (void)cairn_rundir_debug_start(name, NULL);
+    cairn_rundir_debug_open(dir, false);
+}
+
 int cairn_cli_run_step(int argc, char **argv)
 {
     run_settings settings = run_default_settings(&cairn_run_usage);
@@ -177,6 +188,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->resume_command = cairn_shell_command(resume_command, "resume", dir);
         options->dir = step;
         options->step = (uint32_t)number;
+        start_debug_log(dir, options->step);
         options->kind = number == 1 && run_is_one_step(dir) ? cairn_launcher_step : cairn_script_step;
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&

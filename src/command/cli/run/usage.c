@@ -113,6 +113,9 @@ static const cairn_usage_row rows[] = {
 
     USAGE_HEADING("Inspecting a run"),
     FLAG("quiet", quiet, "print no progress and no summary"),
+    USAGE_FLAG("verbose", 'v', 'v',
+               "write each decision and its reason to DIR/log/debug, also after a resume. CAIRN_LOG=restore,journal "
+               "chooses topics instead: snapshot, restore, journal, failure, launch, steps, batch, message"),
     FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
     INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
             "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
@@ -200,6 +203,7 @@ static const cairn_usage_entry files[] = {
     {"DIR/invocation.json", "the options, working directory and variables, for `cairn resume`"},
     {"DIR/snapshots/NUMBER/", "a snapshot: an HDF5 file for each rank, and the commit record"},
     {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
+    {"DIR/log/debug/", "with -v or CAIRN_LOG: Cairn's decisions, in a file for each host"},
     {"DIR/transparent/RUN/", "with --transparent: each rank's exact output, the file journal, and copies of the "
                              "program, its libraries and its input; with --undo-files the first two"},
     {"DIR/trace/", "with --trace: the events of each rank"},

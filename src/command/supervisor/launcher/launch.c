@@ -3,6 +3,7 @@
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
@@ -112,6 +113,50 @@ static void log_command(const cairn_launch_plan *plan, const cairn_command *comm
     if (cairn_pack_ok(&line)) {
         cairn_console_log(console, (const char *)line.data, line.bytes);
     }
+    free(line.data);
+}
+
+/* The length of a word without the value of a variable, as in NAME=VALUE or --env=NAME=VALUE. */
+static size_t length_without_value(const char *word)
+{
+    const char *equals = strchr(word, '=');
+
+    if (equals != NULL && cairn_starts_with(word, "--")) {
+        equals = strchr(equals + 1, '=');
+    }
+    return equals != NULL ? (size_t)(equals + 1 - word) : strlen(word);
+}
+
+/* Hydra's options have the form -genv NAME VALUE. */
+static bool is_value_of_variable(const cairn_strings *words, size_t index)
+{
+    if (index < 2 || words->items[index - 2][0] != '-' || strchr(words->items[index - 1], '=') != NULL) {
+        return false;
+    }
+    const char *const option = words->items[index - 2] + strspn(words->items[index - 2], "-");
+
+    return strcmp(option, "env") == 0 || strcmp(option, "genv") == 0;
+}
+
+/* The debug log is meant to be passed on, so it has neither values nor the program's arguments. */
+static void debug_command(const cairn_launch_plan *plan, const cairn_command *command)
+{
+    const cairn_strings *const words = &command->arguments;
+    size_t own = 0;
+    cairn_pack line = {0};
+
+    while (!plan->options->kind.is_part && plan->arguments[own] != NULL) {
+        own++;
+    }
+    for (size_t i = 0; i + own < words->count; i++) {
+        const size_t length = is_value_of_variable(words, i) ? 0 : length_without_value(words->items[i]);
+
+        cairn_pack_printf(&line, " %.*s%s", (int)length, words->items[i], words->items[i][length] != '\0' ? "..." : "");
+    }
+    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s with %zu arguments on %u ranks and %u spares%s%s", plan->number,
+                plan->program->path, own, plan->options->ranks, cairn_plan_ranks(plan) - plan->options->ranks,
+                plan->reason[0] != '\0' ? ", because " : "", plan->reason);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "its command is:%s", cairn_shell_text(&line));
     free(line.data);
 }
 
@@ -225,6 +270,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     }
     if (build_command(plan, &launch->scratch, &command)) {
         log_command(plan, &command, console);
+        if (CAIRN_DEBUG_IS_ON(DEBUG_LAUNCH)) {
+            debug_command(plan, &command);
+        }
         status = start_launcher(launch, plan, &command, console, error);
     } else {
         status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/duration.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stacks_request.h"
@@ -190,6 +191,8 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
                        is_from_step ? "a step needs the rest of the allocation for its last snapshot; " : "");
     }
     if (is_forcing(control, info->ssi_signo, now)) {
+        CAIRN_DEBUG(DEBUG_LAUNCH, "that signal forces the stop, %.2f s after its request",
+                    now - shutdown->requested_at);
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         cairn_steps_stop(control->steps, true);
     }
@@ -205,6 +208,10 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
     bool is_suspended = false;
 
     while (read(control->signals, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo != SIGCHLD) {
+            CAIRN_DEBUG(DEBUG_LAUNCH, "received signal %u (%s) from process %u of user %u", info.ssi_signo,
+                        strsignal((int)info.ssi_signo), info.ssi_pid, info.ssi_uid);
+        }
         if (info.ssi_signo == SIGUSR1) {
             control->snapshot_requested = true;
             cairn_steps_snapshot(control->steps);
@@ -318,6 +325,7 @@ void cairn_monitor_control_announce(const cairn_monitor_control *control, const 
     const cairn_run_event stop = {
         .kind = RUN_EVENT_STOP, .duration = control->shutdown.grace, .text = cairn_shutdown_cause(&control->shutdown)};
 
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the run stops (%s): %s%s, within %g s", stop.text, requester, plan, stop.duration);
     cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->shutdown.grace,
                         requester[0] == '\0' ? "; a second signal kills the job" : "");
 }

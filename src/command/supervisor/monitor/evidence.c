@@ -1,6 +1,11 @@
 #include "command/supervisor/monitor/evidence.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+
+#include <inttypes.h>
+#include <sys/wait.h>
 
 bool cairn_evidence_all_finishing(const cairn_evidence *evidence)
 {
@@ -79,4 +84,77 @@ bool cairn_evidence_load_error(const cairn_evidence *evidence, char *text, size_
     (void)snprintf(text, capacity, "some host cannot start %.60s with %.120s (%s)", cairn_path_base(program->name),
                    program->library, evidence->report.load_error);
     return true;
+}
+
+/* ---------------------------------------------------------------- the debug log */
+
+#define DEBUG_RANKS_MAX 16
+
+static void debug_rank(const cairn_heartbeat *rank)
+{
+    static const char *const phases[] = {[CAIRN_PHASE_STARTING] = "starting",
+                                         [CAIRN_PHASE_RUNNING] = "running",
+                                         [CAIRN_PHASE_FINISHING] = "finishing",
+                                         [CAIRN_PHASE_FINISHED] = "finished"};
+
+    CAIRN_DEBUG(DEBUG_FAILURE,
+                "rank %u (process %" PRId64 " on %s) was last %s, with snapshot %" PRIu64 ", %" PRIu64
+                " messages sent, %u ranks known to be lost, and exit status %d (-1: none)",
+                rank->process, rank->pid, rank->host, rank->phase <= CAIRN_PHASE_FINISHED ? phases[rank->phase] : "?",
+                rank->attempt, rank->messages, rank->lost, rank->exit);
+}
+
+/* The rank that the launcher blames comes first, and then some that have not exited with 0. */
+static void debug_failure(const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    const cairn_report *const report = &evidence->report;
+    const cairn_ranks *const ranks = &evidence->ranks;
+    const uint32_t first = report->failed_rank >= 0 ? (uint32_t)report->failed_rank : 0;
+    uint32_t shown = 0;
+
+    CAIRN_DEBUG(DEBUG_FAILURE, "launch %u has failed: %s", evidence->plan->number, verdict->text);
+    CAIRN_DEBUG(DEBUG_FAILURE,
+                "the launcher blames rank %d (-1: none), with signal %d and exit status %d; lost daemons: %u%s%s%s%s",
+                report->failed_rank, report->signal, report->exit_status, report->lost_daemon_count,
+                report->start_failed ? "; the start has failed" : "",
+                report->memory_kill ? "; the kernel has killed a process for memory" : "",
+                report->host_lost ? "; it has lost the host " : "", report->host_lost ? report->lost_host : "");
+    for (uint32_t i = 0; i < ranks->count && shown < DEBUG_RANKS_MAX; i++) {
+        const cairn_heartbeat *const rank = &ranks->of[(first + i) % ranks->count];
+
+        if (!cairn_rank_has_joined(rank)) {
+            CAIRN_DEBUG(DEBUG_FAILURE, "rank %u has never joined the job", (first + i) % ranks->count);
+            shown++;
+        } else if (rank->exit != 0) {
+            debug_rank(rank);
+            shown++;
+        }
+    }
+}
+
+void cairn_evidence_debug(const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    static const char *const outcomes[] = {[CAIRN_OUTCOME_NONE] = "open",
+                                           [CAIRN_OUTCOME_LINGERING] = "open",
+                                           [CAIRN_OUTCOME_DONE] = "done",
+                                           [CAIRN_OUTCOME_STOPPED] = "stopped",
+                                           [CAIRN_OUTCOME_FAILED] = "failed for good",
+                                           [CAIRN_OUTCOME_ENDED] = "ended by a rank",
+                                           [CAIRN_OUTCOME_RESTART] = "failed, and a restart may help"};
+    const int status = evidence->wait_status;
+
+    CAIRN_DEBUG(DEBUG_LAUNCH,
+                "the launcher has ended with %s %d after %.3f s; of %u ranks %u have joined and %u finished; the "
+                "newest snapshot is %" PRIu64,
+                WIFSIGNALED(status) ? "signal" : "exit status",
+                WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), cairn_monotonic() - evidence->started,
+                evidence->ranks.count, evidence->ranks.joined,
+                cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_FINISHED, CAIRN_PHASE_FINISHED),
+                evidence->ranks.newest_snapshot);
+    if (CAIRN_DEBUG_IS_ON(DEBUG_FAILURE) && verdict->outcome != CAIRN_OUTCOME_DONE &&
+        verdict->outcome != CAIRN_OUTCOME_STOPPED) {
+        debug_failure(evidence, verdict);
+    }
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the verdict on launch %u is '%s'%s%s", evidence->plan->number,
+                outcomes[verdict->outcome], verdict->text[0] != '\0' ? ": " : "", verdict->text);
 }

@@ -35,4 +35,7 @@ int32_t cairn_evidence_failed_wrapper(const cairn_evidence *evidence, int *exit_
 /* If ranks are missing because a host cannot load libcairnmpi, describes that and returns true. */
 bool cairn_evidence_load_error(const cairn_evidence *evidence, char *text, size_t capacity);
 
+/* Writes a launch's verdict to the debug log, with the evidence on which it rests. */
+void cairn_evidence_debug(const cairn_evidence *evidence, const cairn_verdict *verdict);
+
 #endif

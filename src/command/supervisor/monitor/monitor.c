@@ -22,6 +22,7 @@
 #include "command/supervisor/steps/standin.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
@@ -135,9 +136,11 @@ const cairn_deadlock *cairn_monitor_deadlock(const cairn_monitor *monitor)
 /* ---------------------------------------------------------------- ending the launch */
 
 /* The launcher is asked first, because it reaches the other hosts. */
-static void abort_launch(cairn_monitor *m, double now)
+static void abort_launch(cairn_monitor *m, double now, const char *why)
 {
     if (m->aborted_at <= 0 && !m->has_ended) {
+        CAIRN_DEBUG(DEBUG_LAUNCH, "ending the launcher (process %d) by signal %d: %s", (int)m->launch->pid,
+                    m->launch->end_signal, why[0] != '\0' ? why : "it has outlived its ranks");
         m->aborted_at = now;
         cairn_report_confirm_daemons(&m->evidence.report);
         (void)kill(m->launch->pid, m->launch->end_signal);
@@ -193,6 +196,8 @@ static void terminate_ranks(cairn_monitor *m)
     const cairn_launch_plan *const plan = m->evidence.plan;
     cairn_shutdown *const shutdown = &m->control->shutdown;
 
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the ranks have nothing to save, and are terminated; %u have joined",
+                m->evidence.ranks.joined);
     shutdown->nothing_to_save = true;
     if (plan->options->launcher->terminates_gently) {
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
@@ -237,6 +242,7 @@ static void forward_requests(cairn_monitor *m)
     }
     if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED) {
         control->shutdown.phase = CAIRN_SHUTDOWN_SENT;
+        CAIRN_DEBUG(DEBUG_LAUNCH, "asking the ranks to stop after a last snapshot");
         (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_STOP);
     }
 }
@@ -256,6 +262,9 @@ static void advance_shutdown(cairn_monitor *m, double now)
         }
     }
     if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > shutdown->grace) {
+        if (shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
+            CAIRN_DEBUG(DEBUG_LAUNCH, "the stop is forced: its grace period of %g s is over", shutdown->grace);
+        }
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
     }
 }
@@ -376,7 +385,7 @@ static void pass_signals(cairn_monitor *m, double now)
         m->signalled_at = now;
     }
     if (m->ending_signal != 0 && (m->evidence.ranks.joined == 0 || now - m->signalled_at > SIGNAL_SECONDS)) {
-        abort_launch(m, now);
+        abort_launch(m, now, "the script has sent it a signal");
     }
 }
 
@@ -407,11 +416,12 @@ static void tick(cairn_monitor *m, double now)
     if (m->aborted_at <= 0) {
         m->verdict = run_watchdogs(m, now);
         if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
-            abort_launch(m, now);
+            abort_launch(m, now, m->verdict.text);
         } else if (lookout->checks_unasked) {
             maintain_modules(m);
         }
     } else if (now - m->aborted_at > KILL_SECONDS) {
+        CAIRN_DEBUG(DEBUG_LAUNCH, "killing the launch: the launcher is still there after %.1f s", now - m->aborted_at);
         kill_launch(m);
     }
     advance_shutdown(m, now);
@@ -474,7 +484,7 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
     }
     m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error->text);
     m->verdict.is_of_output = true;
-    abort_launch(m, now);
+    abort_launch(m, now, m->verdict.text);
 }
 
 /* The input is not the run's, or its copy is damaged or cannot be written. Rank 0 must not find the
@@ -490,7 +500,7 @@ static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_ST
         m->verdict = cairn_verdict_failed(
             error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status), "%s", error.text);
         m->verdict.is_of_output = true;
-        abort_launch(m, now);
+        abort_launch(m, now, m->verdict.text);
     }
 }
 
@@ -669,7 +679,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
             rested_at = now + fmax(RUNG_SECONDS, (1 + RUNG_FACTOR) * (cairn_monotonic() - now));
         }
         if (monitor->control->shutdown.phase == CAIRN_SHUTDOWN_FORCED) {
-            abort_launch(monitor, now);
+            abort_launch(monitor, now, "the stop is forced, or has nothing more to wait for");
         }
     }
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
@@ -687,6 +697,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         cairn_input_stream_finish(monitor->evidence.plan->input->stream);
     }
     report_memory_kill(monitor, &verdict);
+    cairn_evidence_debug(&monitor->evidence, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
     cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);
     return verdict;

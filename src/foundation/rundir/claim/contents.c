@@ -221,10 +221,17 @@ cairn_status cairn_rundir_check_reusable(const char *dir, cairn_error *error)
 
 static bool is_of_submission(cairn_rundir_entry parent, const char *path)
 {
+    char job_log[CAIRN_PATH_BYTES];
     cairn_rundir_entry entry;
 
-    return identify(parent, cairn_path_base(path), &entry) &&
-           (IS_ONE_OF(entry, RUNDIR_SBATCH_LOG, RUNDIR_SBATCH_SCRIPT) || is_own_file(path, entry));
+    if (!identify(parent, cairn_path_base(path), &entry)) {
+        return false;
+    }
+    if (entry == RUNDIR_DEBUG_LOG) { /* a batch job begins it after its own log */
+        (void)cairn_rundir_child(job_log, cairn_path_parent(job_log, path), RUNDIR_SBATCH_LOG, 0, NULL);
+        return access(job_log, F_OK) == 0;
+    }
+    return IS_ONE_OF(entry, RUNDIR_SBATCH_LOG, RUNDIR_SBATCH_SCRIPT) || is_own_file(path, entry);
 }
 
 /* A purge of old files leaves their directories. */

@@ -66,7 +66,7 @@ static cairn_status run_attempt(cairn_process *p, uint64_t latest)
 
     if (status == CAIRN_OK && p->self == COORDINATOR) {
         own->level.wanted = CAIRN_LEVEL_SHARED;
-        cairn_snapshot_begin(p);
+        cairn_snapshot_begin(p, "the job has ended, and this is its final snapshot");
     }
     while (status == CAIRN_OK && own->can_snapshot && !own->undecided &&
            (cl_latest(own->core) == latest || cl_attempt(own->core) != 0)) {

@@ -1,5 +1,6 @@
 #include "rank/snapshot/requests/requested.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
@@ -29,6 +30,7 @@ static CAIRN_PRINTF(5, 6) void reply(const cairn_process *p, uint32_t requests, 
     va_start(arguments, format);
     (void)vsnprintf(line.text, sizeof line.text, format, arguments);
     va_end(arguments);
+    CAIRN_DEBUG(DEBUG_SNAPSHOT, "the reply to request %" PRIu32 " is: %s", requests, line.text);
     state.replied = requests;
     (void)cairn_rundir_path(path, p->dir, RUNDIR_REPLY, NULL);
     const cairn_status status = cairn_snapshot_reply_write(path, &line, false, &error);

@@ -3,6 +3,7 @@
 #include "rank/snapshot/requests/signals.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/os/debug_log.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/run_request.h"
@@ -26,17 +27,25 @@ void cairn_divert_stop(atomic_bool *flag)
     atomic_store(&diverted, flag);
 }
 
-static void request_snapshot(cairn_process *p)
+static void request_snapshot(cairn_process *p, const char *why)
 {
     checkpoint *own = p->checkpoint;
 
     if (p->self != COORDINATOR) {
-        cairn_snapshot_requested(p);
+        cairn_snapshot_requested(p, why);
     } else if (own->can_snapshot && !p->finishing) {
         cairn_storage_try_again(p);
         own->level.wanted = CAIRN_LEVEL_SHARED;
-        cairn_snapshot_begin(p);
+        cairn_snapshot_begin(p, why);
     }
+}
+
+static void request_stop(cairn_process *p, const char *why)
+{
+    if (p->self == COORDINATOR && !p->checkpoint->stop_requested) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "the job is to stop: %s", why);
+    }
+    cairn_stop_note_request(p);
 }
 
 /* A stop stays in the file, so a rank that becomes the coordinator later finds it too. */
@@ -46,12 +55,12 @@ static void obey_requests(cairn_process *p, double now)
     const cairn_run_request request = *cairn_beat_request();
 
     if (p->self == COORDINATOR && cairn_requested_is_due(p, request.snapshots, now)) {
-        request_snapshot(p);
+        request_snapshot(p, "the supervisor has requested it");
     }
     if (request.stop && flag != NULL) {
         atomic_store(flag, true);
     } else if (request.stop && p->self == cairn_coordinator(p)) {
-        cairn_stop_note_request(p);
+        request_stop(p, "the supervisor has requested it");
     }
 }
 
@@ -67,9 +76,10 @@ static void obey_term(cairn_process *p, double now)
     own->term_ticked_at = now;
     if (cairn_signal_take(SIGTERM)) {
         own->term_at = own->term_at > 0.0 ? own->term_at : now;
-        cairn_stop_note_request(p);
+        request_stop(p, "this rank has received SIGTERM");
     }
     if (own->term_at > 0.0 && now > own->term_at + own->term_grace && cairn_signal_is_ours(SIGTERM)) {
+        CAIRN_DEBUG(DEBUG_FAILURE, "this rank ends: %g s have passed since SIGTERM", own->term_grace);
         (void)signal(SIGTERM, SIG_DFL);
         (void)kill(getpid(), SIGTERM); /* not raise: only the job's own threads take signals */
     }
@@ -79,10 +89,10 @@ void cairn_signals_drive(cairn_process *p, double now)
 {
     obey_requests(p, now);
     if (cairn_signal_take(SIGUSR1)) {
-        request_snapshot(p);
+        request_snapshot(p, "this rank has received SIGUSR1");
     }
     if (cairn_signal_take(SIGUSR2)) {
-        cairn_stop_note_request(p);
+        request_stop(p, "this rank has received SIGUSR2");
     }
     obey_term(p, now);
 }

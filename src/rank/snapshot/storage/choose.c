@@ -5,11 +5,13 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/rundir/config.h"
 #include "protocols/snapshot/store/aside.h"
 #include "rank/coord/keys.h"
 #include "rank/membership/transfer_meter.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,9 +39,15 @@ static bool may_be_of_this_run(const cairn_process *p, const cairn_entry *e)
     return chosen != NULL ? !chosen->foreign : p->incarnation > 0;
 }
 
+static void pass_over(uint64_t number, const char *what, const char *why)
+{
+    CAIRN_DEBUG(DEBUG_RESTORE, "snapshot %" PRIu64 " is passed over: %s%s", number, what, why);
+}
+
 /* A snapshot that is older than a candidate is not worth a message. */
 static void refuse(candidates *c, uint64_t number, const char *what, const char *why)
 {
+    pass_over(number, what, why);
     c->refused++;
     if (c->count == 0) {
         cairn_notify(CAIRN_WARNING, "snapshot %llu not used: %s%s", (unsigned long long)number, what, why);
@@ -51,9 +59,11 @@ static void consider(cairn_process *p, const cairn_entry *e, candidates *c)
     const chosen_snapshot *chosen = cairn_commit_chosen(p, e->number);
 
     if (!may_be_of_this_run(p, e)) {
+        pass_over(e->number, "", "it is not of this run");
         return;
     }
     if (e->use == CAIRN_USE_YES && p->consensus != NULL && (chosen == NULL || chosen->replaced)) {
+        pass_over(e->number, "", "the consensus log has no commit of it");
         c->refused++;
         cairn_notify(CAIRN_WARNING, "snapshot %llu not used: the consensus log has no commit of it",
                      (unsigned long long)e->number);
@@ -70,6 +80,8 @@ static void consider(cairn_process *p, const cairn_entry *e, candidates *c)
         refuse(c, e->number, "its commit record is missing and cannot be rebuilt: ", chosen->lost);
     } else if (e->undecided && p->consensus == NULL) {
         refuse(c, e->number, "", "its commit record is missing, and there is no space for a consensus log");
+    } else {
+        pass_over(e->number, "", "it was never committed");
     }
 }
 
@@ -122,6 +134,8 @@ static void list_candidates(cairn_process *p, candidates *c)
     }
     cairn_store_list_free(entries, count);
     compare_with_log(p, newest, c);
+    CAIRN_DEBUG(DEBUG_RESTORE, "snapshots in DIR: %zu, of which %" PRIu32 " may be used; the last commit is %" PRIu64,
+                count, c->count, c->latest);
     if (c->status == (uint64_t)CAIRN_OK && c->missing != 0) {
         cairn_notify(CAIRN_WARNING, "snapshot %llu was committed, but is no longer in %s/snapshots",
                      (unsigned long long)c->missing, p->dir);
@@ -177,6 +191,7 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
 
     /* Once the ranks have agreed, another one may end the job before this one names the cause. */
     if (status != CAIRN_OK) {
+        pass_over(number, "", p->error.text);
         cairn_notify(CAIRN_WARNING, "snapshot %llu not used: %s", (unsigned long long)number, p->error.text);
     }
     if (agreed == CAIRN_OK) {
@@ -184,6 +199,12 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     }
     *final = agreed != CAIRN_OK;
     if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
+        if (p->self == COORDINATOR) {
+            CAIRN_DEBUG(DEBUG_RESTORE,
+                        "snapshot %" PRIu64 " is chosen: it is the newest that all ranks can open (%s, taken %s by %u "
+                        "ranks)",
+                        number, local != NULL ? "on the hosts" : "in DIR", o.summary.committed, o.summary.count);
+        }
         p->checkpoint->storage->chosen = o;
         return CAIRN_OK;
     }
@@ -267,6 +288,9 @@ static cairn_status choose_among(cairn_process *p, candidates *c, char *value)
                           "%s: no snapshot of %u can be used, so the job was not started; to begin a new run: %s",
                           p->dir, c->refused,
                           cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "move the directory `snapshots` away");
+    }
+    if (p->self == COORDINATOR) {
+        CAIRN_DEBUG(DEBUG_RESTORE, "the job starts from the beginning: it has no committed snapshot");
     }
     return CAIRN_OK;
 }

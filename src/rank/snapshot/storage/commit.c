@@ -16,6 +16,7 @@
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "rank/coord/keys.h"
 
@@ -333,6 +334,8 @@ static void pruned(cairn_process *p, cairn_task *base)
         cairn_notify(CAIRN_NOTE, "old snapshots not removed: %s", base->error.text);
     }
     for (size_t i = 0; i < t->removed_count; i++) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "snapshot %" PRIu64 " is removed: the newest %" PRIu32 " are kept", t->removed[i],
+                    t->keep);
         forget_key(p, t->removed[i]);
     }
     free(t->removed);

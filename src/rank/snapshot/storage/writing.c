@@ -1,4 +1,5 @@
 /* What each way of writing this rank's part begins and ends with. */
+#include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "rank/membership/transfer_meter.h"
 #include "rank/snapshot/captured/parts.h"
@@ -225,6 +226,8 @@ void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, c
     if (!cairn_writing_is_wanted(p, w)) {
         cairn_cut_recycle(p, w->cut);
     } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
+        CAIRN_DEBUG(DEBUG_SNAPSHOT, "this rank cannot write its part of snapshot %" PRIu64 ": %s", w->part.number,
+                    status != CAIRN_OK ? error->text : "out of memory");
         cairn_notify(cairn_cut_failure_level(status), "rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s", p->self,
                      w->part.number, status != CAIRN_OK ? error->text : "out of memory");
         p->checkpoint->storage->space.was_full |= status == CAIRN_E_FULL;

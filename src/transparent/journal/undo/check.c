@@ -225,6 +225,7 @@ static cairn_status check(jn_undo *u)
         return CAIRN_E_MISMATCH;
     }
     if (!is_possible) {
+        jn_debug_refused(u);
         return jn_explain(u);
     }
     if (journal->temporary.scratch.is_on) { /* they go when the run meets that host again */

@@ -1,6 +1,7 @@
 /* The refusals and warnings of an undo. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
@@ -61,6 +62,7 @@ void jn_warn(const jn_undo *u, const char *what, const char *consequence)
     char text[sizeof(cairn_error) + CAIRN_PATH_BYTES + 400];
 
     (void)snprintf(text, sizeof text, "%s; %s", what, consequence);
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s", text);
     u->journal->options.warn(u->journal->options.context, text);
 }
 

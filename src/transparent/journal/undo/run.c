@@ -2,12 +2,14 @@
  * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
  * takes part, and all check before any touches a file. The undo of a network file system is
  * complete only when every host sees its result. */
+#include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -28,6 +30,7 @@ static cairn_status apply(jn_undo *u)
     if (status != CAIRN_OK) {
         return status;
     }
+    jn_debug_plan(u);
     const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
@@ -35,6 +38,7 @@ static cairn_status apply(jn_undo *u)
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_warn_of_doubts(u);
+    jn_debug_kept(u);
     return ok ? status : jn_explain(u);
 }
 
@@ -229,6 +233,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     if (u.rank == 0) {
         u.force = access(cairn_path_join(path, journal->directory, "force"), F_OK) == 0;
         u.status = jn_check_identity(&u);
+        CAIRN_DEBUG(DEBUG_JOURNAL, "files roll back to snapshot %" PRIu64 "%s%s%s", position.attempt,
+                    position.attempt == 0 ? ", the start of the run" : "", u.force ? ", with --force" : "",
+                    u.is_copy ? ", in a copy of the run" : "");
     }
     journal->is_copy = u.is_copy;
     cairn_status status = jn_agree(&u, values, (3 * (size_t)u.ranks) + 1);
@@ -246,6 +253,11 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_unlock(&journal->syncing);
     if (status != CAIRN_OK) {
         cairn_journal_unwatch(journal);
+    }
+    if (status != CAIRN_OK && u.status != CAIRN_OK) {
+        CAIRN_DEBUG(DEBUG_JOURNAL, "the rollback has failed: %s", u.error->text);
+    } else if (u.rank == 0) {
+        CAIRN_DEBUG(DEBUG_JOURNAL, "the rollback %s", status == CAIRN_OK ? "is complete" : "has failed elsewhere");
     }
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);

@@ -2,6 +2,7 @@
  *
  *   view.c       describes restored files, and compares a host's view with that
  *   report.c     words the refusals and warnings
+ *   decisions.c  writes to the debug log what becomes of each file
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
@@ -47,6 +48,13 @@ void jn_warn_of_doubts(const jn_undo *u);
 void jn_warn_of_plan(const jn_undo *u);
 /* Says that the nodes with `is_unclaimed` are kept in `top`. */
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top);
+
+/* decisions.c */
+/* These precede and follow jn_plan_apply. */
+void jn_debug_plan(const jn_undo *u);
+void jn_debug_kept(const jn_undo *u);
+/* Follows a check that has failed. */
+void jn_debug_refused(const jn_undo *u);
 
 /* hosts.c */
 /* The lowest rank on a host, or `ranks`. */
