@@ -264,6 +264,8 @@ static int take_own_options(call *c, const char *source, char *const *words)
 
         if (cairn_starts_with(option, "processes=") || cairn_starts_with(option, "hostfile=")) {
             status = REFUSE("%s: --%s: the script's own mpirun and srun choose the ranks and hosts", source, option);
+        } else if (strcmp(option, "verbose") == 0) {
+            continue; /* it has set CAIRN_LOG, which read_own_options stores */
         } else if (!cairn_take_text(&option, "dir=")) {
             cairn_strings_add(&c->submission, "option=%s", option);
         } else if (*option == '\0' || cairn_path_absolute(path, option, NULL) != CAIRN_OK) {
@@ -297,6 +299,9 @@ static int read_own_options(call *c)
     status = status == CONTINUE ? take_own_options(c, "the environment", implied.items) : status;
     status = status == CONTINUE ? take_own_options(c, "the variable CAIRN_RUN_OPTIONS", words) : status;
     status = status == CONTINUE ? take_own_options(c, "the command line", c->line.own.items) : status;
+    if (cairn_config_is_set(CONFIG_LOG)) { /* the job may not get the variable, as with --export=NONE */
+        fields_set(&c->submission, "log", "%s", cairn_config_text(CONFIG_LOG));
+    }
     cairn_strings_free(&implied);
     free((void *)words);
     return status;

@@ -14,6 +14,7 @@ static const cairn_usage_row rows[] = {
                  "directory). Each task of an array has DIR/TASK"),
     USAGE_OPTION("cairn-interval", 0, 'i', "TIME", USAGE_TEXT, "time between snapshots"),
     USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
+    USAGE_FLAG("cairn-verbose", 0, 'v', "write each decision of Cairn and its reason to DIR/log/debug"),
     USAGE_HELP('h'),
     USAGE_PARAGRAPH("Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line "
                     "`#CAIRN OPTIONS` among the script's #SBATCH lines. Those that a refusal advises, such as "
@@ -36,6 +37,7 @@ static const cairn_usage_entry environment[] = {
     {"CAIRN_GRACE", "time for the last snapshot (default: by its cost, at least 90 s)"},
     {"CAIRN_GUARD", "time between the checks of the batch node, if a lost node does not end the job (default 30 s)"},
     {"CAIRN_REQUEUES", "maximum number of requeues (default: no limit)"},
+    {"CAIRN_LOG", "topics of the debug log, for all jobs of the run"},
     {"SBATCH_*", "as for sbatch"},
     {NULL, NULL},
 };

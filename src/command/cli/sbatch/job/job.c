@@ -8,6 +8,7 @@
 #include "command/supervisor/launcher/slurm.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debug.h"
 #include "foundation/rundir/requests/script_signal.h"
 
 #include <math.h>
@@ -182,6 +183,10 @@ static void prepare_environment(const cairn_strings *submission)
     /* --export would also hold for each srun with which Cairn launches. */
     (void)setenv("SLURM_EXPORT_ENV", "ALL", 1);
     cairn_config_set(CONFIG_DIR, NULL); /* a job that the script submits has its own */
+    if (fields_get(submission, "log") != NULL) {
+        cairn_config_set(CONFIG_LOG, fields_get(submission, "log"));
+    }
+    (void)cairn_rundir_debug_start("batch-job", NULL); /* the supervisor reports an unknown topic */
 }
 
 int job_run(const char *wrapper)
@@ -197,6 +202,9 @@ int job_run(const char *wrapper)
                               : cairn_fail(&error, CAIRN_E_STATE, "%s runs only as a Slurm job", wrapper);
     prepare_environment(&j->submission);
     status = status == CAIRN_OK ? job_begin(j, &error) : status;
+    if (cairn_debug_topics != 0 && j->log[0] != '\0' && access(j->log, F_OK) == 0) { /* DIR is this job's */
+        cairn_rundir_debug_open(j->dir, false);
+    }
     if (status == CAIRN_OK && j->exit_status == CONTINUE && (status = launch(j, &error)) == CAIRN_OK) {
         const char *const period = fields_get(&j->submission, "guard");
 
@@ -210,6 +218,7 @@ int job_run(const char *wrapper)
         slurm_log(NULL, j->start.id, "%s", error.text);
         j->exit_status = cairn_exit_code(status);
     }
+    cairn_debug_end();
     cairn_strings_free(&j->submission);
     cairn_strings_free(&j->state);
     return j->exit_status;
