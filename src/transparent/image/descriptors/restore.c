@@ -1,4 +1,5 @@
 #include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/passing.h"
 #include "foundation/os/proc.h"
@@ -160,6 +161,23 @@ static cairn_status fail_request(int why, const char *what, uint32_t number, cai
                       "cannot restore %s %u of the program: %s", what, number, strerror(why));
 }
 
+/* Every rank has the external ones, so they would only fill the log. */
+static void debug_slot(const fd_slot *slot, const fd_description *description, const fd_object *object)
+{
+    static const char *const kinds[FD_KINDS] = {
+        [FD_EXTERNAL] = "external",    [FD_NAMED] = "file",    [FD_PROC] = "file of /proc",
+        [FD_UNNAMED] = "unnamed file", [FD_PIPE] = "pipe",     [FD_PAIR] = "socket",
+        [FD_EVENT] = "eventfd",        [FD_TIMER] = "timerfd", [FD_SIGNAL] = "signalfd",
+        [FD_EPOLL] = "epoll set",      [FD_SOCKET] = "socket", [FD_MASTER] = "terminal",
+        [FD_SLAVE] = "terminal",       [FD_PIDFD] = "pidfd",   [FD_INOTIFY] = "inotify"};
+
+    if (object->kind != FD_EXTERNAL) {
+        CAIRN_DEBUG(DEBUG_RESTORE, "process %u has the descriptor %u again: %s%s%s, flags %#o, position %" PRIu64,
+                    slot->process, slot->number, kinds[object->kind], object->path[0] != '\0' ? " " : "", object->path,
+                    description->flags, description->position);
+    }
+}
+
 static cairn_status send_slot(cairn_descriptors *model, const fd_slot *slot, const pid_t *pids, int socket,
                               cairn_error *error)
 {
@@ -190,7 +208,11 @@ static cairn_status send_slot(cairn_descriptors *model, const fd_slot *slot, con
             "the program has the descriptor %u, and the limit of open files (ulimit -n) is too low for that",
             slot->number);
     }
-    return why == 0 ? CAIRN_OK : fail_request(why, "the descriptor", slot->number, error);
+    if (why != 0) {
+        return fail_request(why, "the descriptor", slot->number, error);
+    }
+    debug_slot(slot, description, object);
+    return CAIRN_OK;
 }
 
 static cairn_status send_watch(const fd_watch *watch, int socket, cairn_error *error)

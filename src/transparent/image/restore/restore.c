@@ -1,6 +1,7 @@
 /* Makes a tree of an image. Everything is checked and opened before a process starts. Then one
  * loader forks into the shape of the tree, each copy gets its memory and descriptors, and its agent
  * does the rest. */
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -31,6 +32,7 @@ void cairn_restore_warn(const cairn_image_restore *restore, const char *format, 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    CAIRN_DEBUG(DEBUG_RESTORE, "%s", text);
     if (restore->options->warn != NULL) {
         restore->options->warn(restore->options->context, text);
     }
@@ -279,6 +281,13 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
         cairn_restore_attributes(&restore);
         cairn_restore_identities(&restore);
         warn_of_cpu(&restore);
+        CAIRN_DEBUG(DEBUG_RESTORE,
+                    "the program is restored from %llu bytes, with %s; processes: %zu, threads: %zu; the first is "
+                    "process %d of this host",
+                    (unsigned long long)bytes,
+                    restore.tree->control->namespace.is_active ? "its own ids in a PID namespace" : "translated ids",
+                    (size_t)restore.image.process_count, (size_t)restore.image.thread_count,
+                    (int)restore.processes[0].pid);
         restore.tree->state = CAIRN_TREE_RESTORED;
         *out = restore.tree;
     } else {
