@@ -124,6 +124,16 @@ static bool is_hidden(const char *line)
             (strstr(line, "/libcairnmpi.so") != NULL || strstr(line, CAIRN_GUARD_NAME) != NULL));
 }
 
+bool cairn_filter_is_launchers(const char *line)
+{
+    return is_hidden(line);
+}
+
+bool cairn_filter_is_rule(const char *line)
+{
+    return is_rule(line, strlen(line));
+}
+
 /* Whether an incomplete line may still become a rule or a hidden line. */
 static bool may_become_hidden(const char *line, size_t bytes)
 {

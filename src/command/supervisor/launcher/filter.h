@@ -28,4 +28,8 @@ void cairn_filter_finish(cairn_filter *filter);
  * the log. Returns the number of bytes that are left. */
 size_t cairn_filter_output(const cairn_filter *filter, char *data, size_t bytes);
 
+/* For readers of the log. Whether a line is the launcher's, or a rule around one of its messages. */
+bool cairn_filter_is_launchers(const char *line);
+bool cairn_filter_is_rule(const char *line);
+
 #endif
