@@ -30,7 +30,7 @@ static cairn_subcommand commands[COMMANDS_MAX] = {
     {&cairn_list_usage, cairn_cli_list},     {&cairn_show_usage, cairn_cli_show},
     {&cairn_verify_usage, cairn_cli_verify}, {&cairn_keep_usage, cairn_cli_keep},
     {&cairn_prune_usage, cairn_cli_prune},   {&cairn_rehearse_usage, cairn_cli_rehearse},
-    {&cairn_check_usage, cairn_cli_check},
+    {&cairn_check_usage, cairn_cli_check},   {&cairn_report_usage, cairn_cli_report},
 };
 static size_t core_count, command_count;
 static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};

@@ -17,6 +17,7 @@ int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);
 int cairn_cli_rehearse(int argc, char **argv);
 int cairn_cli_check(int argc, char **argv);
+int cairn_cli_report(int argc, char **argv);
 int cairn_cli_list(int argc, char **argv);
 int cairn_cli_show(int argc, char **argv);
 int cairn_cli_verify(int argc, char **argv);
@@ -27,6 +28,6 @@ int cairn_cli_stop(int argc, char **argv);
 /* What they take. */
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
-    cairn_rehearse_usage, cairn_check_usage, cairn_sbatch_usage;
+    cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage;
 
 #endif
