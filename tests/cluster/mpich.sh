@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 1500
+# covers: src/command/supervisor/launcher src/mpi/front/mpich src/package tests/cluster/mpich
 # A Cairn that is built on MPICH: Debian's, or with CARRIER=NAME one of ../mpi/mpis/common.sh. It is
 # built without the optional parts in build/carrier-NAME, and installed.
 # `bash mpich.sh NAME...` runs only those of the functions at the end.

@@ -1,5 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 900
+# covers: src/mpi/front/mpich src/mpi/local src/transparent/remote src/transparent/standin
+# covers: tests/cluster/mpich
+# main
 # Applications that were built with MPICH run on two hosts under --transparent, and are killed at
 # random moments, with and without spares. Their output and files are those of an undisturbed run.
 #

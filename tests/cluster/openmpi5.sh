@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 1800
+# covers: src/command/supervisor/launcher src/mpi/front/openmpi src/rank/recovery
+# covers: tests/cluster/openmpi5
 # Open MPI 5: Cairn runs with it. micromamba has it from conda-forge within seconds; without
 # micromamba, and with CAIRN_OPENMPI5=debian13, it is the one of a Debian 13 made for that, which takes
 # minutes and needs root.

@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# covers: src/extras/tables
 # A network that is cut: `cairn lab partition` on hosts that it makes, and on a job that runs already.
 # Each mode keeps its word, and nothing is left, also when the drill is killed.
 . "$(dirname "$0")/../mpi/common.sh"

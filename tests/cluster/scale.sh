@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 900
 # alone
+# covers: src/rank/recovery src/rank/membership src/protocols/recovery src/protocols/heartbeat
+# covers: src/protocols/spanning src/protocols/detector
 # 256 ranks on 16 hosts, mostly asleep, and 16 spares on another one. They take snapshots, lose a
 # host and recover in place. Then they lose a second host, and are relaunched without both.
 # One rank computes the rest from their last snapshot. HOSTS=N and SLOTS=N change the size.

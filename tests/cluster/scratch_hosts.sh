@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# covers: src/command/supervisor/steps src/transparent/journal
 # A script names its hosts itself, without a batch system. After their disks were cleaned, a new
 # step finds its working directory, its program and its file there. slurm/scratch.sh has the rest.
 # shellcheck source=tests/mpi/script/common.sh

@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # shellcheck disable=SC2034,SC2154
 # timeout: 900
+# covers: slurm src/command/cli/sbatch src/command/site src/command/supervisor/launcher
+# covers: src/command/supervisor/steps tests/cluster/slurm
+# main: sbatch
 # The batch scripts of slurm/ on a real Slurm of six hosts: whatever happens to a job, it comes to the same answer, or stops for good when
 # it is told to. The cluster is started once; what is tested stands in slurm/NAME.sh. `bash slurm.sh NAME...` runs only those. hosts.sh says
 # what the hosts are; only root can make them.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 900
+# covers: src/transparent/fabric src/transparent/guest src/transparent/port src/transparent/remote
 # The lane between hosts (docs/internals/direct.md) under plain_storm, which checks every byte.
 # `bash transparent_direct.sh NAME...` runs only those of the functions at the end, and KILLS=N
 # makes `kills` longer. tests/sites/direct.sh does so, and runs those that have to wait.

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
+# covers: src/transparent src/command/supervisor src/command/rank
+# main
 # --transparent on several hosts, without a batch system: an ordinary user's LAMMPS moves between
 # hosts and loses some, and its files are those of an undisturbed run. hosts.sh says what the hosts
 # are. `bash transparent_hosts.sh NAME...` runs only those of the functions at the end.

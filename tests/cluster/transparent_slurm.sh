@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
+# covers: slurm src/command/site src/command/supervisor src/transparent/journal tests/cluster/array
+# main
 # slurm/transparent.sbatch on a real Slurm: an ordinary user's LAMMPS survives a time limit, a
 # requeue on other nodes and a lost node, and its files are those of an undisturbed run. So do
 # the tasks of an array that share files (array/).

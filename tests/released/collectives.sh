@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/rank/channel src/rank/runtime src/protocols/spanning
 # A snapshot of a81aea3 holds a broadcast, a reduction and a gather that one of 7 ranks had completed.
 # The others complete them after the restart. A failure in that launch leads to a relaunch.
 in_memory=yes

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 120
 # wide
+# covers: src/foundation/sealed src/foundation/rundir src/protocols/coord src/protocols/paxos/log
+# covers: src/protocols/snapshot src/extras/tables tests/released/a81aea3
 # What a81aea3 stored (a81aea3/) opens whole, and the same files with a higher version are refused
 # as newer and stay as they are. The samples:
 #

@@ -4,6 +4,7 @@
 # Then a live run of each build meets a run of the other.
 # wide
 # timeout: 1200
+# covers: src/transparent src/foundation/rundir src/foundation/os/lock
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/../mpi/transparent/steps.bash"

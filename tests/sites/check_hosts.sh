@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 300
+# covers: src/command/cli/check src/command/supervisor/check src/command/probe
 # `cairn check` on two hosts that are namespaces: a DIR that is not shared, firewalls, a dead host.
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

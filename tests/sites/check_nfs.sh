@@ -2,6 +2,7 @@
 # timeout: 1500
 # long
 # alone
+# covers: src/command/cli/check src/command/probe src/foundation/os/cpu
 # `cairn check` on two emulated hosts with NFS 4.2, of which one has an older processor.
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -10,6 +10,7 @@
 # long: glusterfs
 # long: moosefs
 # long: sshfs
+# covers: src/transparent/journal src/transparent/view src/foundation/os/host tests/sites/churn.c
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"
 

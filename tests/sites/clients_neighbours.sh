@@ -5,6 +5,7 @@
 #   clients_neighbours.sh [glusterfs|moosefs]
 #
 # long
+# covers: src/transparent/journal
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"
 

@@ -6,6 +6,7 @@
 #
 # timeout: 600
 # long
+# covers: src/transparent/journal src/command/supervisor/steps
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"
 

@@ -3,6 +3,8 @@
 # bubblewrap, or Apptainer from conda-forge with an image that shows this machine's /usr.
 # long: apptainer
 # timeout: 600
+# covers: src/transparent/image src/transparent/journal src/command/supervisor/launcher
+# covers: tests/sites/confined.c
 # shellcheck source=tests/sites/confined_common.sh
 . "$(dirname "$0")/confined_common.sh"
 

@@ -2,6 +2,7 @@
 # timeout: 1800
 # long
 # alone
+# covers: src/transparent/fabric src/transparent/guest
 # The lane between hosts (docs/internals/direct.md) over verbs on soft-RoCE between two emulated
 # hosts. The companions use TCP, so the device carries only the programs' own messages. Arguments
 # choose some of the cases at the end, and KILLS=N and RANKS=N make `kills` larger.

@@ -2,6 +2,7 @@
 # The disk fails and drops what was not synced, but its host stays up. It comes back as the same
 # device, and then as another one. The resume is exact, and a user's change is still refused.
 # timeout: 300
+# covers: src/transparent/journal src/foundation/os
 # shellcheck source=tests/sites/disk.sh
 . "$(dirname "$0")/disk.sh"
 

@@ -3,6 +3,8 @@
 # the resumed run is exact. CI runs a selection, and `all` each case in both modes.
 # long: all
 # timeout: 300
+# covers: src/transparent/journal src/foundation/os src/foundation/sealed src/protocols/snapshot
+# covers: tests/sites/preload
 # shellcheck source=tests/sites/power_common.sh
 . "$(dirname "$0")/power_common.sh"
 EIO=5 EROFS=30

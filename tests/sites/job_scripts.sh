@@ -2,6 +2,7 @@
 # timeout: 2400
 # long
 # alone
+# covers: src/command/cli/sbatch src/command/supervisor/steps tests/sites/job_scripts
 # Job scripts as computing centres publish them, submitted unchanged with `cairn sbatch` by an
 # ordinary user, on two hosts of a real Slurm. Each meets three time limits of a minute, a
 # preemption and a lost node. Its files and its log must be those of one job under plain sbatch.

@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# covers: src/transparent src/foundation/os tests/sites/preload
 # All modes recover where a seccomp filter gives the answers of Linux 4.18, and the weaker ones say
 # so. Open MPI's daemons are shielded from SIGTERM with the env of coreutils 8.30 too.
 # shellcheck source=tests/sites/confined_common.sh

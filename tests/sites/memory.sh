@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
 # long: all
+# covers: src/foundation/os/memory src/rank/snapshot src/transparent/image tests/sites/hungry.c
 # Jobs that fill the limit of a real control group: snapshots, kills and restores fit into 5 % and
 # 64 MiB a rank beyond what the job needs under mpirun. A program may grow into the memory of a
 # copy. A kill for lack of memory is reported, and the run makes no more copies.

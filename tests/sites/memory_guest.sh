@@ -4,6 +4,7 @@
 # long
 # alone
 # timeout: 2400
+# covers: src/foundation/os/memory src/rank/snapshot src/transparent/image
 # shellcheck source=tests/sites/common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source=tests/sites/vm/cluster.sh

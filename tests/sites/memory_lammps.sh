@@ -3,6 +3,7 @@
 # on a spare, and prints what it prints under mpirun.
 # long
 # timeout: 1200
+# covers: src/foundation/os/memory src/transparent/image
 # shellcheck source=tests/sites/memory_common.sh
 . "$(dirname "$0")/memory_common.sh"
 needs_commands lmp

@@ -13,6 +13,9 @@
 # long: store
 # long: io
 # long: array
+# covers: src/transparent/journal src/transparent/view src/foundation/os/lock src/foundation/os/host
+# covers: src/mpi/front/io tests/sites/vm tests/sites/mpi_io
+# main: ranks=2 vers=4.2,actimeo=600 transparent:kill
 # shellcheck source=tests/sites/nfs_common.sh
 . "$(dirname "$0")/nfs_common.sh"
 

@@ -7,6 +7,7 @@
 # timeout: 900
 # long
 # alone
+# covers: src/transparent/journal src/command/supervisor/steps
 # shellcheck source=tests/sites/nfs_common.sh
 . "$(dirname "$0")/nfs_common.sh"
 

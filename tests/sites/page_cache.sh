@@ -2,6 +2,7 @@
 # timeout: 600
 # long
 # alone
+# covers: src/foundation/sealed src/protocols/snapshot
 # Writers of parts hold only a few MiB in the page cache, also on XFS, on overlayfs, which ignores
 # sync_file_range, and on NFS, which keeps pages until the server has committed them.
 # tests/unit/test_part_source.c does the measuring, in TMPDIR.

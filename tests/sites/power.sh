@@ -3,6 +3,9 @@
 # just after a rollback. CI runs a selection, and `all` each case on both file systems.
 # long: all
 # timeout: 900
+# covers: src/transparent/journal src/foundation/os src/foundation/rundir src/protocols/snapshot
+# covers: src/command/supervisor/restart tests/sites/powercut.c
+# main
 # shellcheck source=tests/sites/power_common.sh
 . "$(dirname "$0")/power_common.sh"
 

@@ -5,6 +5,8 @@
 # the choices, but not the timing.
 # long: all
 # timeout: 1800
+# covers: src/protocols/paxos/log src/protocols/coord src/protocols/snapshot src/foundation/os
+# covers: src/transparent/journal
 # shellcheck source=tests/sites/power_common.sh
 . "$(dirname "$0")/power_common.sh"
 

@@ -2,6 +2,7 @@
 # timeout: 900
 # long
 # alone
+# covers: src/rank/snapshot src/foundation/os/host
 # Real quotas of a user, a group and a project, on XFS in a guest: a snapshot that would exceed one
 # is not written, and the message names it.
 # shellcheck source=tests/sites/common.sh

@@ -2,6 +2,7 @@
 # timeout: 1800
 # long
 # alone
+# covers: src/rank/channel src/rank/recovery src/command/supervisor/launcher
 # Open MPI over UCX's verbs on soft-RoCE between two emulated hosts, and jobs under the memory limit
 # of a cgroup v2. Arguments choose some of the cases at the end.
 # shellcheck source=tests/sites/common.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 400
 # long: all
+# covers: src/rank/snapshot src/foundation/os/host tests/sites/tight.c
 # Snapshots on a disk that is nearly full: one that does not fit is not written, the program's own
 # writes succeed, the user is told, and snapshots resume when there is space.
 #

@@ -2,6 +2,7 @@
 # Each mount of sshfs has its own inode numbers. A job that has moved, linked and removed files is
 # killed on one host, and resumed on another. A user's changes are still refused.
 # timeout: 300
+# covers: src/transparent/journal src/transparent/view src/foundation/os/host
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"
 

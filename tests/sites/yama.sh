@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# covers: src/transparent/journal
 # Files roll back under Yama's ptrace_scope 1 and 2, as far as a mock shows; yama_guest.sh has the
 # real one. What cannot be recorded ends the run, and leaves its snapshot usable.
 # shellcheck source=tests/sites/confined_common.sh

@@ -4,6 +4,7 @@
 # long
 # alone
 # timeout: 1500
+# covers: src/transparent/journal
 # shellcheck source=tests/sites/common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source=tests/sites/vm/cluster.sh

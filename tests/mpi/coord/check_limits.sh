@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 60
 # wide
+# covers: src/extras/tables/history src/extras/tables/cli
 # `cairn kv check` refuses what exceeds its limits, names the limit, and takes little memory for that.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes

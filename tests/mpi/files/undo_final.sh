@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/undo_files src/rank/snapshot/final
 # With --undo-files and --final-snapshot the ranks meet at every safe point, which must not hang them.
 in_memory=yes
 # shellcheck source=tests/mpi/files/common.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/undo_files src/transparent/journal src/command/supervisor/restart
 # --undo-files when a run goes back, is extended or branched, and when its newest snapshot is damaged.
 in_memory=yes
 # shellcheck source=tests/mpi/files/common.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/undo_files src/transparent/journal src/rank/snapshot/storage
 # --undo-files on two hosts, with snapshots on their own disks and in host files.
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/undo_files
 # --undo-files with the units of gfortran and the streams of C++, which have buffers and positions of their own.
 in_memory=yes
 # shellcheck source=tests/mpi/files/common.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/undo_files src/transparent/journal
 # What --undo-files refuses or warns of, another number of ranks, and a full disk.
 in_memory=yes
 # shellcheck source=tests/mpi/files/common.sh

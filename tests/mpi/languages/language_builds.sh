@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 180
 # wide
+# covers: src/fortran src/package include
 # The other ways to build for Fortran and C++ from an installation, and what must not compile.
 . "$(dirname "$0")/common.sh"
 

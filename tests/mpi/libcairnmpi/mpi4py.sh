@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/mpi
 # mpi4py's own tests over libcairnmpi: what passes with Open MPI alone passes there as well. Debian's
 # package does not have them, so pip takes the source of the version that is installed, and keeps it
 # beside the build.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/mpi/front/coll src/mpi/front/comm src/mpi/back
 # Collective calls on several hosts give Open MPI's results, and the same bits on every placement,
 # also after a recovery in place on another host. tests/unit/test_collectives.c counts the messages.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/rank/snapshot src/mpi/back
 # The rarer cases of shapes.sh and no_copy.sh.
 #
 #   shapes_rare.sh [SECTION...]      default: all

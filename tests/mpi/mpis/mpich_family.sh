@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 1200
 # wide
+# covers: src/mpi/front src/mpi/local src/transparent/standin src/transparent/remote
+# covers: src/command/supervisor/translation
 # Programs of conda-forge's MPICH 3.3 and 5.0, MVAPICH and Intel MPI under --transparent. One with
 # C and Fortran parts and one in C++ print the same as with their MPI alone. One in C and one in
 # Fortran are killed, and leave the same files.

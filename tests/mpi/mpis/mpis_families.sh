@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/transparent/chooser src/transparent/standin src/command/supervisor/translation
 # One Cairn binds the programs of each MPI that conda-forge has, and refuses the standard ABI.
 in_memory=yes
 # shellcheck source=tests/mpi/mpis/ways.bash

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/mpi/front
 # The front of MPICH's family compiles with the mpi.h of each release, and then has the same
 # functions. So each build serves the programs of all releases.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

@@ -2,6 +2,7 @@
 # timeout: 600
 # wide
 # alone
+# covers: src/mpi/front src/mpi/local src/transparent/remote
 # More than 2^31 elements in a message, in one element of a datatype, in collectives and in a put;
 # and the additions of MPI 4.1 in a program of an MPICH that has them.
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh

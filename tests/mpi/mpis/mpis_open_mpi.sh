@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/mpi/front/openmpi src/mpi/front/fortran src/transparent/remote src/transparent/chooser
 # Programs of Open MPI 5 keep their own libmpi under a Cairn that was built with 4.1, in all three
 # Fortran bindings and in Python, and survive a kill. So do those of 4.1 with a front built with 5.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/mpi/local src/mpi/handles src/mpi/attribute tests/mpi/mpis/types
 # The comparison of mpis_types.sh, with the other members of MPICH's family.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"

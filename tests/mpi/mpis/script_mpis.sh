@@ -2,6 +2,7 @@
 # Job scripts with the launchers and programs of conda-forge's MPIs.
 # wide
 # timeout: 900
+# covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/translation
 # shellcheck disable=SC2016 # the scripts are for inner shells
 in_memory=yes
 # shellcheck source=tests/mpi/mpis/hydra.bash

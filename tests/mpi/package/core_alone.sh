@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: CMakeLists.txt src/CMakeLists.txt src/package packaging/archive tests/mpi/package/archive
 # The archive of `./dev package` is made from a source tree without src/extras, so the core builds
 # alone, and against glibc 2.28. It recovers a killed rank: with named state, and of a program of
 # this machine's MPI (archive/user.sh). What was left out says so.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: CMakeLists.txt src/CMakeLists.txt src/package tests/mpi/package/debian
 # What cpack makes, on a bare Debian 12: its .deb is installed there by dpkg, and runs the job
 # of the demo. That Debian has the packages that the .deb
 # depends on, and nothing else of this machine: they are copied from where they are installed here,

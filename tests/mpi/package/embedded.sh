@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: CMakeLists.txt src/CMakeLists.txt src/package include tests/mpi/package/parent
 # Cairn as a part of another build, in C++ alone, from a tree without .git, with a shared libcairn:
 # what that build is spared, what the library shows, and that programs run with it that were built
 # with the first released headers (tests/released/include). The objects are those of this build:

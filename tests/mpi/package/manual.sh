@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: README.md docs/guide docs/reference docs/extras jobs/examples src/command/cli
+# main: README.md first-run stop-and-resume own-source will-it-work cost questions
 # The examples of the manual run, and print what their page shows. Its links work, also once it is
 # installed. manual_names.sh compares the manual with the code.
 #

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: docs include src jobs
 # The manual agrees with the code. It has the options of the help texts, which are at most 80
 # columns wide, and no others. The functions, variables and files that it names exist, and so do the
 # messages of troubleshooting.md. api.md covers the public headers.

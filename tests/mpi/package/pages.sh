@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/command src/package src/foundation/usage jobs docs/reference/environment.md
 # The man pages, what bash completes, and --help say the same of each command and job, and
 # docs/reference/environment.md says it too. No mpirun.
 . "$(dirname "$0")/../common.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src include jobs CMakeLists.txt
 # The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8), and
 # for aarch64, there without the parts of --transparent. The old headers come from conda-forge, and are
 # kept in ~/.cache/cairn/portable. core_alone.sh builds the core against glibc 2.28, so here that is

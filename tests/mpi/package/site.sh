@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: docs README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md
 # `./dev docs` makes a site of the manual, with the guide first and every page in its search, which
 # loads nothing from other hosts. A broken link or anchor fails the build.
 in_memory=yes

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
+# covers: src/rank/snapshot src/rank/channel src/protocols/snapshot src/command/supervisor/restart
+# covers: src/foundation/sealed jobs/heat.c jobs/bank.c
 # Kill jobs at random moments, and compare every answer with that of the run that nobody disturbed.
 #
 #   kill_loop.sh [TRIALS] [JOB...]      default: 18 trials over heat, bank and scan; SEED=n repeats a loop's choices

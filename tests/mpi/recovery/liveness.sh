@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/membership src/protocols/detector src/protocols/heartbeat
+# covers: src/command/supervisor/monitor
 # A rank that blocks on a file or gets no CPU time is not declared failed, be it the leader or not.
 # The liveness sockets of a job on one host listen on loopback, in the range of ports that is asked for.
 in_memory=yes

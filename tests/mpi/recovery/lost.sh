@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/membership src/rank/channel src/rank/runtime src/protocols/detector
+# covers: src/protocols/spanning
 # A process is killed and the others go on: messages, collectives, serving, snapshots, leaving.
 #
 #   lost.sh [CASE]      stopped: it is not killed, but silent; silent.sh has that looked at

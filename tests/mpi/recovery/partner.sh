@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 400
 # wide
+# covers: src/rank/recovery src/protocols/recovery
 # Copies of parts in the memory of partners: who takes a place gets its part from there, without the file, which is taken away before the
 # kill; what is damaged or gone with its holder is read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/recovery src/protocols/recovery
 # Copies in memory on two hosts: every process has its partner on the other one, so that all processes of a host can be killed at once, their
 # files gone, and each gets its part from memory; with groups, too, which have no two processes of a host. The hosts are this machine under two names (hosts.sh); only root can make them.
 . "$(dirname "$0")/../common.sh"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 420
 # wide
+# covers: src/rank/recovery src/rank/membership src/protocols/recovery
+# covers: src/command/supervisor/monitor
 # Recovery in place: processes die, ranks take their places, and all go back to a snapshot without a new launch. Each time the same
 # answer as undisturbed. Not judged: how long it takes (bench recover).
 in_memory=yes

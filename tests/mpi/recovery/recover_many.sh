@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/rank/recovery src/rank/membership src/protocols/recovery
 # Many random SIGKILLs in one run, in place: heat and scan finish with the same answer as undisturbed; on spares
 # without a new launch.
 #

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/recovery jobs/scan
 # scan goes on in place when its processes are killed and spares take their places: the same answer as undisturbed.
 #
 #   recover_scan.sh [TRIALS]      default: 8 random trials after the fixed ones; SEED=n repeats their choices

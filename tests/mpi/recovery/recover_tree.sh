@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/recovery src/rank/membership src/protocols/recovery src/protocols/spanning
 # Recovery in place on a tree of 10 processes: 0 is the root, and 1, 4 and 7 have two children each.
 # All processes of a host are killed at once, and then the root. Their parts come from other hosts.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 400
 # wide
+# covers: src/rank/membership jobs/scan src/extras/scan/schedule
 # Survive mode: processes of a scan are killed, the others finish the read without a restart, and the answer is the
 # same, once. What cannot survive is restarted as ever.
 #

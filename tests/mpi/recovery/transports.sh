@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/rank/recovery src/rank/channel src/protocols/flow src/command/supervisor/launcher
 # Relaunch and recovery in place between two hosts, over TCP, UCX and libfabric. The last two run over
 # their own TCP transports here. Every message between the hosts' ranks crosses the transport.
 # shellcheck source=tests/mpi/common.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 400
 # wide
+# covers: src/rank/recovery src/protocols/recovery
 # Parities in the memory of groups: who takes a place has its part worked out from its group, without the file, which is taken away before
 # the kill; two of one group at once, and what is damaged, are read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/foundation/os/lock src/foundation/rundir src/command/supervisor
 # A host freezes just before a change of DIR, a run on another host takes DIR over, and the first
 # host continues: it must change nothing. The cases run side by side, since each waits for leases.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/command/supervisor src/command/rank
 # Two hosts: a rank, a daemon or mpirun is killed, and the job goes on from its snapshot. The hosts are this machine under two names,
 # each with its own host name and its own /dev/shm, reached through a stand-in for ssh; only root can make them.
 . "$(dirname "$0")/../common.sh"

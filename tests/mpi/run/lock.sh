@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 120
 # wide
+# covers: src/foundation/os/lock src/foundation/rundir src/command/supervisor
 # Two runs on different hosts in one DIR, on a file system whose flock is local to a host (GPFS) or
 # absent (Lustre with noflock): the second one is refused. fence.sh has hosts that seem dead.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

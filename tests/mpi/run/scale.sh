@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/extras/viewers
 # `cairn scale`: a sweep with a table, JSON and an SVG, whose numbers follow from the times; and what
 # it says when a run fails or there is nothing to fit. No time is judged. The laws themselves are in
 # unit.scale_fit, and what limits a job in unit.trace_limits.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/command/cli src/command/client src/command/diagnosis src/command/symbols
 # `cairn status` with recovery in place, survive mode, several hosts, --transparent and a plain mpirun.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"

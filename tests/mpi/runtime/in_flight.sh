@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/extras/scan/read
 # scan --in-flight: blocks that are read ahead, by io_uring or by threads, give the same answer, alone and distributed, in every mode and through kills; a
 # file that is cut off, or gone, is said by its name; with a replica it is read there.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/mpi
 # Real programs, from Debian's packages, over libcairnmpi: the same results as with Open MPI alone.
 # LAMMPS is killed as well, and goes on from its own restart file.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/rank src/foundation src/protocols/snapshot src/protocols/clock
 # The runtime under valgrind, which sees what the sanitizers cannot see under MPI: channels, recording, writing, and coming back on another
 # number of processes, without a wrong read, write or jump. What libpmix does with its own memory is not our business.
 source "$(dirname "$0")/../common.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/extras/scan/cli src/extras/scan/import src/extras/scan/table
 # cairn data: text becomes tables of shards which scan answers from as from the text, on any number of processes and after a kill; what
 # is damaged, missing or cut off is told by check and by scan, or read from a replica; what cannot become a table is refused, and
 # nothing of it is left. Texts may have any length. A table is the same on any number of threads, and what a killed import leaves is taken for none.

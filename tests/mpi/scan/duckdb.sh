@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/extras/scan jobs/scan tests/mpi/scan/duckdb.mjs
 # scan answers random questions as DuckDB does: conditions, groups, aggregates, orders, over real and small odd tables.
 . "$(dirname "$0")/../common.sh"
 limit=280

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/extras/scan/schedule jobs/scan
 # The last blocks of a scan are read a second time: a process that stands still with blocks in hand costs no answer and no time but
 # its own; and a kill while blocks are read twice counts no row twice, on as many processes, fewer and more.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/extras/scan/plan src/extras/scan/schedule jobs/scan
 # Where data lie: each process reads on its own host what the catalogue, or --replica HOST:FOLDER, says is there, and others only when it
 # has nothing else to do. Hosts here are names: each process runs in a UTS namespace of its own.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/extras/scan/plan src/extras/scan/read src/extras/scan/table
 # Data sets with replicas: what is missing, cut off, unreadable or damaged, before and while it is read, is read elsewhere, and the answer is the
 # same; when nobody has it that is said, and there is no answer. And what --explain prints.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # wide
+# covers: src/extras/scan/answer src/extras/scan/query jobs/scan
 # scan --select: the rows themselves, in the order of the files whoever reads them, from text and from shards, through a kill; the first
 # ones of them; in another order; what is refused.
 in_memory=yes

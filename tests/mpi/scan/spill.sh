@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
+# covers: src/extras/scan/aggregate src/extras/scan/answer jobs/scan
 # scan --memory: groups that do not fit go to disk. The same answer in every form and order, on any number of processes, through kills in
 # every mode, with a bound on memory that holds; nothing is left behind; a run that was damaged, or a full disk, is said by its name.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/translation
 # A launcher becomes a step however the script calls it, and is refused where it cannot.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

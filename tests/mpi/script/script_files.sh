@@ -3,6 +3,7 @@
 # With an argument, only the cases whose names contain it are run.
 # timeout: 300
 # wide
+# covers: src/command/supervisor/steps src/transparent/task src/transparent/journal
 # shellcheck disable=SC2016 # for the job scripts
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/command/supervisor src/transparent/companion/streams
 # A log that is appended to has each line once, although supervisors are killed at random moments
 # and another process appends its own lines. SEED=n repeats the choices, and KILLS=n makes more.
 in_memory=yes

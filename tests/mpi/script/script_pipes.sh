@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/stdin
+# covers: src/command/supervisor/output
 # The standard streams of a launcher in a script: files, pipes, and what it leaves of its input.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"

@@ -8,6 +8,7 @@
 #   KEEP=DIRECTORY    copy the files of each seed that fails there
 # timeout: 200
 # wide
+# covers: src/command/supervisor src/transparent tests/mpi/script/random
 set -u
 first=${FIRST:-1} count=${COUNT:-8}
 

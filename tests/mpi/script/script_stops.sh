@@ -2,6 +2,8 @@
 # Stopping and resuming a job script, its floor, and steps that Cairn cannot continue.
 # timeout: 200
 # wide
+# covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/restart
+# covers: src/foundation/rundir/steps
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
 

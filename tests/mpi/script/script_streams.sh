@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/output
+# covers: src/transparent/companion/streams
 # The standard streams of a job script and its steps: each line once and in order, through
 # rollbacks.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/extras/serve src/command/client
 # `cairn serve`: each path with each method, and what the six constraints of REST ask for. One job,
 # which dies in between.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

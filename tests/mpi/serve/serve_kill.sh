@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 60
 # wide
+# covers: src/extras/serve
 # kill -9 of `cairn serve`, of its job, and of both at once: nothing that was answered is lost, and an
 # Idempotency-Key is honoured.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

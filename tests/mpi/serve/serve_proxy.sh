@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 120
 # wide
+# covers: src/extras/serve
 # `cairn serve` behind a proxy: another prefix, answers that it keeps, and two servers, each of which
 # gets every second request, until one is killed.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

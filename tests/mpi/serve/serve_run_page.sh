@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 180
 # wide
+# covers: src/extras/serve src/command/client tests/support/browser.mjs
 # The web UI in a browser: for a run of `cairn run`, for the record of a run of weeks, and for
 # the steps of a job script.
 # PICTURES=DIRECTORY saves screenshots, of which weeks-light-wide.png is docs/extras/page.png.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
+# covers: src/rank/snapshot src/rank/channel src/protocols/snapshot
 # Snapshots of well-formed jobs are rarely abandoned: of at least 100 attempts each on heat and on bank with 8 processes, at least
 # 99 of 100 commit; and every cut of bank that was committed holds exactly the initial total in states plus channels.
 #

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
+# covers: src/rank/snapshot src/protocols/snapshot src/protocols/paxos src/command/cli/snapshots
 # The process that commits snapshots is killed at every point of a commit: before a snapshot is chosen it does not count, once it is
 # chosen it does, and the log, the restart and `cairn list` never say different things. Then what people do to DIR: records that
 # are damaged, removed or copied in, a log that was removed.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # --final-snapshot after a failure, in other modes, and where it cannot be taken.
 # wide
+# covers: src/rank/snapshot src/command/supervisor/restart
 in_memory=yes
 # shellcheck source=tests/mpi/snapshots/final.bash
 . "$(dirname "$0")/final.bash"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# covers: src/rank/snapshot/storage src/protocols/snapshot src/foundation/sealed
 # --files host when ranks die and disks fill up in each step of writing a file, with relaunches and with
 # replacements on other hosts; and local snapshots that are flushed to DIR.
 # shellcheck source-path=SCRIPTDIR source=../common.sh

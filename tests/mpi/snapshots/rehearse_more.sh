@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `cairn rehearse` on the bundled jobs, on other ranks, and on programs that restart badly.
 # wide
+# covers: src/command/cli/rehearse
 in_memory=yes
 # shellcheck source=tests/mpi/snapshots/rehearse.bash
 . "$(dirname "$0")/rehearse.bash"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/protocols/trace src/protocols/clock src/extras/viewers
 # A job that is traced while a process of it is killed: all rules are kept, and the trace says why,
 # lists and draws. One run.
 in_memory=yes

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/transparent/journal src/command/supervisor/restart
 # --from N under --transparent: the program's files go back too, or nothing does.
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"

@@ -2,6 +2,7 @@
 # Flow control of --transparent, with the cases of libcairnmpi (layer_flood.c), on one host and as
 # between hosts: memory is bounded, and programs that rely on buffering end.
 # wide
+# covers: src/transparent/port src/transparent/remote src/transparent/companion src/protocols/flow
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 1800
 # wide
+# covers: src/transparent src/mpi/front tests/mpi/transparent/inputs
+# main: lmp
 # Programs from Debian's packages under `cairn run --transparent`, as an ordinary user. Undisturbed
 # or killed in five ways, they print and write what they do under mpirun.
 #

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
 # wide
+# covers: src/transparent
 # A dynamically linked Go program under `cairn run --transparent`, with kills at random moments.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh

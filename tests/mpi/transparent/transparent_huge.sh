@@ -1,5 +1,6 @@
 #!/bin/bash
 # wide
+# covers: src/transparent/port src/transparent/remote src/transparent/companion
 # A message of more than 2 GiB, by each way.
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 120
 # wide
+# covers: src/transparent/image src/rank/snapshot src/protocols/snapshot
 # --transparent with --incremental and --files host: later snapshots write a fraction of the process
 # images, all files are private, and the run resumes from them after the older snapshots are pruned.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/bin/bash
 # wide
 # timeout: 300
+# covers: src/transparent src/rank/recovery src/command/supervisor/restart
 # Failures under --transparent at the worst moments: during a snapshot, during a recovery, during
 # the undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
 in_memory=yes

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
+# covers: src/transparent/image src/transparent/remote src/mpi/front/fortran
 # Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn run --transparent`, with OpenMP,
 # threads and child processes, and with kills at random moments. KILLS=N kills each program N times.
 in_memory=yes

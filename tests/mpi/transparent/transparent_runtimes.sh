@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
+# covers: src/transparent/image src/transparent/journal src/transparent/guard
 # Python's process pools, Go and Java with their default options under `cairn run --transparent`,
 # with kills at random moments. KILLS=N kills each program N times.
 in_memory=yes
