@@ -27,8 +27,12 @@ set(commit_file ${CMAKE_CURRENT_BINARY_DIR}/commit.c)
 add_custom_target(cairn_find_commit BYPRODUCTS ${commit_file} VERBATIM COMMENT "Checking the commit"
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DTO=${commit_file}
           -P ${CMAKE_CURRENT_SOURCE_DIR}/package/Commit.cmake)
-target_sources(cairn_foundation_base PRIVATE ${commit_file})
-add_dependencies(cairn_foundation_base cairn_find_commit)
+add_library(cairn_commit STATIC ${commit_file})
+add_dependencies(cairn_commit cairn_find_commit)
+cairn_library_objects(cairn_commit)
+set_property(GLOBAL APPEND PROPERTY CAIRN_LIBCAIRN_MODULES cairn_commit)
+# A test has a constant in its place, or each commit would link it again.
+target_link_libraries(cairn_serial INTERFACE $<$<NOT:$<BOOL:$<TARGET_PROPERTY:CAIRN_IS_TEST>>>:cairn_commit>)
 cairn_module(foundation/os LIBCAIRN WITHOUT cpu USES ${xxhash})
 set_source_files_properties(foundation/os/rank/mpi_family.c PROPERTIES COMPILE_DEFINITIONS
   CAIRN_OWN_MPI=CAIRN_MPI_$<IF:$<STREQUAL:${cairn_mpi_family},mpich>,MPICH,OPEN_MPI>)
