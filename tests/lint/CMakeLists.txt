@@ -9,7 +9,7 @@ function(cairn_lint name)
   set_tests_properties(lint.${name} PROPERTIES TIMEOUT 3600 LABELS lint)
 endfunction()
 
-foreach(name report dev release)
+foreach(name report dev release suites)
   add_test(NAME lint.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.sh)
   set_tests_properties(lint.${name} PROPERTIES LABELS lint)
 endforeach()
@@ -25,6 +25,7 @@ cairn_lint(layers ${modules})
 cairn_lint(wings ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/modules.txt)
 
 if(CAIRN_MPI)
+  cairn_lint(plan ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   cairn_lint(layers_upwards ${CMAKE_C_COMPILER} ${modules})
   cairn_lint(files ${CAIRN_NM} ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   cairn_lint(loops ${CAIRN_NM} ${PROJECT_BINARY_DIR}

@@ -6,8 +6,8 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-mkdir -p tree/.ci tree/build basic
-cp "$top/dev" tree && cp "$top/.ci/install" tree/.ci
+mkdir -p tree/.ci tree/tests tree/build basic
+cp "$top/dev" tree && cp "$top/.ci/install" tree/.ci && cp "$top/tests/plan" tree/tests
 for tool in bash cat cut dirname env grep nproc sed; do
     ln -s "$(command -v $tool)" basic
 done
@@ -107,3 +107,14 @@ if grep -qsE '^1[23][.]' /etc/debian_version; then
     has calls '^cmake --preset release '
     lacks calls sudo
 fi
+
+# This sudo runs nothing, and the PATH has neither tee, chmod nor rm. The file's path is the test's own.
+machine "servers are installed through sudo"
+tool bin/sudo "case \$2 in tee) cat >$work/policy ;; esac"
+sed -i "s,/usr/sbin/policy-rc.d,$work/absent/policy-rc.d,g; /^PATH=/d" tree/.ci/install
+: >calls
+env -i PATH="$work/bin:$work/basic" tree/.ci/install sites >out 2>&1 </dev/null || fail "status $?"
+has policy '^exit 101$'
+[ "$(sed -n 's/^sudo -n \([a-z-]*\).*/\1/p' calls | paste -sd' ')" = 'true apt-get tee chmod env systemctl rm' ] ||
+    fail "sudo was asked for something else"
+has calls '^sudo -n rm -f .*/policy-rc.d$'

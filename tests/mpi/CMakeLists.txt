@@ -1,11 +1,7 @@
-# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME; a line "# timeout: SECONDS" in its head gives it more than the default, and has the
-# longest begin first. Each takes two of ctest's seven places (./dev test), so three run at once, and one of tests/cluster or a unit:
-# more of them only take the cores from each other. A script with a line "# alone" takes all: for what judges who is taken for dead by its silence,
-# which a busy machine changes. programs/NAME.c becomes build/tests/program_NAME, and preload/NAME.c the library
-# build/tests/preload_NAME.so, to be preloaded into a job. A script with a line "# wide" runs in `./dev test wide` only.
-#
-# A script gets in its environment CAIRN_BUILD (the build folder) and CAIRN_SOURCE (the top of the source); it ends with 77 when
-# this machine cannot run it.
+# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME. Each takes two of the seven places of
+# tests/run, so three run at once beside a cluster or a unit: more would only take the cores from
+# each other. programs/NAME.c becomes build/tests/program_NAME, and preload/NAME.c the library
+# build/tests/preload_NAME.so, to be preloaded into a job.
 if(NOT CAIRN_MPI)
   return()
 endif()
@@ -134,18 +130,5 @@ endforeach()
 file(GLOB scripts CONFIGURE_DEPENDS */*.sh)
 list(FILTER scripts EXCLUDE REGEX "/common[.]sh$")
 foreach(file ${scripts})
-  get_filename_component(name ${file} NAME_WE)
-  cairn_timeout(${file} timeout)
-  file(STRINGS ${file} alone LIMIT_COUNT 1 REGEX "^# alone$")
-  if(alone)
-    set(places 7)
-    set(cost 1) # after the others
-  else()
-    set(places 2)
-    set(cost ${timeout})
-  endif()
-  cairn_labels(${file} labels)
-  add_test(NAME mpi.${name} COMMAND bash ${file})
-  set_tests_properties(mpi.${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}" PROCESSORS ${places} COST ${cost} SKIP_RETURN_CODE 77
-    ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
+  cairn_script_tests(${file} mpi PROCESSORS 2)
 endforeach()

@@ -1,10 +1,6 @@
 # What real sites have: separate kernels, shared file systems, power cuts (`./dev test sites`).
 #
-# Every NAME.sh but disk.sh and *common.sh is the test sites.NAME. Lines in its head:
-#   # timeout: SECONDS    as in tests/mpi
-#   # long                it runs in `./dev test sites long` only
-#   # long: ARGUMENT      there is also the long test sites.NAME.ARGUMENT, which passes that word
-#   # alone               no other test runs beside it; for those that boot guests
+# Every NAME.sh but disk.sh and *common.sh is the test sites.NAME.
 #
 # NAME.c is a plain MPI program, and becomes build/tests/site_NAME. If it has a line
 # "#ifdef NAMED", it is also built with that macro over libcairnmpi, as site_NAME_named.
@@ -12,19 +8,6 @@
 if(NOT CAIRN_MPI)
   return()
 endif()
-
-# cairn_site_test(NAME SCRIPT LABELS [ARGUMENT...])
-function(cairn_site_test name script labels)
-  cairn_timeout(${script} timeout)
-  file(STRINGS ${script} alone LIMIT_COUNT 1 REGEX "^# alone$")
-  add_test(NAME sites.${name} COMMAND bash ${script} ${ARGN})
-  set_tests_properties(sites.${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}"
-    SKIP_RETURN_CODE 77
-    ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
-  if(alone)
-    set_tests_properties(sites.${name} PROPERTIES RUN_SERIAL ON)
-  endif()
-endfunction()
 
 function(cairn_site_program target source)
   add_executable(${target} ${source})
@@ -62,16 +45,5 @@ file(GLOB scripts CONFIGURE_DEPENDS *.sh)
 list(FILTER scripts EXCLUDE REGEX "(common|/disk)[.]sh$")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts})
 foreach(file ${scripts})
-  get_filename_component(name ${file} NAME_WE)
-  file(STRINGS ${file} long LIMIT_COUNT 1 REGEX "^# long$")
-  if(long)
-    cairn_site_test(${name} ${file} "sites;long")
-  else()
-    cairn_site_test(${name} ${file} sites)
-  endif()
-  file(STRINGS ${file} variants REGEX "^# long: ")
-  foreach(variant ${variants})
-    string(REPLACE "# long: " "" argument "${variant}")
-    cairn_site_test(${name}.${argument} ${file} "sites;long" ${argument})
-  endforeach()
+  cairn_script_tests(${file} sites)
 endforeach()
