@@ -12,17 +12,10 @@ trap 'rm -rf "$room"' EXIT
 for core in cl_step mp_step cairn_accrual_heard cairn_division_step cairn_ledger_next match_post cairn_past_build; do
     grep -qx "$core" "$room/own" || { echo "core_symbols: $core is in none of the object files" >&2; exit 1; }
 done
-for object in "$@"; do
-    case $object in
-    */schedule/* | */viewers/* | */replication/* | */journal/core/* | */suspicion/*)
-        allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
-    *) allowed='(mem|str)[a-z]+' ;;
-    esac
-    "$nm" -u "$object" | awk 'NF { print $NF }' | grep -Ev "^($allowed)\$|^_GLOBAL_OFFSET_TABLE_\$" | sort -u |
-        comm -23 - "$room/own" >"$room/foreign"
-    if [ -s "$room/foreign" ]; then
-        echo "core_symbols: $object calls $(tr '\n' ' ' <"$room/foreign")" >&2
-        exit 1
-    fi
-done
+"$nm" -Au "$@" | awk '
+    NR == FNR { own[$1]; next }
+    $NF in own || $NF ~ /^((mem|str)[a-z]+|_GLOBAL_OFFSET_TABLE_)$/ { next }
+    $NF ~ /^(malloc|calloc|realloc|free|qsort)$/ && /\/(schedule|viewers|replication|journal\/core|suspicion)\// { next }
+    { print "core_symbols: " $1 " calls " $NF; found = 1 }
+    END { exit found }' "$room/own" - >&2
 echo "$# object files call only each other, mem* and str*"
