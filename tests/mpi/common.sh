@@ -202,6 +202,16 @@ open_gate() {
     rm "$room/gate"
 }
 
+# These two are `run` for the many short jobs that a test starts without `cairn run`. They omit the
+# search for fast networks, which takes longer than such a job, and the daemon of a singleton.
+run_mpirun() {
+    OMPI_MCA_pml=ob1 run mpirun --oversubscribe "${raw[@]}" "$@"
+}
+
+run_singleton() {
+    OMPI_MCA_pml=ob1 OMPI_MCA_ess_singleton_isolated=1 run "$@"
+}
+
 # A process lives, and is no zombie. $since is when it began: its id may be given again.
 still_lives() {
     local line words

@@ -87,7 +87,7 @@ for changed in catalogue.json shard-000000.h5; do
     *) "$tools/program_scan_newer" seal "table/$changed" ;;
     esac
     before=$(sums_of table)
-    run scan table
+    run_singleton scan table
     expect_newer "scan: $changed"
     run "$cairn" data check table
     cat "$out" >>"$err"
@@ -96,6 +96,6 @@ for changed in catalogue.json shard-000000.h5; do
     expect_code 3 "import over $changed"
     [ "$before" = "$(sums_of table)" ] || fail "$changed: files were changed"
 done
-run scan table/shard-000000.h5
+run_singleton scan table/shard-000000.h5
 expect_newer "a shard by itself"
 report

@@ -41,36 +41,36 @@ grep -Evx "$(IFS='|' && echo "${families[*]}")" "$room/refused" >"$room/unnamed"
 
 echo "- the same as with Open MPI alone"
 export CALLS_ROOM=$room
-run mpirun --oversubscribe "${raw[@]}" -n 8 "$tools/plain_calls"
+run_mpirun -n 8 "$tools/plain_calls"
 expect_code 0 "Open MPI alone"
 cp "$out" "$room/expected"
 [ "$(wc -l <"$out")" -gt 80 ] || fail "Open MPI alone: the lines are missing"
-run mpirun --oversubscribe "${raw[@]}" -n 8 "$tools/layer_calls"
+run_mpirun -n 8 "$tools/layer_calls"
 expect_code 0 "libcairnmpi"
 diff "$room/expected" "$out" >"$room/difference" || show=$room/difference fail "libcairnmpi gives other results"
 
 echo "- threads that call MPI at once"
-run mpirun --oversubscribe "${raw[@]}" -n 3 "$tools/layer_threads" 30
+run_mpirun -n 3 "$tools/layer_threads" 30
 expect_code 0 "threads"
 expect_text "$out" '^3 processes, 4 threads: all right$' "threads"
 
 echo "- the requests and buffers of MPI 4.1"
-run mpirun --oversubscribe "${raw[@]}" -n 2 "$tools/layer_requests"
+run_mpirun -n 2 "$tools/layer_requests"
 expect_code 0 "MPI 4.1"
 expect_text "$out" '^ok$' "MPI 4.1"
 run "$cairn" run --quiet --dir "$room/requests" -n 2 --interval off --watch mpi -- "$tools/layer_requests"
 expect_code 0 "MPI 4.1 under --watch mpi"
-run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_requests" unset
+run_mpirun -n 1 "$tools/layer_requests" unset
 expect_text "$err" '^cairn: rank 0: MPI_Wait: .*[Rr]equest' "a request that was never set"
 
 echo "- what is missing stops the program"
-run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" missing
+run_mpirun -n 1 "$tools/layer_calls" missing
 expect_code 3 "a missing function"
 expect_text "$err" '^cairn: rank 0: MPI_Comm_spawn: libcairnmpi does not have this function$' "a missing function"
 
 echo "- an error of MPI has the same exit status"
 for program in plain_calls layer_calls; do
-    run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/$program" nobody
+    run_mpirun -n 1 "$tools/$program" nobody
     expect_code 6 "$program: MPI_ERR_RANK"
 done
 

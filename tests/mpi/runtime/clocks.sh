@@ -8,7 +8,7 @@ for kind in lamport vector; do
     name=$([ $kind = vector ] && echo vector || echo Lamport)
     for n in 1 2 3 4 8; do
         echo "- $n processes, $kind clocks"
-        run env CAIRN_CLOCK=$kind mpirun --oversubscribe -n "$n" "$tools/program_clocks" "$n"
+        CAIRN_CLOCK=$kind run_mpirun -n "$n" "$tools/program_clocks" "$n"
         expect_code 0 "clocks of $n processes"
         expect_text "$out" "$n processes, 2 tests, 0 failures" "clocks of $n processes"
         expect_text "$out" "ordered pairs, [0-9]+ concurrent, $name clocks" "clocks of $n processes"

@@ -6,7 +6,7 @@ export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
 for n in 1 2 3 4 8; do
     echo "- $n processes"
-    run mpirun --oversubscribe -n "$n" "$tools/program_collectives" "$n"
+    run_mpirun -n "$n" "$tools/program_collectives" "$n"
     expect_code 0 "collectives of $n processes"
     expect_text "$out" "$n processes, 7 tests, 0 failures" "collectives of $n processes"
 done

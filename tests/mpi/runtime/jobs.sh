@@ -7,7 +7,7 @@ export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 on() { # on N JOB ARGS...
     local n=$1 job=$2
     shift 2
-    run mpirun --oversubscribe -n "$n" "$jobs/$job" "$@"
+    run_mpirun -n "$n" "$jobs/$job" "$@"
 }
 
 echo "- heat has the same bits on every number of processes"

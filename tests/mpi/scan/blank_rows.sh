@@ -6,7 +6,7 @@ export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
 # answer WHAT LINES ARGUMENT...: LINES are separated by ~
 answer() {
-    run "$jobs/scan" --format csv "${@:3}"
+    run_singleton "$jobs/scan" --format csv "${@:3}"
     expect_code 0 "$1"
     [ "$(paste -sd '~' "$out")" = "$2" ] || fail "$1: $(paste -sd '~' "$out" | head -c 200)"
 }

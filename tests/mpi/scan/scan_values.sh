@@ -19,15 +19,15 @@ given() {
 
 # answers 'LINE LINE...' ARGUMENT...: $err is that of the text afterwards
 answers() {
-    run "$jobs/scan" --format csv "${@:2}" imported
+    run_singleton "$jobs/scan" --format csv "${@:2}" imported
     [ "$code $(paste -sd' ' "$out")" = "0 $1" ] || fail "${*:2}, imported: $(paste -sd' ' "$out")"
-    run "$jobs/scan" --format csv "${options[@]}" "${@:2}" input.txt
+    run_singleton "$jobs/scan" --format csv "${options[@]}" "${@:2}" input.txt
     [ "$code $(paste -sd' ' "$out")" = "0 $1" ] || fail "${*:2}: $(paste -sd' ' "$out")"
 }
 
 refuses() { # CONDITION MESSAGE
     for input in input.txt imported; do
-        run "$jobs/scan" --where "$1" "$input"
+        run_singleton "$jobs/scan" --where "$1" "$input"
         expect_code 3 "$1"
         expect_text "$err" "$2" "$1"
     done
@@ -54,7 +54,7 @@ answers 'count 0' --agg count --where "at > '03/15/2024'"
 expect_text "$err" 'warning: 1 value of at is not a time' "a zone that is not read"
 for values in 'Jan 2024\nFeb 2024' 'Mon Jan 29 10:00:00 CET 2024\nFri Feb  2 10:00:00 CET 2024'; do
     given "at\n$values\n"
-    run "$jobs/scan" --agg 'max(at)' input.txt
+    run_singleton "$jobs/scan" --agg 'max(at)' input.txt
     expect_text "$err" 'warning: at holds dates or times that are compared as strings' "$values"
 done
 given 'day,due\n12/31/2023,2024-01-01\n1/2/2024,2024-01-01\n'
@@ -101,7 +101,7 @@ given 'n;r\n2.500;0,25\n7;1,5\n'
 answers 'sum(n) 9.5' --agg 'sum(n)'
 expect_text "$err" 'warning: n holds numbers like 1.500.*--decimal comma' "points between thousands"
 given 'n\tk\n1,234,567.5\t1,2\n-2,000\t3\n'
-run "$jobs/scan" --agg 'sum(n)' input.txt
+run_singleton "$jobs/scan" --agg 'sum(n)' input.txt
 expect_text "$err" '\(--thousands comma reads it\)' "commas between thousands"
 given 'n\tk\n1,234,567.5\t1,2\n-2,000\t3\n' --thousands comma
 answers 'n,k 1234567.5,"1,2" -2000,3' --select '*'

@@ -8,7 +8,7 @@ in_memory=yes
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
 scan() {
-    run "$jobs/scan" --format csv "$@"
+    run_singleton "$jobs/scan" --format csv "$@"
 }
 
 answer() { # NAME LINE...
@@ -46,14 +46,14 @@ run "$cairn" data import "$room/table" "$many"
 expect_code 0 "import of many forms"
 scan --select '*' "$room/table"
 answer "the table of many forms" "${wanted[@]}"
-run mpirun --oversubscribe "${raw[@]}" -n 3 "$jobs/scan" --format csv --agg 'count,sum(n)' "$many"
+run_mpirun -n 3 "$jobs/scan" --format csv --agg 'count,sum(n)' "$many"
 answer "on three processes" 'count,sum(n)' "$((3 * count)),$((3 * count))"
 
 echo "- letters of a code page, and of several in one file"
 printf 'city,n\nK\xf6ln,1\nK\xc3\xb6ln,2\n' >"$room/mixed.csv"
 scan --group-by city --agg 'sum(n)' --encoding windows-1252 "$room/mixed.csv"
 answer "an encoding" 'city,sum(n)' 'Köln,3'
-run "$jobs/scan" --format json --group-by city --agg 'sum(n)' "$room/mixed.csv"
+run_singleton "$jobs/scan" --format json --group-by city --agg 'sum(n)' "$room/mixed.csv"
 expect_text "$err" 'warning: .*mixed.csv: line 2 is not UTF-8 .*--encoding' "no encoding"
 
 echo "- quotes"
@@ -100,7 +100,7 @@ for what in late.csv late; do
     scan --select id --where 'number > other' "$room/$what"
     answer "two columns: $what" id 2 3
 done
-run mpirun --oversubscribe "${raw[@]}" -n 3 "$jobs/scan" --format csv --block-size 8K --agg 'max(late),max(number)' "$room/late.csv"
+run_mpirun -n 3 "$jobs/scan" --format csv --block-size 8K --agg 'max(late),max(number)' "$room/late.csv"
 answer "types on three processes" 'max(late),max(number)' pear,100
 printf 'a,b\n10,9\n9,10\nfew,10\n' >"$room/na.csv"
 scan --select a --where 'a > b' "$room/na.csv"
