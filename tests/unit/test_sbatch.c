@@ -157,9 +157,9 @@ static void slurm_is_understood(void)
 {
     static const char ended[] =
         "abcslurmstepd-moss: error: *** JOB 7 ON moss CANCELLED AT 2024 DUE TO PREEMPTION ***\n";
-    char id[SLURM_ID_BYTES];
-    char cluster[SLURM_NAME_BYTES];
-    slurm_job job;
+    char id[CAIRN_JOB_ID_BYTES];
+    char cluster[CAIRN_JOB_WORD_BYTES];
+    cairn_scheduler_job job;
 
     slurm_parse_job(
         "JobId=7\n   Priority=0 Account=(null) QOS= JobState=COMPLETING Reason=None\n   Requeue=0 Restarts=3\n"

@@ -162,13 +162,13 @@ char *cairn_cli_job_dir(const char *argument)
 
 bool cairn_cli_is_queued(const char *dir, cairn_error *why)
 {
-    char id[SLURM_ID_BYTES];
-    slurm_job job;
+    char id[CAIRN_JOB_ID_BYTES];
+    cairn_scheduler_job job;
 
     if (is_dir(dir) || !cairn_rundir_has(dir, RUNDIR_SBATCH) || chain_is_array(dir)) {
         return false;
     }
-    if (chain_current_job(dir, id) && slurm_read_job(id, &job)) {
+    if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job)) {
         (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun; Slurm job %s is %s", dir, id,
                          job.state[0] != '\0' ? job.state : "over");
     } else {

@@ -9,6 +9,7 @@
 #include "foundation/os/memory/available.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <gnu/libc-version.h>
@@ -90,12 +91,12 @@ static uint64_t resource_limit(unsigned resource)
     return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
 }
 
-/* Slurm may enforce this by polling, without a control group. 0 stands for all of the node. */
-static uint64_t slurm_limit(void)
+/* The batch system may enforce this by polling, without a control group. 0 is all of the node. */
+static uint64_t job_limit(void)
 {
-    const uint64_t per_cpu = cairn_leading_u64(getenv("SLURM_MEM_PER_CPU"), 0);
-    const uint64_t mebibytes =
-        cairn_leading_u64(getenv("SLURM_MEM_PER_NODE"), per_cpu * cairn_leading_u64(getenv("SLURM_CPUS_ON_NODE"), 0));
+    const uint64_t per_cpu = cairn_scheduler_number(SCHEDULER_MIB_PER_CPU);
+    const uint64_t mebibytes = cairn_leading_u64(cairn_scheduler_getenv(SCHEDULER_MIB_PER_HOST),
+                                                 per_cpu * cairn_scheduler_number(SCHEDULER_CPUS_ON_HOST));
 
     return mebibytes > 0 && mebibytes < UINT64_MAX / MIB ? mebibytes * MIB : UINT64_MAX;
 }
@@ -105,7 +106,7 @@ static memory_limit lowest_limit(void)
     const uint64_t installed = cairn_memory_installed("");
     const memory_limit limits[] = {
         {installed > 0 ? installed : UINT64_MAX, "all of the host", "use more hosts"},
-        {slurm_limit(), "Slurm's limit", "ask Slurm for more with --mem"},
+        {job_limit(), "Slurm's limit", "ask Slurm for more with --mem"},
         {cairn_memory_group_limit(""), "the control group's limit", "raise the limit of the job or the container"},
     };
     memory_limit lowest = limits[0];

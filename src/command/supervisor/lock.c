@@ -11,6 +11,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -45,16 +46,16 @@ static holder read_holder(const char *path)
     return found;
 }
 
-/* Writes "" outside a Slurm job. */
+/* Writes "" outside a batch job. */
 static const char *describe_own_job(char job[JOB_BYTES])
 {
-    const char *const id = getenv("SLURM_JOB_ID");
-    const char *const cluster = getenv("SLURM_CLUSTER_NAME");
+    const char *const id = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
+    const char *const cluster = cairn_scheduler_getenv(SCHEDULER_CLUSTER);
 
     job[0] = '\0';
     if (id != NULL) {
-        (void)snprintf(job, JOB_BYTES, "slurm job %.60s%s%.100s", id, cluster != NULL ? " of " : "",
-                       cluster != NULL ? cluster : "");
+        (void)snprintf(job, JOB_BYTES, "%.20s job %.60s%s%.100s", cairn_scheduler_current()->key, id,
+                       cluster != NULL ? " of " : "", cluster != NULL ? cluster : "");
     }
     return job;
 }

@@ -9,6 +9,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <unistd.h>
@@ -20,7 +21,7 @@ void cairn_summary_start(cairn_console *console)
     char host[CAIRN_HOST_NAME_BYTES];
     char text[CAIRN_LOCK_TEXT_BYTES];
     const cairn_run_event start = {
-        .kind = RUN_EVENT_START, .job = cairn_leading_u64(getenv("SLURM_JOB_ID"), 0), .text = text};
+        .kind = RUN_EVENT_START, .job = cairn_scheduler_number(SCHEDULER_JOB_ID), .text = text};
 
     (void)snprintf(text, sizeof text, "process %ld on %s", (long)getpid(), cairn_host_name(host));
     cairn_event_log_add(&console->record, &start);

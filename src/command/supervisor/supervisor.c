@@ -301,7 +301,7 @@ static int set_up(supervisor *s)
     if (options->in_place && !options->kind.saves_processes) {
         cairn_job_input_share(&s->input, options->dir, &s->console);
     }
-    if (options->launcher->is_hydra && !options->kind.saves_processes &&
+    if (options->launcher->takes_no_input && !options->kind.saves_processes &&
         cairn_job_input_publish(&s->input, options->dir, s->traits.is_local, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }

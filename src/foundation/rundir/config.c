@@ -3,6 +3,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <float.h>
 #include <inttypes.h>
@@ -133,10 +134,10 @@ void cairn_config_set_default(cairn_config variable, const char *value)
 
 double cairn_config_end_time(void)
 {
-    double slurm = 0;
+    double of_job = 0;
 
-    (void)cairn_parse_real(getenv("SLURM_JOB_END_TIME"), 0, 1e12, &slurm);
-    return cairn_config_number(CONFIG_END_TIME, slurm);
+    (void)cairn_parse_real(cairn_scheduler_getenv(SCHEDULER_END_TIME), 0, 1e12, &of_job);
+    return cairn_config_number(CONFIG_END_TIME, of_job);
 }
 
 void cairn_choose_checks(void)

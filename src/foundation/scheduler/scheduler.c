@@ -60,6 +60,14 @@ bool cairn_scheduler_is_of_job(const char *variable)
     return has_prefix_in(variable, cairn_scheduler_current()->of_job);
 }
 
+bool cairn_scheduler_lists(const char *const *names, const char *variable)
+{
+    while (*names != NULL && !(cairn_starts_with(variable, *names) && variable[strlen(*names)] == '=')) {
+        names++;
+    }
+    return *names != NULL;
+}
+
 bool cairn_in_batch_job(void)
 {
     for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {

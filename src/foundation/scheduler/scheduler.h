@@ -48,7 +48,7 @@ typedef struct cairn_scheduler {
     const char *key;                                 /* for files in DIR */
     const char *variables[SCHEDULER_VARIABLE_COUNT]; /* NULL: it has none with that meaning */
     uint64_t first_task;                             /* a lower SCHEDULER_ARRAY_TASK means that there is no array */
-    const char *task_brackets[2];                    /* its commands name a task ARRAY[0]TASK[1] */
+    const char *task_brackets[2];                    /* with SCHEDULER_ARRAY_ID: around a task in its id */
 
     cairn_scheduler_list signs;       /* any of these variables shows that a process is in a job */
     cairn_scheduler_list seen_by_mpi; /* prefixes of the variables from which mpirun learns the job's hosts */
@@ -87,6 +87,8 @@ bool cairn_scheduler_has_job(void);
 bool cairn_scheduler_was_requeued(void);
 /* Whether "NAME=VALUE" belongs to one job. */
 bool cairn_scheduler_is_of_job(const char *variable);
+/* Whether a list of a row has the name of "NAME=VALUE". */
+bool cairn_scheduler_lists(const char *const *names, const char *variable);
 
 /* Whether this process is in a job of any system, even one whose row has only `signs`. */
 bool cairn_in_batch_job(void);

@@ -6,6 +6,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/invocation.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
@@ -238,7 +239,7 @@ static void read_text(const char *text, language kind, signs *found)
          *name != NULL; name++) {
         found->knows_ranks = found->knows_ranks || strstr(text, *name) != NULL;
     }
-    if (cairn_starts_with(text, "#SBATCH") || strstr(text, "\n#SBATCH") != NULL) {
+    if (cairn_scheduler_has_directive(text)) {
         found->calls_launcher = true;
     } else if (kind == LANGUAGE_OTHER) {
         read_other(text, found);

@@ -7,6 +7,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/rundir/config.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <fnmatch.h>
 #include <unistd.h>
@@ -121,9 +122,9 @@ static bool describe_allocation(cairn_invocation *invocation)
     if (!has_nodes) {
         return true;
     }
-    invocation->slurm_cpus_per_task = cairn_leading_u64(getenv("SLURM_CPUS_PER_TASK"), 0);
-    return copy_text(&invocation->slurm_job, getenv("SLURM_JOB_ID")) &&
-           copy_text(&invocation->slurm_nodes, getenv("SLURM_JOB_NODELIST"));
+    invocation->slurm_cpus_per_task = cairn_scheduler_number(SCHEDULER_CPUS_PER_TASK);
+    return copy_text(&invocation->slurm_job, cairn_scheduler_getenv(SCHEDULER_JOB_ID)) &&
+           copy_text(&invocation->slurm_nodes, cairn_scheduler_getenv(SCHEDULER_HOSTS));
 }
 
 bool run_describe(const run_settings *settings, cairn_invocation *invocation)

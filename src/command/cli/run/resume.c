@@ -18,6 +18,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -150,7 +151,7 @@ static int load(resumption *r)
 /* Slurm starts a requeued job with the same command, which must not give up its work again. */
 static int skip_repeated_options(resumption *r)
 {
-    const char *const job = getenv("SLURM_JOB_ID");
+    const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
 
     if (cairn_scheduler_was_requeued() && job != NULL && r->stored.slurm_job != NULL &&
         strcmp(job, r->stored.slurm_job) == 0) {
@@ -262,7 +263,7 @@ static void drop_thread_counts(cairn_invocation *stored)
 {
     char name[64];
 
-    if (cairn_leading_u64(getenv("SLURM_CPUS_PER_TASK"), 0) == stored->slurm_cpus_per_task) {
+    if (cairn_scheduler_number(SCHEDULER_CPUS_PER_TASK) == stored->slurm_cpus_per_task) {
         return;
     }
     for (size_t i = stored->environment.count; i-- > 0;) {
@@ -311,7 +312,7 @@ static int refuse_outside_allocation(const resumption *r)
 static int leave_allocation(resumption *r)
 {
     cairn_invocation *const stored = &r->stored;
-    const char *const nodes = r->allocation.nodes.count > 0 ? getenv("SLURM_JOB_NODELIST") : NULL;
+    const char *const nodes = r->allocation.nodes.count > 0 ? cairn_scheduler_getenv(SCHEDULER_HOSTS) : NULL;
     const bool was_allocated = r->is_complete ? stored->slurm_nodes != NULL : cairn_rundir_has(r->dir, RUNDIR_HOSTS);
 
     drop_thread_counts(stored);

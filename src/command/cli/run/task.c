@@ -2,10 +2,8 @@
  * so that a task which is submitted again resumes its run, as any repeated command does. */
 #include "command/cli/run/task.h"
 
-#include "command/cli/sbatch/control.h"
+#include "command/scheduler/job.h"
 #include "command/supervisor/identity.h"
-#include "foundation/base/array.h"
-#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -13,6 +11,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/invocation.h"
 #include "foundation/rundir/run_record.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -23,26 +22,6 @@
 #include <unistd.h>
 
 #define LINE_BYTES 64
-
-/* Outside an array, Grid Engine sets its variable to a word, and LSF to 0. */
-static bool find_task(uint64_t *task)
-{
-    static const struct {
-        const char *name;
-        uint64_t first;
-    } variables[] = {
-        {"SLURM_ARRAY_TASK_ID", 0}, {"PBS_ARRAY_INDEX", 0}, {"PBS_ARRAYID", 0}, {"SGE_TASK_ID", 1}, {"LSB_JOBINDEX", 1},
-    };
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(variables); i++) {
-        const char *const value = getenv(variables[i].name);
-
-        if (value != NULL && cairn_parse_u64(value, variables[i].first, UINT64_MAX, task)) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static const char *line_of(char line[LINE_BYTES], uint64_t task)
 {
@@ -84,7 +63,7 @@ static bool claim(const char *dir, uint64_t task)
 
 static bool is_in_submit_directory(void)
 {
-    const char *const submitted = getenv("SLURM_SUBMIT_DIR");
+    const char *const submitted = cairn_scheduler_getenv(SCHEDULER_SUBMIT_DIR);
     struct stat there;
     struct stat here;
 
@@ -96,7 +75,7 @@ static bool is_in_submit_directory(void)
  * it is that task's. Where all tasks start, only the job that has run it can tell. */
 static bool may_be_of_other(const char *dir)
 {
-    const char *const job = getenv("SLURM_JOB_ID");
+    const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
     cairn_run_record *record = NULL;
     cairn_invocation last = {0};
     const bool may_be = is_in_submit_directory() && !cairn_rundir_has(dir, RUNDIR_ARRAY_TASK) &&
@@ -113,13 +92,13 @@ static bool may_be_of_other(const char *dir)
 static bool continues_chain(const char *dir, const char *const *job)
 {
     cairn_run_record *record = NULL;
-    slurm_job said;
+    cairn_scheduler_job said;
     const bool is_same = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished &&
                          cairn_identity_same_arguments(&(cairn_identity){.job = job}, record);
 
     cairn_run_record_free(record);
-    return is_same && getenv("SLURM_ARRAY_JOB_ID") != NULL && slurm_read_job(slurm_this_start().id, &said) &&
-           said.is_serial;
+    return is_same && cairn_scheduler_getenv(SCHEDULER_ARRAY_ID) != NULL &&
+           cairn_scheduler_read_job(cairn_scheduler_this_start().id, &said) && said.is_serial;
 }
 
 bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
@@ -127,7 +106,7 @@ bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
     char own[CAIRN_PATH_BYTES];
     uint64_t task = 0;
 
-    if (!find_task(&task)) {
+    if (!cairn_scheduler_array_task(&task)) {
         return false;
     }
     (void)cairn_path_format(own, NULL, "%s-task-%" PRIu64, dir, task);
@@ -149,7 +128,7 @@ bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
 bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual)
 {
     uint64_t task = 0;
-    const bool is_task = find_task(&task);
+    const bool is_task = cairn_scheduler_array_task(&task);
 
     (void)cairn_path_format(dir, NULL, "%s-task-%" PRIu64, usual, task);
     if (is_task && access(dir, F_OK) == 0) {
@@ -163,5 +142,5 @@ bool run_is_of_other_task(const char *dir)
 {
     uint64_t task = 0;
 
-    return find_task(&task) && cairn_rundir_has(dir, RUNDIR_ARRAY_TASK) && !is_marked_for(dir, task);
+    return cairn_scheduler_array_task(&task) && cairn_rundir_has(dir, RUNDIR_ARRAY_TASK) && !is_marked_for(dir, task);
 }

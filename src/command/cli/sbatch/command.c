@@ -127,13 +127,13 @@ static int read_script(call *c)
 
 static int check_resumable(const char *dir)
 {
-    char id[SLURM_ID_BYTES];
-    slurm_job job;
+    char id[CAIRN_JOB_ID_BYTES];
+    cairn_scheduler_job job;
 
     if (contents_is_finished(dir)) {
         return fail(dir, "the run is finished");
     }
-    if (chain_current_job(dir, id) && slurm_read_job(id, &job) && slurm_job_is_active(&job)) {
+    if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job) && slurm_job_is_active(&job)) {
         fprintf(stderr, "cairn: sbatch: %s: job %s of this run is still %s\n", dir, id, job.state);
         return CAIRN_EXIT_FAILURE;
     }
@@ -451,8 +451,8 @@ static int submit(call *c)
 {
     const bool is_test = fields_get(&c->seen, "test-only") != NULL;
     const char *const wait = fields_get(&c->seen, "wait");
-    char id[SLURM_ID_BYTES];
-    char cluster[SLURM_NAME_BYTES];
+    char id[CAIRN_JOB_ID_BYTES];
+    char cluster[CAIRN_JOB_WORD_BYTES];
     char dir[CAIRN_PATH_BYTES];
     char *output = NULL;
 

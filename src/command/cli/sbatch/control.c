@@ -23,7 +23,7 @@ void slurm_leave_job(cairn_strings *environment)
 }
 
 /* A site's wrapper of sbatch may print other lines. */
-bool slurm_parse_submitted(const char *output, char id[SLURM_ID_BYTES], char cluster[SLURM_NAME_BYTES])
+bool slurm_parse_submitted(const char *output, char id[CAIRN_JOB_ID_BYTES], char cluster[CAIRN_JOB_WORD_BYTES])
 {
     bool is_found = false;
 
@@ -33,19 +33,19 @@ bool slurm_parse_submitted(const char *output, char id[SLURM_ID_BYTES], char clu
         (void)cairn_take_text(&at, "Submitted batch job ");
         if (cairn_take_u32(&at, &number) &&
             (cairn_take_text(&at, ";") || cairn_take_text(&at, " on cluster ") || strchr("\n", *at) != NULL)) {
-            (void)snprintf(id, SLURM_ID_BYTES, "%u", number);
-            (void)snprintf(cluster, SLURM_NAME_BYTES, "%.*s", (int)strcspn(at, "\n"), at);
+            (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%u", number);
+            (void)snprintf(cluster, CAIRN_JOB_WORD_BYTES, "%.*s", (int)strcspn(at, "\n"), at);
             is_found = true;
         }
     }
     return is_found;
 }
 
-bool slurm_submit_helper(const slurm_job *like, const char *name, const char *option, const char *const *arguments,
-                         char id[SLURM_ID_BYTES])
+bool slurm_submit_helper(const cairn_scheduler_job *like, const char *name, const char *option,
+                         const char *const *arguments, char id[CAIRN_JOB_ID_BYTES])
 {
     char cairn[CAIRN_PATH_BYTES] = "cairn";
-    char cluster[SLURM_NAME_BYTES];
+    char cluster[CAIRN_JOB_WORD_BYTES];
     cairn_strings words = {0};
     cairn_strings environment = {0};
     cairn_pack command = {0};

@@ -26,10 +26,10 @@ typedef cairn_scheduler_fate slurm_fate;
 
 /* Submits a job of one processor that runs `cairn slurm-job ARGUMENTS`, with the partition and the
  * account of `like`. `option` is one more for sbatch. */
-bool slurm_submit_helper(const slurm_job *like, const char *name, const char *option, const char *const *arguments,
-                         char id[SLURM_ID_BYTES]);
+bool slurm_submit_helper(const cairn_scheduler_job *like, const char *name, const char *option,
+                         const char *const *arguments, char id[CAIRN_JOB_ID_BYTES]);
 /* Finds the id in the output of sbatch, and the cluster if it names one. */
-bool slurm_parse_submitted(const char *output, char id[SLURM_ID_BYTES], char cluster[SLURM_NAME_BYTES]);
+bool slurm_parse_submitted(const char *output, char id[CAIRN_JOB_ID_BYTES], char cluster[CAIRN_JOB_WORD_BYTES]);
 /* Adds the changes of the environment that keep the variables of this job from a new one. */
 void slurm_leave_job(cairn_strings *environment);
 

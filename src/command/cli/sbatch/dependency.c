@@ -5,17 +5,17 @@
 
 #include <ctype.h>
 
-static bool take_span(const char **at, const char *characters, char word[SLURM_ID_BYTES])
+static bool take_span(const char **at, const char *characters, char word[CAIRN_JOB_ID_BYTES])
 {
     const size_t length = strspn(*at, characters);
 
-    (void)snprintf(word, SLURM_ID_BYTES, "%.*s", (int)length, *at);
+    (void)snprintf(word, CAIRN_JOB_ID_BYTES, "%.*s", (int)length, *at);
     *at += length;
-    return length > 0 && length < SLURM_ID_BYTES;
+    return length > 0 && length < CAIRN_JOB_ID_BYTES;
 }
 
 /* After a colon the type stays that of the term before. A bare id is an `afterany`. */
-static bool take_term(const char **at, dependency *term, char delay[SLURM_ID_BYTES])
+static bool take_term(const char **at, dependency *term, char delay[CAIRN_JOB_ID_BYTES])
 {
     if (!isdigit((unsigned char)**at)) {
         if (!take_span(at, "abcdefghijklmnopqrstuvwxyz", term->type)) {
@@ -43,11 +43,11 @@ bool dependency_rewrite(const char *list, void (*change)(dependency *term, void 
 {
     const char *const separator = strchr(list, '?') != NULL ? "?" : ",";
     dependency given = {.type = "afterany"};
-    char behind[SLURM_ID_BYTES] = ""; /* the job that a singleton is to wait for */
+    char behind[CAIRN_JOB_ID_BYTES] = ""; /* the job that a singleton is to wait for */
     bool is_changed = false;
 
     for (const char *at = list; *at != '\0'; at += *at != '\0') {
-        char delay[SLURM_ID_BYTES];
+        char delay[CAIRN_JOB_ID_BYTES];
 
         if (!take_term(&at, &given, delay)) {
             return false;
@@ -64,7 +64,7 @@ bool dependency_rewrite(const char *list, void (*change)(dependency *term, void 
             is_changed = is_changed || strcmp(term.id, given.id) != 0;
         }
     }
-    char added[2 * SLURM_ID_BYTES];
+    char added[2 * CAIRN_JOB_ID_BYTES];
     (void)snprintf(added, sizeof added, ",afterany:%s", behind);
     const char *const present = cairn_pack_string(result) != NULL ? strstr((char *)result->data, added) : NULL;
 

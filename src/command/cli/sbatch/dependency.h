@@ -5,9 +5,9 @@
 #include "command/cli/sbatch/control.h"
 
 typedef struct dependency {
-    char type[SLURM_ID_BYTES]; /* such as "afterok" or "singleton" */
-    char id[SLURM_ID_BYTES];   /* "123", "123_4", or "123" for a whole array; "" with singleton */
-    bool is_array;             /* squeue says that `id` is a whole array */
+    char type[CAIRN_JOB_ID_BYTES]; /* such as "afterok" or "singleton" */
+    char id[CAIRN_JOB_ID_BYTES];   /* "123", "123_4", or "123" for a whole array; "" with singleton */
+    bool is_array;                 /* squeue says that `id` is a whole array */
 } dependency;
 
 /* Calls `change` for each dependency that waits for the end of a job, and writes the list with its

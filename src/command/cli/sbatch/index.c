@@ -52,7 +52,7 @@ bool index_root(char root[CAIRN_PATH_BYTES])
 /* Clusters may share a home directory, and each has its own ids. */
 static bool index_of_cluster(const char *root, char path[CAIRN_PATH_BYTES])
 {
-    char asked[SLURM_NAME_BYTES];
+    char asked[CAIRN_JOB_WORD_BYTES];
     const char *const own = getenv("SLURM_CLUSTERS") == NULL ? getenv("SLURM_CLUSTER_NAME") : NULL;
 
     return (own != NULL || slurm_setting("ClusterName", asked)) &&
@@ -88,7 +88,7 @@ static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_B
     const size_t length = strcspn(id, "_");
     char path[CAIRN_PATH_BYTES];
     char array[CAIRN_PATH_BYTES];
-    slurm_job job;
+    cairn_scheduler_job job;
 
     if (realpath(cairn_path_join(path, directory, id), dir) != NULL) {
         return true;
@@ -98,8 +98,9 @@ static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_B
         return false;
     }
     (void)cairn_rundir_path(path, cairn_path_join(dir, array, id + length + 1), RUNDIR_SBATCH, NULL);
-    return access(dir, F_OK) == 0 || (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && slurm_read_job(id, &job) &&
-                                      slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
+    return access(dir, F_OK) == 0 ||
+           (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && cairn_scheduler_read_job(id, &job) &&
+            slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
 }
 
 static bool find_in_workdir(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
@@ -113,7 +114,7 @@ static bool find_in_workdir(const char *workdir, const char *id, char dir[CAIRN_
 /* cairn_batch calls the DIR of its first call PROGRAM-ID.cairn. */
 static bool find_by_name(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
 {
-    char pattern[SLURM_ID_BYTES + 16];
+    char pattern[CAIRN_JOB_ID_BYTES + 16];
 
     (void)snprintf(pattern, sizeof pattern, "*[!0-9]-%s.cairn", id);
     CAIRN_DIR_EACH(entry, workdir) {
@@ -129,7 +130,7 @@ bool index_find(const char *id, char dir[CAIRN_PATH_BYTES])
 {
     char root[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    slurm_job job;
+    cairn_scheduler_job job;
 
     if (!slurm_is_id(id)) {
         return false;
@@ -139,6 +140,6 @@ bool index_find(const char *id, char dir[CAIRN_PATH_BYTES])
         find_by_name(".", id, dir)) {
         return true;
     }
-    return slurm_read_job(id, &job) && job.workdir[0] == '/' &&
+    return cairn_scheduler_read_job(id, &job) && job.workdir[0] == '/' &&
            (find_in_workdir(job.workdir, id, dir) || find_by_name(job.workdir, id, dir));
 }

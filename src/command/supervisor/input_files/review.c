@@ -4,6 +4,7 @@
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@ static bool matters(const cairn_input_change *change, const cairn_identity *iden
                     const cairn_run_options *options)
 {
     if (change->has_grown) { /* the tasks of an array are expected to append to common files */
-        return getenv("SLURM_ARRAY_TASK_ID") == NULL;
+        return cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
     }
     if (!change->is_standard_input || (options->is_resume && record->transparent > 0)) {
         return true;

@@ -1,6 +1,7 @@
 /* The environment through which the supervisor configures the ranks. */
 #include "command/supervisor/launcher/launcher.h"
 
+#include "command/scheduler/job.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
@@ -139,14 +140,17 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     set_kills(plan, command);
 }
 
-static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
+static void set_for_allocation(const cairn_launch_plan *plan, cairn_command *command)
 {
-    /* Do not wait for the previous step, which Slurm keeps until a lost host responds. */
-    cairn_command_default_env(command, "SLURM_OVERLAP", "1");
-    /* Every srun would inherit sbatch --export=NONE, and not find mpirun's daemons. */
-    cairn_command_setenv(command, "SLURM_EXPORT_ENV", "ALL");
-    /* Slurm sends SIGTERM to the ranks too. They use the grace period for a last snapshot. */
-    if (!plan->program->is_preloaded) {
+    const cairn_scheduler *const system = cairn_scheduler_current();
+
+    /* Do not wait for the previous launch, whose cores stay taken until a lost host responds. */
+    if (system->variables[SCHEDULER_OVERLAP] != NULL) {
+        cairn_command_default_env(command, system->variables[SCHEDULER_OVERLAP], "1");
+    }
+    cairn_scheduler_prepare_launcher(SCHEDULER_ANY_LAUNCHER, &command->environment);
+    /* The system warns the ranks too. They use the grace period for a last snapshot. */
+    if (system->warning_signals != 0 && !plan->program->is_preloaded) {
         const bool is_given = plan->options->grace >= 0;
 
         cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g",
@@ -178,7 +182,7 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
     /* UCX would print its warnings among the job's results. From standard error they reach the log. */
     cairn_command_default_env(command, "UCX_LOG_FILE", "stderr");
     if (plan->options->allocation.nodes.count > 0) {
-        set_for_slurm(plan, command);
+        set_for_allocation(plan, command);
     }
     if (plan->program->is_preloaded || plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */

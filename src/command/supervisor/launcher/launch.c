@@ -43,7 +43,7 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
 /* Without a launcher before it, cairn-rank is the command itself (script.c). */
 static void add_rank_program(const cairn_launch_plan *plan, cairn_command *command)
 {
-    if (plan->options->launcher->is_hydra) {
+    if (plan->options->launcher->wraps_ranks) {
         cairn_command_add(command, CAIRN_ARGV(plan->traits->rank_program));
     }
     if (plan->program->preload_list != NULL) {
@@ -62,7 +62,8 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
         return false;
     }
     cairn_launch_environment(plan, command);
-    cairn_command_add(command, CAIRN_ARGV(options->launcher->is_hydra ? plan->traits->path : options->launcher->name));
+    cairn_command_add(command,
+                      CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
     options->launcher->build(plan, scratch, command);
     cairn_command_add(command, (const char *const *)user_arguments);
     if (plan->traits->rank_program[0] != '\0') {
@@ -137,9 +138,9 @@ static cairn_child_fd inherit_lock(int lock)
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
                                    const cairn_console *console, cairn_error *error)
 {
-    const bool is_hydra = plan->options->launcher->is_hydra;
+    const bool separates_output = plan->options->launcher->separates_output;
     const int log = console->log != NULL ? fileno(console->log) : CAIRN_CHILD_NULL;
-    const bool passes_input = !is_hydra && cairn_plan_has_launcher_input(plan);
+    const bool passes_input = !plan->options->launcher->takes_no_input && cairn_plan_has_launcher_input(plan);
     int input = passes_input ? cairn_job_input_open(plan->input) : -1;
     int out = -1;
     int err = -1;
@@ -159,9 +160,9 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
             .program = plan->traits->path[0] != '\0' ? plan->traits->path : NULL,
             .env = (const char *const *)command->environment.items,
             .fds = {{STDIN_FILENO, input >= 0 ? input : CAIRN_CHILD_NULL},
-                    {STDOUT_FILENO, is_hydra ? log : out},
+                    {STDOUT_FILENO, separates_output ? log : out},
                     {STDERR_FILENO, err},
-                    is_hydra ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
+                    separates_output ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
                     inherit_lock(plan->lock),
                     inherit_lock(launch->scratch.session.lock),
                     inherit_lock(launch->scratch.shared_memory.lock)},

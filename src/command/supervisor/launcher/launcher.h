@@ -51,9 +51,19 @@ typedef struct cairn_launcher {
     bool tasks_are_ranks;
     /* It passes SIGTERM on to the ranks and gives them time to exit. */
     bool terminates_gently;
-    /* Its standard output has only its own messages; the ranks' is CAIRN_RANKS_OUTPUT_FD.
-     * It finds its proxy by argv[0]. */
-    bool is_hydra;
+    /* Its standard output has only its own messages; the ranks' is CAIRN_RANKS_OUTPUT_FD. */
+    bool separates_output;
+    /* It is given no standard input; rank 0 takes that from DIR. */
+    bool takes_no_input;
+    /* It finds its helpers by the path in argv[0]. */
+    bool needs_own_path;
+    /* It starts each rank through cairn-rank, which reports the rank's end, and which keeps a SIGTERM
+     * that the launcher passes on to all hosts from killing the job. */
+    bool wraps_ranks;
+    /* It does not pass SIGTSTP on, so a pause reaches only the ranks below it. */
+    bool keeps_sigtstp;
+    /* Its ranks are never below it, not even on this host. */
+    bool has_detached_ranks;
     /* Its arguments that spread ranks over the hosts; NULL: it does so by itself. */
     const char *one_per_host;
     /* This many launches of a run may crash in MPI_Init through no fault of the program. */
@@ -79,10 +89,9 @@ extern const cairn_launcher cairn_mpirun, cairn_hydra, cairn_srun;
 /* Sets the variables that do not depend on the launcher (environment.c). */
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
 
-/* Only Open MPI passes SIGTSTP on to ranks that are not below the launcher. */
 static inline bool cairn_launcher_can_pause(const cairn_launcher *launcher, bool is_local)
 {
-    return launcher != &cairn_srun && (is_local || !launcher->is_hydra);
+    return !launcher->keeps_sigtstp || (is_local && !launcher->has_detached_ranks);
 }
 
 /* Whether there is input for rank 0 that no companion gives it. */

@@ -5,6 +5,7 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -118,12 +119,6 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
 
 /* ---------------------------------------------------------------- a script */
 
-bool cairn_is_slurm_variable(const char *variable)
-{
-    return cairn_starts_with(variable, "SLURM_") || cairn_starts_with(variable, "SLURMD_") ||
-           cairn_starts_with(variable, "SRUN_");
-}
-
 cairn_status cairn_layout_record_allocation(const cairn_run_options *options, cairn_error *error)
 {
     static bool is_recorded; /* a supervisor has one allocation, and lost hosts stay lost in it */
@@ -145,7 +140,7 @@ cairn_status cairn_layout_record_allocation(const cairn_run_options *options, ca
         cairn_task_add(&allocation, TASK_NODE, "%s", hosts->names[i]);
     }
     for (char **at = environ; *at != NULL; at++) {
-        if (cairn_is_slurm_variable(*at)) {
+        if (cairn_scheduler_is_of_job(*at)) {
             cairn_task_add(&allocation, TASK_VARIABLE, "%s", *at);
         }
     }

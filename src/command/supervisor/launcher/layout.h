@@ -25,7 +25,4 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
 /* Before a launch of a script: records the allocation (rundir/steps/allocations.h). */
 cairn_status cairn_layout_record_allocation(const cairn_run_options *options, cairn_error *error);
 
-/* Whether "NAME=VALUE" is one of Slurm's variables. */
-bool cairn_is_slurm_variable(const char *variable);
-
 #endif

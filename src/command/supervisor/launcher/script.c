@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
+#include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/interval.h"
 
 #include <errno.h>
@@ -102,28 +103,15 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
 /* The parameters that begin with mca_ tell Open MPI where it is installed. */
 static bool is_for_steps(const char *variable)
 {
-    static const char *const prefixes[] = {"SLURM_",
-                                           "PBS_",
-                                           "LSB_",
-                                           "LSF_",
-                                           "PE_HOSTFILE=",
-                                           "SGE_ROOT=",
-                                           "FLUX_",
-                                           "OMPI_MCA_",
-                                           "PRTE_MCA_",
-                                           "PMIX_MCA_",
-                                           "OMPI_COMM_WORLD_",
-                                           "PMI_",
-                                           "PMIX_RANK=",
-                                           "PMIX_NAMESPACE=",
-                                           "MPI_LOCAL"};
-    bool found = false;
+    static const char *const prefixes[] = {"OMPI_MCA_", "PRTE_MCA_",  "PMIX_MCA_",       "OMPI_COMM_WORLD_",
+                                           "PMI_",      "PMIX_RANK=", "PMIX_NAMESPACE=", "MPI_LOCAL"};
+    bool found = cairn_scheduler_is_seen_by_mpi(variable);
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
         found = found || cairn_starts_with(variable, prefixes[i]);
     }
     return found && strstr(variable, "_MCA_mca_base_component_path=") == NULL &&
-           !has_name(variable, "SLURM_JOB_END_TIME");
+           !has_name(variable, cairn_scheduler_variable_name(SCHEDULER_END_TIME));
 }
 
 /* Steps rely on the script's snapshots, so these are always in DIR. */

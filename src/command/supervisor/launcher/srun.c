@@ -148,6 +148,8 @@ const cairn_launcher cairn_srun = {
     .name = "srun",
     .tasks_are_ranks = true,
     .terminates_gently = true,
+    .keeps_sigtstp = true,
+    .has_detached_ranks = true,
     /* The PMIx plugin of Slurm 22.05 sometimes releases ranks from the last fence of MPI_Init
      * before another rank has entered it. That rank crashes on the messages that they send. */
     .spurious_crashes = 3,

@@ -199,7 +199,7 @@ static void terminate_ranks(cairn_monitor *m)
         return;
     }
     shutdown->phase = CAIRN_SHUTDOWN_SENT;
-    if (plan->options->launcher->is_hydra) { /* it reaches all hosts, and cairn-rank keeps it from killing */
+    if (plan->options->launcher->wraps_ranks) {
         (void)kill(m->launch->pid, SIGTERM);
         return;
     }
@@ -248,8 +248,8 @@ static void advance_shutdown(cairn_monitor *m, double now)
     cairn_shutdown *const shutdown = &m->control->shutdown;
 
     if (shutdown->phase == CAIRN_SHUTDOWN_SENT && shutdown->nothing_to_save) {
-        if (plan->options->launcher->is_hydra ? m->evidence.report.ended_count >= cairn_plan_ranks(plan)
-                                              : cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
+        if (plan->options->launcher->wraps_ranks ? m->evidence.report.ended_count >= cairn_plan_ranks(plan)
+                                                 : cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
             shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         } else if (m->evidence.ranks.joined == 0) {
             cairn_processes_end_late_ranks(cairn_run_key_of(plan));

@@ -1,11 +1,12 @@
 #include "command/supervisor/monitor/time_limit.h"
 
+#include "foundation/scheduler/scheduler.h"
+
 #include <math.h>
 
 #define RECENT_SNAPSHOTS  32    /* incremental snapshots write every block within so many */
 #define STOP_SNAPSHOTS    2     /* one that is under way, and the last one */
 #define ESTIMATE_ERROR    3     /* a file system may be so much slower than the ranks guess */
-#define KILL_WAIT_SECONDS 30.0  /* Slurm's default, from SIGTERM at the time limit to SIGKILL */
 #define REQUEUE_SECONDS   10.0  /* for the ranks to exit, and the script to requeue the job */
 #define SHORT_JOB_SECONDS 60.0  /* so long a job runs before its end is looked up to measure */
 #define REREAD_SECONDS    600.0 /* an administrator may change the limit */
@@ -34,7 +35,8 @@ double cairn_time_limit_advice(double snapshot_seconds)
 /* Faster snapshots fit after the signal that announces the end, so such a job waits for that. */
 static bool is_slow(const cairn_time_limit_facts *facts)
 {
-    return facts->grace > 0 && STOP_SNAPSHOTS * facts->snapshot_seconds > fmin(facts->grace, KILL_WAIT_SECONDS);
+    return facts->grace > 0 &&
+           STOP_SNAPSHOTS * facts->snapshot_seconds > fmin(facts->grace, cairn_scheduler_current()->kill_wait);
 }
 
 /* In a short allocation the job computes for half of the time that one snapshot leaves. Otherwise

@@ -6,6 +6,7 @@
 #include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,9 +44,9 @@ static unsigned count_number(const char *name, const char *value)
 /* As by %j, or by %A and %a. One task of an array has the id of the whole array. */
 static bool is_named_after_job(int fd)
 {
-    const char *const job = getenv("SLURM_JOB_ID");
-    const char *const array = getenv("SLURM_ARRAY_JOB_ID");
-    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
+    const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
+    const char *const array = cairn_scheduler_getenv(SCHEDULER_ARRAY_ID);
+    const char *const task = cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK);
     char path[CAIRN_PATH_BYTES];
 
     if (job == NULL || !cairn_proc_fd_path(fd, path)) {
@@ -132,7 +133,7 @@ static bool excludes_other_programs(int fd)
     if (cairn_fs_kind_of(cairn_fs_type(fd)) == CAIRN_FS_LOCAL) {
         return take_lease(fd);
     }
-    return cairn_neighbours_may_collide(fd) && getenv("SLURM_ARRAY_TASK_ID") == NULL;
+    return cairn_neighbours_may_collide(fd) && cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
 }
 
 bool cairn_neighbours_exclude(int fd)
@@ -156,14 +157,12 @@ void cairn_neighbours_admit(int fd)
 
 static bool is_notice(const char *line, size_t bytes)
 {
-    static const char *const signs[] = {"slurmstepd", "error: *** ", "cairn: "};
-
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
-        if (memmem(line, bytes, signs[i], strlen(signs[i])) != NULL) {
+    for (const char *const *sign = cairn_scheduler_current()->notices; *sign != NULL; sign++) {
+        if (memmem(line, bytes, *sign, strlen(*sign)) != NULL) {
             return true;
         }
     }
-    return false;
+    return memmem(line, bytes, "cairn: ", strlen("cairn: ")) != NULL;
 }
 
 bool cairn_neighbours_are_notices(const char *text, size_t bytes)

@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -225,7 +226,7 @@ static bool read_other(const cairn_destination *d, int fd, uint64_t from, uint64
         return false;
     }
     return from >= d->first_size ||
-           (!(d->is_shared && getenv("SLURM_ARRAY_TASK_ID") != NULL) &&
+           (!(d->is_shared && cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL) &&
             cairn_neighbours_are_notices((char *)room, (size_t)((to < d->first_size ? to : d->first_size) - from)));
 }
 

@@ -117,7 +117,7 @@ static cairn_status read_named_file(cairn_call *call, cairn_call_option *option,
     if (role == OPTION_MAP && (path = cairn_map_file(path)) != NULL) {
         path = keep(call, path, strcspn(path, ":"));
     } else if (role == OPTION_HOSTS || role == OPTION_EXCLUDE) {
-        path = call->dialect->is_slurm && strchr(path, '/') != NULL ? path : NULL;
+        path = call->dialect->is_srun && strchr(path, '/') != NULL ? path : NULL;
     } else if (role != OPTION_HOSTFILE && role != OPTION_APP) {
         path = NULL;
     }
@@ -385,7 +385,7 @@ static cairn_status complete_programs(cairn_call *call, cairn_error *error)
     for (uint32_t i = call->program_count; i-- > 0 && !call->informs;) {
         cairn_strings *const program = &call->programs[i];
 
-        if (program->count == 0 && call->dialect->is_slurm && i + 1 < call->program_count) {
+        if (program->count == 0 && call->dialect->is_srun && i + 1 < call->program_count) {
             for (size_t k = 0; k < program[1].count; k++) {
                 cairn_strings_add(program, "%s", program[1].items[k]);
             }

@@ -12,6 +12,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <unistd.h>
 
@@ -43,7 +44,7 @@ static bool is_for_survey(const char *variable)
 
 static bool is_supervisors(const char *variable)
 {
-    bool is_found = cairn_is_slurm_variable(variable) || cairn_starts_with(variable, "LD_PRELOAD=") ||
+    bool is_found = cairn_scheduler_is_of_job(variable) || cairn_starts_with(variable, "LD_PRELOAD=") ||
                     cairn_starts_with(variable, "TMPDIR=");
 
     for (cairn_config i = 0; i < CONFIG_COUNT; i++) {
@@ -70,7 +71,7 @@ static bool is_for_own_mpi(const cairn_translation *t, const cairn_step_task *ta
     const uint32_t major = CAIRN_OPEN_MPI_MAJOR;
 
     return major > 0 && cairn_carrier.prefix == NULL &&
-           (t->call.dialect->is_slurm ||
+           (t->call.dialect->is_srun ||
             (t->call.dialect == &cairn_dialect_mpirun && translation_is_orte(task) == (major < 5)));
 }
 
@@ -128,7 +129,7 @@ static void set_environment(cairn_translation *t, bool is_own_mpi)
         }
     }
     /* The survey holds the step's memory, which overlapping steps share only since Slurm 22.05. */
-    if (t->call.dialect->is_slurm) {
+    if (t->call.dialect->starts_job_step) {
         (void)unsetenv("SLURM_MEM_PER_CPU");
         (void)unsetenv("SLURM_MEM_PER_GPU");
         put("SLURM_MEM_PER_NODE=0");
@@ -194,7 +195,7 @@ static bool enter_present(const cairn_present *present, cairn_allocation *pool)
 
     for (size_t i = 0; i < present->hosts.count; i++) {
         const char *const name = present->hosts.items[i];
-        const bool is_own = !present->is_slurm && cairn_is_this_host(name);
+        const bool is_own = !present->is_allocated && cairn_is_this_host(name);
 
         is_done &=
             enter_host(pool, is_own ? cairn_host_name(own) : name, cairn_present_slots(present, name)) != UINT32_MAX;
@@ -209,7 +210,8 @@ static const char *node_of(const cairn_translation *t, const cairn_step_task *ta
     const char *const name = cairn_present_host(present, cairn_task_get(task, TASK_NODE));
 
     if (t->survey.count > 0 || cairn_host_index(&present->hosts, name) < present->hosts.count) {
-        return !present->is_slurm && strcmp(cairn_task_get(task, TASK_HOST), cairn_host_name(own)) == 0 ? own : name;
+        return !present->is_allocated && strcmp(cairn_task_get(task, TASK_HOST), cairn_host_name(own)) == 0 ? own
+                                                                                                            : name;
     }
     return present->hosts.count > 0 ? present->hosts.items[0] : cairn_host_name(own);
 }
@@ -219,7 +221,7 @@ static bool lay_out(cairn_translation *t, const cairn_step_task *tasks, uint32_t
     cairn_layout *const layout = &t->layout;
     char own[CAIRN_HOST_NAME_BYTES];
     bool is_done = (layout->host_of = calloc(count, sizeof *layout->host_of)) != NULL &&
-                   (!t->present.is_slurm || enter_present(&t->present, &layout->pool));
+                   (!t->present.is_allocated || enter_present(&t->present, &layout->pool));
     uint32_t used = 0;
 
     for (uint32_t i = 0; is_done && i < count; i++) {
@@ -230,7 +232,7 @@ static bool lay_out(cairn_translation *t, const cairn_step_task *tasks, uint32_t
         used += layout->host_of[i] == used;
     }
     is_done = is_done && enter_present(&t->present, &layout->pool);
-    layout->is_in_order = !t->present.is_slurm || used == layout->pool.nodes.count;
+    layout->is_in_order = !t->present.is_allocated || used == layout->pool.nodes.count;
     return is_done;
 }
 
@@ -241,10 +243,11 @@ static cairn_status set_hosts(cairn_translation *t, cairn_run_options *options, 
     char own[CAIRN_HOST_NAME_BYTES];
     cairn_pack lines = {0};
 
-    options->allocation = t->present.is_slurm ? *pool : (cairn_allocation){0};
-    options->allocation.ranks = t->present.is_slurm ? options->ranks : 0;
+    options->allocation = t->present.is_allocated ? *pool : (cairn_allocation){0};
+    options->allocation.ranks = t->present.is_allocated ? options->ranks : 0;
     options->hostfile = NULL;
-    if (t->present.is_slurm || (pool->nodes.count == 1 && strcmp(pool->nodes.names[0], cairn_host_name(own)) == 0)) {
+    if (t->present.is_allocated ||
+        (pool->nodes.count == 1 && strcmp(pool->nodes.names[0], cairn_host_name(own)) == 0)) {
         return CAIRN_OK;
     }
     for (uint32_t i = 0; i < pool->nodes.count; i++) {

@@ -6,6 +6,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <unistd.h>
 
@@ -28,12 +29,10 @@ static bool has_lost_temporary(const cairn_translation *t)
 
 bool translation_restores(const cairn_translation *t, const char *variable)
 {
-    static const char *const names[] = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_OVERLAP"};
-    bool is_found = has_name(variable, "TMPDIR") && has_lost_temporary(t);
+    bool is_found = (has_name(variable, "TMPDIR") && has_lost_temporary(t)) ||
+                    cairn_scheduler_lists(cairn_scheduler_current()->ids, variable) ||
+                    has_name(variable, cairn_scheduler_variable_name(SCHEDULER_OVERLAP));
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
-        is_found = is_found || has_name(variable, names[i]);
-    }
     for (const cairn_option_variable *at = t->call.dialect->variables; at->name != NULL; at++) {
         is_found = is_found || has_name(variable, at->name);
     }
@@ -52,6 +51,7 @@ void translation_environment(const cairn_translation *t, cairn_command *command)
 static void set_environment(const cairn_translation *t, cairn_command *command)
 {
     const cairn_dialect *const dialect = t->call.dialect;
+    const char *const overlap = cairn_scheduler_current()->variables[SCHEDULER_OVERLAP];
     cairn_strings *const environment = &command->environment;
 
     translation_environment(t, command);
@@ -67,8 +67,8 @@ static void set_environment(const cairn_translation *t, cairn_command *command)
         }
     }
     /* mpirun's daemons must not wait for the steps that carry other ranks. */
-    if (!dialect->is_slurm && t->present.is_slurm) {
-        cairn_command_setenv(command, "SLURM_OVERLAP", "1");
+    if (!dialect->starts_job_step && t->present.is_allocated && overlap != NULL) {
+        cairn_command_setenv(command, overlap, "1");
     }
 }
 
@@ -118,7 +118,7 @@ static cairn_status add_file(const cairn_translation *t, const cairn_call_option
     const cairn_status status = cairn_pack_ok(&text) ? cairn_replace_file(path, text.data, text.bytes, error)
                                                      : cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", given);
 
-    if (!t->call.dialect->is_slurm && t->files >= 0) { /* Open MPI 5 takes no rankfile with "-" in its path */
+    if (!t->call.dialect->is_srun && t->files >= 0) { /* Open MPI 5 takes no rankfile with "-" in its path */
         (void)cairn_rundir_child(path, cairn_proc_path(path, getpid(), "fd/%d", t->files), RUNDIR_TASK_HOSTS, number,
                                  NULL);
     }
@@ -148,7 +148,7 @@ static cairn_status add_given(const cairn_translation *t, const cairn_call_optio
                               cairn_error *error)
 {
     /* Of the variables, only one that names hosts comes here. */
-    const char *const name = option->name[0] == '-' ? option->name : t->call.dialect->is_hydra ? "-f" : "--nodelist";
+    const char *const name = option->name[0] == '-' ? option->name : t->call.dialect->hosts_option;
     char outside[CAIRN_PATH_BYTES];
     cairn_pack hosts = {0};
 
@@ -249,16 +249,16 @@ static void add_counts(const cairn_translation *t, uint32_t program, cairn_comma
     uint32_t count = 0;
 
     for (uint32_t i = 0; t->is_relaxed && i < call->program_count; i++) {
-        count += i == program || call->dialect->is_slurm ? t->counts[i] : 0;
+        count += i == program || call->dialect->starts_job_step ? t->counts[i] : 0;
     }
     if (!t->is_relaxed && call->configuration != NULL && cairn_call_find(call, OPTION_COUNT, program) == NULL &&
-        cairn_value_in(&t->request->environment, "SLURM_NTASKS") == NULL) {
+        cairn_value_in(&t->request->environment, call->dialect->size_variable) == NULL) {
         count = translation_configured(call->configuration, UINT32_MAX, NULL);
     }
     if (count > 0) {
         add_number(t, call->dialect->count_option, count, command);
     }
-    if (t->is_relaxed && call->dialect->is_slurm) {
+    if (t->is_relaxed && call->dialect->starts_job_step) {
         const uint32_t hosts = (uint32_t)t->present.hosts.count;
 
         add_number(t, "--nodes", count < hosts ? count : hosts, command);
@@ -276,7 +276,7 @@ static void add_reporter(const cairn_translation *t, uint32_t program, cairn_com
     cairn_command_add(command, CAIRN_ARGV(t->view[0] != '\0' ? t->view : NULL, t->dir));
     cairn_command_add(command,
                       CAIRN_ARGV(t->tool, "report", cairn_workdir_into_view(&t->workdir, t->survey.directory, inside),
-                                 dialect->rank_variable, dialect->size_variable, dialect->is_slurm ? "1" : "0"));
+                                 dialect->rank_variable, dialect->size_variable, dialect->starts_job_step ? "1" : "0"));
     cairn_strings_add(&command->arguments, "%u", program);
     cairn_command_add(command, CAIRN_ARGV(t->call.programs[program].items[0]));
     cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : "/"));
@@ -288,7 +288,7 @@ static void add_itself(const cairn_translation *t, uint32_t program, cairn_comma
     char outside[CAIRN_PATH_BYTES];
 
     if (search != NULL) {
-        add_option(t, t->call.dialect->is_hydra ? "-path" : "--path", search, command);
+        add_option(t, t->call.dialect->path_option, search, command);
     }
     const char *const *const words = (const char *const *)t->call.programs[program].items;
 
@@ -301,12 +301,12 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
 {
     const cairn_call *const call = &t->call;
     const cairn_dialect *const dialect = call->dialect;
-    const uint32_t programs = t->is_relaxed && dialect->is_slurm ? 1 : call->program_count;
+    const uint32_t programs = t->is_relaxed && dialect->starts_job_step ? 1 : call->program_count;
     cairn_status status = CAIRN_OK;
 
     set_environment(t, command);
     cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? dialect->for_root : NULL));
-    if (dialect->is_hydra && !t->present.is_slurm) {
+    if (dialect->is_hydra && !t->present.is_allocated) {
         status = add_machines_left(t, command, error);
     }
     for (uint32_t program = 0; program < programs; program++) {
@@ -318,9 +318,9 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
             }
         }
         add_counts(t, program, command);
-        if (dialect->is_slurm) {
+        if (dialect->is_srun) {
             add_excluded(t, program, command);
-        } else if (!dialect->is_hydra && !t->present.is_slurm) {
+        } else if (!dialect->is_hydra && !t->present.is_allocated) {
             add_hosts_left(t, program, command);
         }
         (program == itself ? add_itself : add_reporter)(t, program, command);

@@ -174,7 +174,7 @@ uint32_t translation_count(const cairn_translation *t, uint32_t program)
     if (given > 0 || t->call.dialect == &cairn_dialect_intel) { /* whose default follows from the hardware */
         return given;
     }
-    return t->call.dialect->is_slurm ? count_for_srun(t, program, hosts) : count_for_mpirun(t, program, hosts, slots);
+    return t->call.dialect->is_srun ? count_for_srun(t, program, hosts) : count_for_mpirun(t, program, hosts, slots);
 }
 
 /* ---------------------------------------------------------------- --multi-prog */

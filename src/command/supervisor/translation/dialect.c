@@ -26,7 +26,7 @@ const cairn_option_row *cairn_dialect_find(const cairn_dialect *dialect, const c
     (void)snprintf(word, sizeof word, " %s ", name);
     for (; dialect != NULL; dialect = dialect->base) {
         for (const cairn_option_row *row = dialect->options; row->names != NULL; row++) {
-            if ((dialect->is_hydra ? strcasestr(row->names, word) : strstr(row->names, word)) != NULL) {
+            if ((dialect->ignores_case ? strcasestr(row->names, word) : strstr(row->names, word)) != NULL) {
                 return row;
             }
         }

@@ -67,16 +67,20 @@ typedef struct cairn_dialect {
     const cairn_option_variable *variables;
     const char *const *placing;                /* prefixes of the variables that place ranks */
     const char *rank_variable, *size_variable; /* of a task */
-    const char *count_option;
+    const char *count_option, *path_option;
+    const char *hosts_option;                   /* stands for its variable that names hosts, if it has one */
+    const char *default_input;                  /* the tasks that get standard input */
     const char *for_root;                       /* an option that lets root run it, or NULL */
     const char *const *always, *const *relaxed; /* more options for each survey, and for a relaxed one */
     /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or
      * two. */
     bool uses_getopt;
-    /* Its tasks are a job step, which waits for resources and holds them. */
-    bool is_slurm;
-    /* Names have any case, hosts are named once for all programs, and output has patterns. */
-    bool is_hydra;
+    bool ignores_case; /* of the names of options */
+    /* The tasks of all its programs are one job step, which waits for resources and holds them. */
+    bool starts_job_step;
+    /* These select the code for what is peculiar to one launcher: how it counts tasks, reads its files,
+     * labels output and ends. */
+    bool is_srun, is_hydra;
 } cairn_dialect;
 
 extern const cairn_dialect cairn_dialect_mpirun, cairn_dialect_srun, cairn_dialect_hydra, cairn_dialect_intel;

@@ -62,8 +62,12 @@ const cairn_dialect cairn_dialect_hydra = {
     .rank_variable = "PMI_RANK",
     .size_variable = "PMI_SIZE",
     .count_option = "-n",
+    .path_option = "-path",
+    .hosts_option = "-f",
+    .default_input = "0",
     .always = (const char *const[]){NULL},
     .relaxed = (const char *const[]){NULL},
+    .ignores_case = true,
     .is_hydra = true,
 };
 
@@ -113,7 +117,11 @@ const cairn_dialect cairn_dialect_intel = {
     .rank_variable = "PMI_RANK",
     .size_variable = "PMI_SIZE",
     .count_option = "-n",
+    .path_option = "-path",
+    .hosts_option = "-f",
+    .default_input = "0",
     .always = (const char *const[]){NULL},
     .relaxed = (const char *const[]){NULL},
+    .ignores_case = true,
     .is_hydra = true,
 };

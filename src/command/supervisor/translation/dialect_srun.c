@@ -81,10 +81,13 @@ const cairn_dialect cairn_dialect_srun = {
     .rank_variable = "SLURM_PROCID",
     .size_variable = "SLURM_NTASKS",
     .count_option = "--ntasks",
+    .hosts_option = "--nodelist",
+    .default_input = "all",
     /* The companions find each other without Slurm. If one task cannot report, the others must not
      * wait. */
     .always = (const char *const[]){"--mpi=none", "--kill-on-bad-exit=1", NULL},
     .relaxed = (const char *const[]){"--overcommit", NULL},
     .uses_getopt = true,
-    .is_slurm = true,
+    .starts_job_step = true,
+    .is_srun = true,
 };

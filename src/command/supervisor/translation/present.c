@@ -1,12 +1,12 @@
 #include "command/supervisor/translation/present.h"
 
-#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/call.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
 #include <unistd.h>
@@ -51,9 +51,10 @@ static void drop_lost_counts(cairn_present *present, const char *name)
     free(list.data);
 }
 
-/* SLURM_NTASKS stays, since it is the number of ranks that srun is to start. */
+/* SCHEDULER_TASKS stays, since it is the number of ranks that the launcher is to start. */
 static void drop_lost_from_variables(cairn_present *present)
 {
+    const cairn_scheduler *const system = cairn_scheduler_current();
     cairn_pack names = {0};
     cairn_pack count = {0};
 
@@ -61,12 +62,15 @@ static void drop_lost_from_variables(cairn_present *present)
         cairn_pack_printf(&names, "%s%s", i > 0 ? "," : "", present->hosts.items[i]);
     }
     cairn_pack_printf(&count, "%zu", present->hosts.count);
-    replace(&present->variables, "SLURM_JOB_NODELIST", &names);
-    replace(&present->variables, "SLURM_NODELIST", &names);
-    replace(&present->variables, "SLURM_JOB_NUM_NODES", &count);
-    replace(&present->variables, "SLURM_NNODES", &count);
-    drop_lost_counts(present, "SLURM_TASKS_PER_NODE");
-    drop_lost_counts(present, "SLURM_JOB_CPUS_PER_NODE");
+    for (const char *const *name = system->host_lists; *name != NULL; name++) {
+        replace(&present->variables, *name, &names);
+    }
+    for (const char *const *name = system->host_counts; *name != NULL; name++) {
+        replace(&present->variables, *name, &count);
+    }
+    for (const char *const *name = system->slot_lists; *name != NULL; name++) {
+        drop_lost_counts(present, *name);
+    }
     free(names.data);
     free(count.data);
 }
@@ -92,13 +96,13 @@ static void add_lost(cairn_present *present, const char *name)
     }
 }
 
-bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_slurm)
+bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_system)
 {
     const size_t known = present->lost.count;
     cairn_hosts failed = {.hostfile = ""};
 
     cairn_steps_read_lost(dir, &present->lost);
-    if (asks_slurm && present->is_slurm && present->whole.nodes.count > 1) {
+    if (asks_system && present->is_allocated && present->whole.nodes.count > 1) {
         (void)cairn_allocation_find_lost(&present->whole, &failed, &(cairn_console){.out = -1, .err = -1});
     }
     for (uint32_t i = 0; i < failed.lost.count; i++) {
@@ -110,7 +114,7 @@ bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_
         cairn_strings_free(&present->lost);
         list_left(present);
     }
-    if (present->is_slurm && present->lost.count > 0) {
+    if (present->is_allocated && present->lost.count > 0) {
         drop_lost_from_variables(present);
     }
     return present->lost.count > known;
@@ -178,9 +182,9 @@ cairn_status cairn_present_open(cairn_present *present, const char *dir, const c
         status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
     }
     free(text);
-    present->is_slurm = hostfile == NULL && present->whole.nodes.count > 0;
+    present->is_allocated = hostfile == NULL && present->whole.nodes.count > 0;
     for (char **at = environ; *at != NULL; at++) {
-        if (cairn_is_slurm_variable(*at)) {
+        if (cairn_scheduler_is_of_job(*at)) {
             cairn_strings_add(&present->variables, "%s", *at);
         }
     }
@@ -212,8 +216,12 @@ static bool has_changed(const cairn_present *present, const char *name)
 
 bool cairn_present_is_smaller(const cairn_present *present)
 {
-    return present->lost.count > 0 || present->hosts.count < present->earlier[0].count ||
-           has_changed(present, "SLURM_TASKS_PER_NODE") || has_changed(present, "SLURM_JOB_CPUS_PER_NODE");
+    for (const char *const *name = cairn_scheduler_current()->slot_lists; *name != NULL; name++) {
+        if (has_changed(present, *name)) {
+            return true;
+        }
+    }
+    return present->lost.count > 0 || present->hosts.count < present->earlier[0].count;
 }
 
 uint32_t cairn_present_slots(const cairn_present *present, const char *name)
@@ -285,8 +293,7 @@ void cairn_present_environment(const cairn_present *present, const cairn_strings
 
         if (then != NULL && strcmp(then, variable) == 0) {
             variable = cairn_strings_find(&present->variables, variable);
-        } else if (cairn_starts_with(variable, "SLURM_JOB_NODELIST=") ||
-                   cairn_starts_with(variable, "SLURM_NODELIST=")) {
+        } else if (cairn_scheduler_lists(cairn_scheduler_current()->host_lists, variable)) {
             cairn_present_rename(present, variable, &text);
             cairn_strings_take(result, &text);
             variable = NULL;

@@ -1,5 +1,5 @@
 /* The present allocation, as opposed to the earlier ones that a restored script remembers. Outside
- * Slurm, the hostfile of `cairn run` is the allocation. */
+ * a batch job, the hostfile of `cairn run` is the allocation. */
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_PRESENT_H
 #define CAIRN_SUPERVISOR_TRANSLATION_PRESENT_H
 
@@ -7,12 +7,12 @@
 #include "foundation/base/string_list.h"
 
 typedef struct cairn_present {
-    cairn_allocation whole; /* with the hosts that are lost; empty: only this host is known */
-    bool is_slurm;
+    cairn_allocation whole;    /* with the hosts that are lost; empty: only this host is known */
+    bool is_allocated;         /* by a batch system */
     cairn_strings lost, hosts; /* `hosts` are those that are left */
     uint32_t slots;            /* of them */
-    cairn_strings variables;   /* Slurm's, as if the allocation had only `hosts` */
-    cairn_strings known;       /* Slurm's variables when the script started */
+    cairn_strings variables;   /* the job's, as if the allocation had only `hosts` */
+    cairn_strings known;       /* the job's variables when the script started */
     /* The hosts of all allocations: first the one in which the script started, then the newest. */
     cairn_strings *earlier;
     uint32_t earlier_count;
@@ -23,9 +23,9 @@ typedef struct cairn_present {
 cairn_status cairn_present_open(cairn_present *present, const char *dir, const char *hostfile,
                                 const cairn_strings *environment, cairn_error *error);
 void cairn_present_free(cairn_present *present);
-/* Reads which hosts other steps have lost, and with `asks_slurm` which have failed. Returns whether
+/* Reads which hosts other steps have lost, and with `asks_system` which have failed. Returns whether
  * any is new. */
-bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_slurm);
+bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_system);
 /* Whether a request that would have fitted when the script started may not fit now. */
 bool cairn_present_is_smaller(const cairn_present *present);
 

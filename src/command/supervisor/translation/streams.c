@@ -190,7 +190,7 @@ static cairn_status add_input(cairn_translation *t, cairn_error *error)
     }
     const bool is_file = !parse_input(option->values[0], &streams);
 
-    if (is_file ? !t->call.dialect->is_slurm : streams.input_rank >= t->survey.count) {
+    if (is_file ? !t->call.dialect->is_srun : streams.input_rank >= t->survey.count) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s %s: must be a rank, all or none", option->name,
                           option->values[0]);
     }
@@ -235,7 +235,7 @@ static void add_labels(const cairn_translation *t)
     const int width = snprintf(NULL, 0, "%u", t->survey.count - 1);
     const char *const space = translation_is_orte(first) ? "" : " ";
 
-    if (t->call.dialect->is_slurm) {
+    if (t->call.dialect->is_srun) {
         cairn_task_add(first, TASK_OUTPUT_LABEL, "%%%dt: ", width);
         cairn_task_add(first, TASK_ERRORS_LABEL, "%%%dt: ", width);
     } else {
@@ -294,7 +294,7 @@ void translation_set_streams(cairn_translation *t, const cairn_step_task *first,
         .file = {translation_pattern_outside(t, cairn_task_get(first, TASK_OUTPUT)),
                  translation_pattern_outside(t, cairn_task_get(first, TASK_ERRORS))},
         .appends = appends(&t->call)};
-    if (!parse_input(input != NULL ? input : t->call.dialect->is_slurm ? "all" : "0", &options->streams)) {
+    if (!parse_input(input != NULL ? input : t->call.dialect->default_input, &options->streams)) {
         options->streams.input = CAIRN_INPUT_NONE;
     }
 }

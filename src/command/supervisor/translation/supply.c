@@ -7,6 +7,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -62,7 +63,7 @@ int translation_supply(cairn_translation *t, uint32_t step)
     }
     (void)cairn_rundir_child(path, t->step, RUNDIR_STEP_REFUSAL, 0, NULL);
     (void)unlink(path);
-    if (getenv("SLURM_JOB_ID") != NULL && t->present.lost.count == 0) {
+    if (cairn_scheduler_has_job() && t->present.lost.count == 0) {
         supply_job(t, tool);
     }
     if (is_pending(t, tool)) {

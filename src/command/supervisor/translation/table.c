@@ -3,6 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <strings.h>
 
@@ -25,13 +26,13 @@ static const char *choose_node(const cairn_step_task *task, const cairn_strings 
                                const cairn_strings *taken)
 {
     const char *const host = cairn_task_get(task, TASK_HOST);
-    const char *const of_slurm = cairn_task_getenv(task, "SLURMD_NODENAME");
+    const char *const of_system = cairn_task_getenv(task, cairn_scheduler_variable_name(SCHEDULER_THIS_HOST));
 
     if (has_host(named, host)) {
         return named->items[cairn_host_index(named, host)];
     }
-    if (has_host(named, of_slurm) && !has_host(taken, of_slurm) && !has_host(reported, of_slurm)) {
-        return of_slurm;
+    if (has_host(named, of_system) && !has_host(taken, of_system) && !has_host(reported, of_system)) {
+        return of_system;
     }
     for (size_t i = 0; !cairn_is_this_host(host) && i < named->count; i++) {
         const char *const name = named->items[i];
@@ -47,7 +48,7 @@ static void list_named(const cairn_translation *t, cairn_strings *named)
 {
     cairn_strings given = {0};
 
-    for (uint32_t i = 0; !t->present.is_slurm && i < t->call.program_count; i++) {
+    for (uint32_t i = 0; !t->present.is_allocated && i < t->call.program_count; i++) {
         (void)translation_named_hosts(t, i, &given);
     }
     for (size_t i = 0; i < given.count; i++) {
@@ -103,9 +104,10 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
         const char *const variable = task->items[i] + 1;
         const bool is_restored = field == TASK_VARIABLE && translation_restores(t, variable);
         const char *const own = is_restored ? cairn_strings_find(of_script, variable) : NULL;
+        const bool is_overlap =
+            cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP)), variable);
         /* --overcommit gives all tasks of a host one core. */
-        const bool is_dropped =
-            is_restored ? cairn_starts_with(variable, "SLURM_OVERLAP=") : field == TASK_CPUS && t->is_relaxed;
+        const bool is_dropped = is_restored ? is_overlap : field == TASK_CPUS && t->is_relaxed;
 
         if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);
@@ -175,7 +177,7 @@ static cairn_status add_program(cairn_translation *t, uint32_t rank, cairn_error
     if (search != NULL) {
         cairn_task_add(task, TASK_SEARCH, "%s", search);
     }
-    if (program > 0 && !call->dialect->is_slurm) { /* for mpi/front/comm/attributes.c */
+    if (program > 0 && !call->dialect->is_srun) { /* for mpi/front/comm/attributes.c */
         cairn_task_add(task, TASK_VARIABLE, "OMPI_COMM_WORLD_APPNUM=%u", program);
     }
     cairn_task_add(task, TASK_PART, "%u", program);
@@ -215,19 +217,19 @@ static bool parse_slurm_time(const char *at, uint64_t *seconds)
 
 static cairn_status add_endings(cairn_translation *t, cairn_error *error)
 {
-    const bool is_slurm = t->call.dialect->is_slurm;
+    const bool is_srun = t->call.dialect->is_srun;
     const cairn_call_option *const limit = cairn_call_find(&t->call, OPTION_TIME, CAIRN_ANY_PROGRAM);
     const cairn_call_option *const kills = cairn_call_find(&t->call, OPTION_KILL, CAIRN_ANY_PROGRAM);
     const bool is_hydra = t->call.dialect->is_hydra;
-    const bool ends_alone = is_hydra || (is_slurm && (kills == NULL || cairn_leading_u64(kills->values[0], 1) == 0));
-    const int status = is_slurm                               ? TIMEOUT_OF_SLURM
+    const bool ends_alone = is_hydra || (is_srun && (kills == NULL || cairn_leading_u64(kills->values[0], 1) == 0));
+    const int status = is_srun                                ? TIMEOUT_OF_SLURM
                        : is_hydra                             ? TIMEOUT_OF_HYDRA
                        : translation_is_orte(t->survey.tasks) ? TIMEOUT_OF_ORTE
                                                               : TIMEOUT_OF_PRRTE;
     uint64_t seconds = 0;
 
-    if (limit != NULL && !(is_slurm ? parse_slurm_time(limit->values[0], &seconds)
-                                    : cairn_parse_u64(limit->values[0], 0, INT32_MAX, &seconds))) {
+    if (limit != NULL && !(is_srun ? parse_slurm_time(limit->values[0], &seconds)
+                                   : cairn_parse_u64(limit->values[0], 0, INT32_MAX, &seconds))) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s %s: is not a time", limit->name, limit->values[0]);
     }
     for (uint32_t i = 0; i < t->survey.count; i++) {

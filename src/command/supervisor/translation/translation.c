@@ -10,6 +10,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -76,7 +77,8 @@ static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32
         status = translation_command(t, itself, &command, &error);
     }
     if (status == CAIRN_OK) {
-        outcome = cairn_survey_run(&t->survey, t->request, &command, t->call.dialect->is_slurm && !t->call.informs);
+        outcome =
+            cairn_survey_run(&t->survey, t->request, &command, t->call.dialect->starts_job_step && !t->call.informs);
     } else {
         cairn_pack_printf(&t->survey.printed[1], "%s\n", error.text);
     }
@@ -154,7 +156,8 @@ static cairn_survey_outcome survey_to_fit(cairn_translation *t)
     char reason[REASON_BYTES] = "it needs a host that is lost";
 
     /* srun might wait for the lost host's cores. */
-    if (!has_lost || total == 0 || !(names_lost_host(t) || (t->call.dialect->is_slurm && total > present->slots))) {
+    if (!has_lost || total == 0 ||
+        !(names_lost_host(t) || (t->call.dialect->starts_job_step && total > present->slots))) {
         const cairn_survey_outcome outcome = survey(t, false, TRANSLATION_NO_PROGRAM);
 
         if (outcome == SURVEY_DONE && (!(has_lost || t->stored_count > 0) || has_expected_counts(t))) {
@@ -186,8 +189,8 @@ static cairn_survey_outcome survey_to_fit(cairn_translation *t)
 static cairn_survey_outcome survey_programs(cairn_translation *t, const cairn_run_options *options)
 {
     const cairn_survey_outcome outcome = survey_to_fit(t);
-    const bool checks =
-        outcome == SURVEY_DONE && !t->call.dialect->is_slurm && t->stored_count == 0 && options->container == NULL;
+    const bool checks = outcome == SURVEY_DONE && !t->call.dialect->starts_job_step && t->stored_count == 0 &&
+                        options->container == NULL;
 
     for (uint32_t i = 0; checks && i < t->survey.count; i++) {
         const cairn_step_task *const task = &t->survey.tasks[i];
@@ -207,7 +210,7 @@ static cairn_survey_outcome survey_programs(cairn_translation *t, const cairn_ru
  * allocation, a host that cannot be reached is the request's own fault. */
 static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_run_options *options)
 {
-    const bool in_job = getenv("SLURM_JOB_ID") != NULL;
+    const bool in_job = cairn_scheduler_has_job();
     const bool has_hosts = in_job || t->present.whole.nodes.count > 0;
     bool was_refused = false;
     unsigned collisions = 0;
@@ -335,10 +338,10 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
 /* Outside an allocation, srun would submit a job of its own. */
 static cairn_status check_allocation(const cairn_translation *t, cairn_error *error)
 {
-    if (!t->call.dialect->is_slurm || getenv("SLURM_JOB_ID") != NULL) {
+    if (!t->call.dialect->starts_job_step || cairn_scheduler_has_job()) {
         return CAIRN_OK;
     }
-    return cairn_value_in(&t->present.known, "SLURM_JOB_ID") != NULL
+    return cairn_value_in(&t->present.known, cairn_scheduler_variable_name(SCHEDULER_JOB_ID)) != NULL
                ? cairn_fail(error, CAIRN_E_STATE, "the script calls srun, so it must be resumed in a Slurm job")
                : cairn_fail(error, CAIRN_E_INVALID,
                             "a checkpointed script can call srun only within a job: submit it with `cairn sbatch`");

@@ -10,6 +10,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/invocation.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -232,7 +233,7 @@ const char *serve_resume_obstacle(serve_request *r, const serve_job *job)
         return r->server->options->programs != NULL ? NULL
                                                     : "this server cannot start jobs; run it with --programs DIR";
     }
-    if (slurm_job != 0 && slurm_job != cairn_leading_u64(getenv("SLURM_JOB_ID"), 0)) {
+    if (slurm_job != 0 && slurm_job != cairn_scheduler_number(SCHEDULER_JOB_ID)) {
         return serve_printf(r,
                             "the run was in Slurm job %" PRIu64
                             ", and this server is not; unless it is queued already, submit it again with sbatch",

@@ -8,6 +8,7 @@
 #include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -140,9 +141,7 @@ void cairn_step_request_free(cairn_step_request *request)
 
 bool cairn_step_request_is_command(const cairn_step_request *request)
 {
-    const char *const name = cairn_path_base(request->launcher);
-
-    return strcmp(name, "sbatch") == 0 || strcmp(name, "scancel") == 0 || strcmp(name, "scontrol") == 0;
+    return cairn_scheduler_find_command(cairn_path_base(request->launcher)) != NULL;
 }
 
 /* Intel's Hydra starts its proxies through a program of its own, which lies beside it. */

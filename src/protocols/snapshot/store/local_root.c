@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/path.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,7 +63,7 @@ static void remove_marks(const char *root, const char *except)
 /* Without space for the mark, the lock still protects the directory while there are ranks. */
 static void mark(const char *root)
 {
-    const uint64_t job = cairn_leading_u64(getenv("SLURM_JOB_ID"), 0);
+    const uint64_t job = cairn_scheduler_number(SCHEDULER_JOB_ID);
     char name[MARK_BYTES] = "";
     char path[CAIRN_PATH_BYTES];
 

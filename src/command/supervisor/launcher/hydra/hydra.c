@@ -1,6 +1,7 @@
 /* Hydra, the mpiexec of MPICH's family, as the launcher. It starts cairn-rank (src/command/rank),
  * which starts the rank. It passes on the whole environment, and binds no rank unless the user
  * asks for that. docs/internals/hydra.md explains the workarounds. */
+#include "command/scheduler/job.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/hydra/hosts.h"
 #include "foundation/base/fail.h"
@@ -91,24 +92,13 @@ static cairn_status prepare(const cairn_launch_plan *plan, cairn_error *error)
     return needs_hostfile(plan) && plan->options->layout == NULL ? cairn_hydra_write_hosts(plan, error) : CAIRN_OK;
 }
 
-/* Hydra starts one proxy on each host by srun, and the ranks inherit its cores. Without
- * SLURM_NO_KILL a lost host ends the whole step, as it should. */
-static void set_for_slurm(cairn_command *command)
-{
-    for (const char *const *name = CAIRN_ARGV("SLURM_NTASKS_PER_NODE", "SLURM_DISTRIBUTION", "SLURM_NO_KILL");
-         *name != NULL; name++) {
-        cairn_command_unsetenv(command, *name);
-    }
-    cairn_command_setenv(command, "SLURM_CPU_BIND", "none");
-}
-
 static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
     char path[CAIRN_PATH_BYTES];
 
     (void)scratch;
     if (plan->options->allocation.nodes.count > 0) {
-        set_for_slurm(command);
+        cairn_scheduler_prepare_launcher(SCHEDULER_HYDRA, &command->environment);
     }
     if (needs_hostfile(plan)) {
         (void)cairn_rundir_path(path, plan->options->dir, RUNDIR_HOSTS_BY_RANK, NULL);
@@ -127,7 +117,11 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 
 const cairn_launcher cairn_hydra = {
     .name = "mpirun",
-    .is_hydra = true,
+    .separates_output = true,
+    .takes_no_input = true,
+    .needs_own_path = true,
+    .wraps_ranks = true,
+    .keeps_sigtstp = true,
     .one_per_host = "-ppn 1",
     .check = check,
     .probe = probe,

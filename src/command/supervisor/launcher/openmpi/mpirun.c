@@ -11,6 +11,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -152,7 +153,9 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
         options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
     /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
      * The ranks need mpirun and its daemons for a last snapshot in between. */
-    traits->blocks_sigterm = options->allocation.nodes.count > 0 && cairn_no_sigterm_prefix(traits->no_sigterm);
+    const bool gets_sigterm =
+        options->allocation.nodes.count > 0 && (cairn_scheduler_current()->warning_signals & 1U << SIGTERM) != 0;
+    traits->blocks_sigterm = gets_sigterm && cairn_no_sigterm_prefix(traits->no_sigterm);
     /* A user who sets the verbosity may have turned the reports off. */
     traits->reports_rank_ends = !is_set(options, traits, openmpi->end_reports);
     return CAIRN_OK;
@@ -198,13 +201,13 @@ static bool pins_threads(void)
                         : getenv("OMP_PLACES") != NULL || getenv("KMP_AFFINITY") != NULL;
 }
 
-/* Whether the user has asked Slurm for several cores for each rank, of which mpirun would give one,
- * and the ranks can share those of a host. */
-static bool has_cores_from_slurm(const cairn_launch_plan *plan)
+/* Whether the user has asked the batch system for several cores for each rank, of which mpirun would
+ * give one, and the ranks can share those of a host. */
+static bool has_cores_from_job(const cairn_launch_plan *plan)
 {
     const cairn_run_options *const options = plan->options;
 
-    return options->allocation.nodes.count > 0 && cairn_leading_u64(getenv("SLURM_CPUS_PER_TASK"), 0) > 1 &&
+    return options->allocation.nodes.count > 0 && cairn_scheduler_number(SCHEDULER_CPUS_PER_TASK) > 1 &&
            (!pins_threads() || options->ranks <= plan->placement.hosts.count);
 }
 
@@ -224,7 +227,7 @@ static void add_binding(const builder *b)
             return;
         }
     }
-    if (plan->program->is_bundled || has_cores_from_slurm(plan)) {
+    if (plan->program->is_bundled || has_cores_from_job(plan)) {
         /* Cairn's own jobs pin no threads, and `cairn serve` runs several at once. */
         policy = launched <= 2 || launched < 2 * plan->placement.hosts.count ? "none" : NULL;
     } else if (ranks == 1 && plan->program->may_be_serial) {
@@ -360,9 +363,8 @@ static void set_environment(const builder *b)
     } else if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
         cairn_command_setenv(b->command, variable, "%s%s", traits->blocks_sigterm ? traits->no_sigterm : "", agent);
     }
-    /* Otherwise Slurm ends all daemons when one host is lost, and mpirun cannot tell which. */
     if (b->plan->options->allocation.nodes.count > 0) {
-        cairn_command_setenv(b->command, "SLURM_NO_KILL", "set");
+        cairn_scheduler_prepare_launcher(SCHEDULER_OPEN_MPI, &b->command->environment);
     }
 }
 

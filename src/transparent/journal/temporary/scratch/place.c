@@ -10,6 +10,7 @@
 #include "foundation/rundir/steps/allocations.h"
 #include "foundation/rundir/steps/session.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/scheduler/scheduler.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -44,7 +45,7 @@ static cairn_status find_place(jn_scratch *scratch, const cairn_session *session
                                cairn_error *error)
 {
     const uint32_t count = cairn_allocations_count(scratch->dir);
-    const char *node = getenv("SLURMD_NODENAME");
+    const char *node = cairn_scheduler_getenv(SCHEDULER_THIS_HOST);
     char name[CAIRN_HOST_NAME_BYTES];
     cairn_strings allocation = {0};
     cairn_strings hosts = {0};
@@ -90,7 +91,7 @@ static const char *find_shifted(const jn_scratch *scratch, cairn_strings *presen
 static bool names_hosts(const cairn_step_request *request)
 {
     static const char *const options[] = {"w", "nodelist", "F", "nodefile", "H", "host", "machinefile", "rankfile"};
-    bool names = cairn_strings_find(&request->environment, "SLURM_HOSTFILE") != NULL;
+    bool names = cairn_strings_find(&request->environment, cairn_scheduler_variable_name(SCHEDULER_PLACEMENT)) != NULL;
 
     for (size_t i = 1; i < request->arguments.count; i++) {
         const char *word = request->arguments.items[i];
@@ -148,20 +149,20 @@ static void add_if_named(cairn_journal *journal, cairn_pack *origin, char *const
 /* A site's prolog makes a directory for the job, and names it in a variable or in its manual. */
 static void add_site_directories(cairn_journal *journal, cairn_pack *origin)
 {
-    static const char *const usual[] = {"/tmp", "/scratch", "/scratch/local", "/local", "/local/scratch", "/lscratch"};
+    const char *const *usual = cairn_scheduler_current()->temporary_parents;
     char path[CAIRN_PATH_BYTES];
     cairn_strings first = {0};
 
     (void)cairn_allocations_read(journal->temporary.scratch.dir, 0, &first, NULL);
-    const char *job = cairn_task_getenv(&first, "SLURM_JOB_ID");
+    const char *job = cairn_task_getenv(&first, cairn_scheduler_variable_name(SCHEDULER_JOB_ID));
 
     add_if_local(journal, origin, journal->temporary.variable);
     if (job != NULL) {
         add_if_named(journal, origin, environ, job);
         add_if_named(journal, origin, first.items, job);
     }
-    for (size_t i = 0; job != NULL && i < CAIRN_COUNT_OF(usual); i++) {
-        add_if_local(journal, origin, cairn_path_join(path, usual[i], job));
+    for (; job != NULL && *usual != NULL; usual++) {
+        add_if_local(journal, origin, cairn_path_join(path, *usual, job));
     }
     cairn_strings_free(&first);
 }
@@ -219,8 +220,8 @@ static void find_job(jn_scratch *scratch)
     cairn_strings first = {0};
 
     (void)cairn_allocations_read(scratch->dir, 0, &first, NULL);
-    const char *job = cairn_task_getenv(&first, "SLURM_JOB_ID");
-    const char *array = cairn_task_getenv(&first, "SLURM_ARRAY_JOB_ID");
+    const char *job = cairn_task_getenv(&first, cairn_scheduler_variable_name(SCHEDULER_JOB_ID));
+    const char *array = cairn_task_getenv(&first, cairn_scheduler_variable_name(SCHEDULER_ARRAY_ID));
 
     if (job != NULL && (array == NULL || strcmp(job, array) != 0)) {
         (void)snprintf(scratch->job, sizeof scratch->job, "%s", job);
