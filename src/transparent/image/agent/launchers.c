@@ -2,10 +2,11 @@
  * The new process examines its own executable, so it does not matter how that was found and
  * started. A wrapper of the same name runs until it reaches the real launcher.
  *
- * In a script, the commands that change Slurm's jobs are replaced too, so that no rollback repeats
- * them (supervisor/steps/command.h). */
+ * In a script, the commands that change a batch system's jobs are replaced too, so that no rollback
+ * repeats them (supervisor/steps/command.h). */
 #include "foundation/base/array.h"
 #include "foundation/rundir/steps/guess.h"
+#include "foundation/scheduler/scheduler.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/standin.h"
 
@@ -15,7 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND, SCONTROL } launcher_kind;
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND } launcher_kind;
 
 /* The first row that matches counts. A site may have renamed a launcher, such as to srun.real, so a
  * name may have an extension if the library confirms it. */
@@ -43,9 +44,6 @@ static const struct launcher {
     {"srun", NULL, LAUNCHER},
     {"srun", "libslurm", LAUNCHER},
     {"sbcast", NULL, COMMAND}, /* standin/broadcast.c */
-    {"sbatch", NULL, COMMAND},
-    {"scancel", NULL, COMMAND},
-    {"scontrol", NULL, SCONTROL},
 };
 
 static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
@@ -74,7 +72,7 @@ static launcher_kind kind_of(const char *path)
             return launchers[i].kind;
         }
     }
-    return NO_LAUNCHER;
+    return cairn_scheduler_find_command(basename(path)) != NULL ? COMMAND : NO_LAUNCHER;
 }
 
 /* Only the options before the first word that may be the program are examined. */
@@ -96,15 +94,15 @@ static bool starts_nothing(int argc, char **argv)
     return false;
 }
 
-/* scontrol takes its subcommands in any case, and abbreviated. */
-static bool changes_jobs(char **argv)
+/* A command that is in no batch system's row always counts. */
+static bool changes_jobs(const cairn_scheduler_command *command, char **argv)
 {
-    static const char *const changes[] = {"update", "requeuehold", "hold",   "uhold",  "release", "suspend",
-                                          "resume", "notify",      "create", "delete", "top"};
-
-    for (argv++; *argv != NULL && strncasecmp(*argv, "show", strlen(*argv)) != 0; argv++) {
-        for (size_t i = 0; i < CAIRN_COUNT_OF(changes); i++) {
-            if (strncasecmp(*argv, changes[i], strlen(*argv)) == 0) {
+    if (command == NULL || command->subcommands == NULL) {
+        return true;
+    }
+    for (argv++; *argv != NULL && strncasecmp(*argv, command->query, strlen(*argv)) != 0; argv++) {
+        for (const char *const *change = command->subcommands; *change != NULL; change++) {
+            if (strncasecmp(*argv, *change, strlen(*argv)) == 0) {
                 return true;
             }
         }
@@ -112,13 +110,13 @@ static bool changes_jobs(char **argv)
     return false;
 }
 
-static bool is_replaced(launcher_kind kind, int argc, char **argv)
+static bool is_replaced(launcher_kind kind, const char *path, int argc, char **argv)
 {
     if (kind == LAUNCHER || kind == UNSUPPORTED) {
         return argc > 1 && !starts_nothing(argc, argv);
     }
     return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(argc, argv) &&
-           (kind == COMMAND || changes_jobs(argv));
+           changes_jobs(cairn_scheduler_find_command(basename(path)), argv);
 }
 
 /* It waits for the owner to end the run: a script might ignore an exit status, and continue. */
@@ -185,7 +183,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
 
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(path) : NO_LAUNCHER;
-    if (!is_replaced(kind, argc, argv)) {
+    if (!is_replaced(kind, path, argc, argv)) {
         return;
     }
     const char *const name = basename(argv[0]);
