@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"
 
@@ -34,17 +35,13 @@ cairn_status cairn_back_move(cairn_run *run, uint64_t snapshot, cairn_error *err
 
 /* ---------------------------------------------------------------- --from N */
 
-static uint64_t slurm_job(void)
-{
-    return cairn_leading_u64(getenv("SLURM_JOB_ID"), 0);
-}
-
 bool cairn_back_is_requested(const cairn_run *run)
 {
     const cairn_run_back *const back = &run->record->back;
 
-    return run->options->back_to > 0 && !(cairn_scheduler_was_requeued() && back->job == slurm_job() &&
-                                          back->asked == run->options->back_to && !run->record->finished);
+    return run->options->back_to > 0 &&
+           !(cairn_scheduler_was_requeued() && back->job == cairn_scheduler_number(SCHEDULER_JOB_ID) &&
+             back->asked == run->options->back_to && !run->record->finished);
 }
 
 static cairn_status check(const cairn_run *run, uint64_t snapshot, cairn_error *error)
@@ -145,7 +142,7 @@ cairn_status cairn_back_on_request(cairn_run *run, cairn_error *error)
     if (status == CAIRN_OK) {
         status = cairn_store_numbers(run->options->dir, &before->snapshots, &before->count, error);
     }
-    run->record->back.job = slurm_job();
+    run->record->back.job = cairn_scheduler_number(SCHEDULER_JOB_ID);
     run->record->back.asked = snapshot;
     status = status == CAIRN_OK ? cairn_back_move(run, snapshot, error) : status;
     if (status == CAIRN_OK) {
