@@ -25,14 +25,31 @@ memory;os/host;os/host/peek.h;process_vm_readv(pid, &a, 1, &b, 1, 0);$(call proc
 descendants;os/host;os/host/descendants.h;f("task/%d/children");/children"
 passing;os/host;os/host/passing.h;part->cmsg_type = SCM_RIGHTS;SCM_RIGHTS|CMSG_(DATA|FIRSTHDR)
 proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
+slurm;scheduler;scheduler/scheduler.h or command/scheduler/job.h;getenv("SLURM_JOB_ID");"(SLURMD?_|SRUN_|#?SBATCH)|"s(queue|control|info|batch|cancel|acct|alloc)"|\bs(queue|control|info|cancel) (-|show|update)
 arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
 numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
 variables;rundir;rundir/config.h;getenv("CAIRN_DIR");"CAIRN_[A-Z_]+(=[^ ]*)?"
 paths;rundir;rundir/paths.h;f("%s/run.json", dir);("%[.0-9*]*s/|path_join[(].*, ")($names)([/"%]|$)
 RULES
 
-# Columns: the rule, a file that may break it, and why.
+# Columns: the rule, a file or a directory/ that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
+slurm src/command/scheduler/slurm.c is Slurm's driver
+slurm src/command/cli/sbatch/ is `cairn sbatch`, which takes sbatch's options and submits to Slurm
+slurm src/command/supervisor/launcher/srun.c is srun as a launcher
+slurm src/command/supervisor/translation/dialect_srun.c has srun's options and variables
+slurm src/command/supervisor/translation/carrier.c keeps srun's variables for a step from the carrier
+slurm src/command/supervisor/translation/count.c counts tasks as srun does
+slurm src/command/supervisor/translation/streams.c expands srun's patterns of file names
+slurm src/transparent/standin/broadcast.c stands in for sbcast
+slurm src/foundation/os/rank/launcher_numbers.c knows each launcher's variables for a rank
+slurm src/transparent/companion/relay/environment.c knows each launcher's variables for a rank
+slurm src/transparent/remote/openmpi/lone.c knows each launcher's variables for a rank
+slurm src/command/cli/run/detect.c knows each launcher's variables for a rank
+slurm jobs/options.h knows each launcher's variables for a rank
+slurm src/transparent/companion/relay/fabric.c lists the variables that libfabric reads
+slurm src/command/cli/run/usage.c names a variable in its help
+slurm src/command/cli/suggest.c suggests `cairn sbatch`
 proc src/transparent/port/port.c opens another process's memfd
 proc src/transparent/image/agent/ids/proc.c recognises the program's directories of /proc
 proc src/transparent/image/keeper/namespace.c mounts /proc in a new namespace
@@ -81,7 +98,7 @@ fail() {
 while IFS=';' read -r rule home instead sample pattern; do
     echo "$sample" | grep -qE "$pattern" || fail "the rule '$rule' does not find its sample"
     grep -E "$pattern" "$work/code" | grep -v "^src/foundation/$home/" | cut -d: -f1,2 >"$work/found" || true
-    sed -n "s/^$rule  *\([^ ]*\) .*/\1:/p" "$work/exceptions" >"$work/allowed"
+    sed -n "s/^$rule  *\([^ ]*\) .*/\1:/p" "$work/exceptions" | sed 's,/:$,/,' >"$work/allowed"
     grep -vFf "$work/allowed" "$work/found" >"$work/broken" || true
     while read -r place; do
         fail "$place: use $instead ($rule)"
