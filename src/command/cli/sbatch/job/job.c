@@ -204,6 +204,7 @@ int job_run(const char *wrapper)
     status = status == CAIRN_OK ? job_begin(j, &error) : status;
     if (cairn_debug_topics != 0 && j->log[0] != '\0' && access(j->log, F_OK) == 0) { /* DIR is this job's */
         cairn_rundir_debug_open(j->dir, false);
+        CAIRN_DEBUG(DEBUG_BATCH, "job %s has begun in %s", j->start.id, j->dir);
     }
     if (status == CAIRN_OK && j->exit_status == CONTINUE && (status = launch(j, &error)) == CAIRN_OK) {
         const char *const period = fields_get(&j->submission, "guard");
