@@ -1,6 +1,6 @@
-/* The processes of one host append to one file, each line by one write. No descriptor stays open: so
- * none is inherited or saved, and on NFS each line reaches the server at once. No lock is held during
- * a system call, because with --undo-files another thread may have to answer that call. */
+/* The processes of one host append to one file, each line by one write. No descriptor stays open:
+ * so none is inherited or saved, and on NFS each line reaches the server at once. No lock is held
+ * during a system call, because with --undo-files another thread may have to answer that call. */
 #include "foundation/os/debug_log.h"
 
 #include "foundation/base/array.h"

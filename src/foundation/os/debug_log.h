@@ -34,11 +34,11 @@ void cairn_debug_write(cairn_debug_topic topic, const char *format, ...) CAIRN_P
 
 /* Reads names of topics, or `all`, separated by commas. The error lists the topics. */
 cairn_status cairn_debug_parse(const char *list, unsigned *topics, cairn_error *error);
-/* Switches topics on, before other threads write. `name` is the writer, or what precedes its rank. */
+/* Call it before other threads write. `name` is the writer, or what precedes its rank. */
 void cairn_debug_start(unsigned topics, const char *host, const char *name);
 void cairn_debug_set_rank(uint32_t number, bool is_spare);
-/* Lines are held in memory until this names their file, to which only this host may append. At `limit`
- * bytes the file replaces PATH.old. Call it only once. */
+/* Lines are held in memory until this names their file, to which only this host may append. At
+ * `limit` bytes the file replaces PATH.old. Call it only once. */
 void cairn_debug_open(const char *path, uint64_t limit);
 bool cairn_debug_is_open(void);
 /* If no file was named, prints the held lines on standard error. */

@@ -1,5 +1,5 @@
-/* The debug log (os/debug_log.h) of a run: CAIRN_LOG chooses the topics, and each host has a file in
- * RUNDIR_DEBUG_LOG. Without topics these functions make no system call. */
+/* The debug log (os/debug_log.h) of a run: CAIRN_LOG chooses the topics, and each host has a file
+ * in RUNDIR_DEBUG_LOG. Without topics these functions make no system call. */
 #ifndef CAIRN_RUNDIR_DEBUG_H
 #define CAIRN_RUNDIR_DEBUG_H
 

@@ -200,7 +200,7 @@ cairn_status begin_program(companion *c)
         cairn_tree_resume(c->program.tree);
     }
     if (c->snapshot > 0 && c->rank == 0) {
-        CAIRN_DEBUG(DEBUG_RESTORE, "all %u programs are restored from snapshot %llu, and continue", c->count,
+        CAIRN_DEBUG(DEBUG_RESTORE, "all programs are restored from snapshot %llu, and continue",
                     (unsigned long long)c->snapshot);
     }
     c->is_replacement = false;

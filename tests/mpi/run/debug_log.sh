@@ -2,7 +2,10 @@
 # The debug log explains a killed transparent run: the snapshot, the loss, the choice of a snapshot
 # and the rollback of each file. It obeys its topics, begins at a resume, and is off by default.
 in_memory=yes
+# shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/run/queue.bash
+. "$(dirname "$0")/queue.bash"
 [ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
 dir=$room/dir log=$room/log
 mkdir "$room/work" && cd "$room/work" || exit 1
@@ -88,4 +91,18 @@ expect_text "$log" "/work/deleted: (restoring it|creating it anew)" "a removed f
 expect_text "$log" "restore: process 0 has the descriptor [0-9]+ again: file /.*/job," "a descriptor"
 expect_no_text "$log" "secret" "values and arguments"
 ! grep -vE '^[0-9-]{10}T[0-9:]{8}\.[0-9]{6}Z [^ ]+ (supervisor|rank0) [a-z]+: .' "$log" || fail "the form of a line"
+
+echo "- a batch job that inherits no variable has the topics of its submission"
+rm -r "$dir"
+export XDG_STATE_HOME=$room/state
+JOB=1 CAIRN_LOG=jurnal run "$cairn" sbatch --cairn-dir="$dir" --wrap true
+expect_code 2 "sbatch with an unknown topic"
+JOB=1 run "$cairn" sbatch --cairn-verbose --cairn-dir="$dir" --wrap true
+expect_code 0 "sbatch"
+SLURM_JOB_ID=1 run bash "$queue/1"
+expect_code 0 "the batch job"
+read_log
+expect_text "$log" " batch-job batch: job 1 has begun" "the batch job"
+expect_text "$log" " rank0 restore: the job starts from the beginning" "the batch job"
+expect_no_text "$dir/batch/submission" verbose "an option that an earlier release refuses"
 report

@@ -153,8 +153,8 @@ static void debug_command(const cairn_launch_plan *plan, const cairn_command *co
 
         cairn_pack_printf(&line, " %.*s%s", (int)length, words->items[i], words->items[i][length] != '\0' ? "..." : "");
     }
-    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s with %zu arguments on %u ranks and %u spares%s%s", plan->number,
-                plan->program->path, own, plan->options->ranks, cairn_plan_ranks(plan) - plan->options->ranks,
+    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s (ranks: %u, with spares and anchor: %u)%s%s", plan->number,
+                plan->program->path, plan->options->ranks, cairn_plan_ranks(plan),
                 plan->reason[0] != '\0' ? ", because " : "", plan->reason);
     CAIRN_DEBUG(DEBUG_LAUNCH, "its command is:%s", cairn_shell_text(&line));
     free(line.data);

@@ -201,8 +201,8 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
         if (p->self == COORDINATOR) {
             CAIRN_DEBUG(DEBUG_RESTORE,
-                        "snapshot %" PRIu64 " is chosen: it is the newest that all ranks can open (%s, taken %s by %u "
-                        "ranks)",
+                        "snapshot %" PRIu64 " is chosen: it is the newest that all ranks can open (%s, taken %s, "
+                        "ranks: %u)",
                         number, local != NULL ? "on the hosts" : "in DIR", o.summary.committed, o.summary.count);
         }
         p->checkpoint->storage->chosen = o;
@@ -416,6 +416,9 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
     cairn_schedule_begin(p);
     if (p->recover && own->interval >= 0.0 && !(out->restored && out->old_count == p->count)) {
         /* Without one of as many processes nobody can be replaced. */
+        if (p->self == COORDINATOR) {
+            CAIRN_DEBUG(DEBUG_SNAPSHOT, "a snapshot is due at once: a recovery in place needs one of these ranks");
+        }
         own->next_snapshot = own->attempt_began;
     }
     return CAIRN_OK;

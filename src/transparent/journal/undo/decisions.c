@@ -106,8 +106,8 @@ void jn_debug_plan(const jn_undo *u)
     if (!CAIRN_DEBUG_IS_ON(DEBUG_JOURNAL)) {
         return;
     }
-    CAIRN_DEBUG(DEBUG_JOURNAL, "the plan of this host rests on %u entries in %zu files of the journal",
-                plan->item_count, plan->source_count);
+    CAIRN_DEBUG(DEBUG_JOURNAL, "the plan of this host is made; journal entries: %u, in files: %zu", plan->item_count,
+                plan->source_count);
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         if (plan->nodes[i].is_unclaimed) {
             add_line(&lines, jn_known_path(plan, i), "what may not be the job's is saved before the rollback");
