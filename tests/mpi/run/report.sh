@@ -69,12 +69,13 @@ for wanted in '^  step 1: record and options' '^Left out:' 'CAIRN_LOG=all' "^Wro
 done
 
 echo "- a program whose standard error is in the launcher's log"
-run "$cairn" run --dir plain -n 1 --restarts 0 --mpirun-args '-x A=PrivateA' --resume-with PrivateResume -- \
-    bash -c 'echo PrivateError >&2; exit 9' PrivateArgument
+CAIRN_LOG=all run "$cairn" run --dir plain -n 1 --restarts 0 --mpirun-args '-x A=PrivateA' \
+    --resume-with PrivateResume -- bash -c 'echo PrivateError >&2; exit 9' PrivateArgument
 expect_text plain/log/mpirun.log '^PrivateError' "the marker"
 rule=$(printf -- '-%.0s' {1..74})
 printf '%s\n' "$rule" PrivateTable "$rule" "$rule" 'mpirun noticed the cause' "$rule" \
     'PrivateHalfcairn: run: stopped. To resume: cairn ./a PrivateArgument' \
+    'cairn: run: to go on from it: cairn run -n 2 --dir plain -- heat PrivateArgument' \
     'cairn: run: --export=ALL,KEY=PrivateValue is refused' >>plain/log/mpirun.log
 make_report "plain" plain
 for wanted in 'exit status 9' '^option: --mpirun-args -x A=\.\.\.$' '^\| mpirun noticed the cause' \

@@ -168,8 +168,10 @@ void report_redact_option(cairn_pack *line, const char *option)
 /* The rest of a message is a command or an excerpt of a damaged file after these words. */
 static const char *find_quotation(const char *message)
 {
-    static const char *const introductions[] = {
-        "To resume", "To start from the beginning", "different arguments (", "leave out `run`", "-args '", " near '"};
+    static const char *const introductions[] = {"To resume", "To start from the beginning", "arguments (",
+                                                "leave out `run`", "-args '", " near '", " -- ",
+                                                /* A log may have the messages of earlier releases. */
+                                                "cairn run -n ", "is at work here ("};
     const char *first = NULL;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(introductions); i++) {
