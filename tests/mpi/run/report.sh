@@ -79,7 +79,8 @@ printf '%s\n' "$rule" PrivateTable "$rule" "$rule" 'mpirun noticed the cause' "$
     'cairn: run: --export=ALL,KEY=PrivateValue is refused' >>plain/log/mpirun.log
 make_report "plain" plain
 for wanted in 'exit status 9' '^option: --mpirun-args -x A=\.\.\.$' '^\| mpirun noticed the cause' \
-    '^cairn: run: stopped' 'is refused$' "left out: the program's standard error"; do
+    '^cairn: run: stopped' 'is refused$' "left out: the program's standard error" \
+    'Z [^ ]+ supervisor launch: '; do
     expect_text "$file" "$wanted" "plain"
 done
 

@@ -16,8 +16,8 @@
 /* paths.def does not list the contents of these, but Cairn chooses all their names. */
 static bool has_only_own_names(const cairn_rundir_entry *directory)
 {
-    return directory != NULL &&
-           (*directory == RUNDIR_JOURNAL || *directory == RUNDIR_JOURNAL_INDEX || *directory == RUNDIR_ACCEPTOR);
+    return directory != NULL && (*directory == RUNDIR_JOURNAL || *directory == RUNDIR_JOURNAL_INDEX ||
+                                 *directory == RUNDIR_ACCEPTOR || *directory == RUNDIR_DEBUG_LOG);
 }
 
 /* The directory of a step is laid out like DIR, and has further files. */

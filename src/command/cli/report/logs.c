@@ -266,9 +266,8 @@ void report_print_debug_log(report_document *document, const char *dir)
     uint64_t step;
     size_t omitted = 0;
 
-    (void)cairn_rundir_path(path, cairn_step_locate(dir, script, &step) ? script : dir, RUNDIR_LOG, NULL);
-    const cairn_status status =
-        cairn_dir_list(cairn_path_join(directory, path, "debug"), is_debug_file, &files, &error);
+    (void)cairn_rundir_path(directory, cairn_step_locate(dir, script, &step) ? script : dir, RUNDIR_DEBUG_LOG, NULL);
+    const cairn_status status = cairn_dir_list(directory, is_debug_file, &files, &error);
 
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         REPORT_PRINT(document, "[%s]\n", error.text);
