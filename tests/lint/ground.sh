@@ -50,6 +50,7 @@ slurm jobs/options.h knows each launcher's variables for a rank
 slurm src/transparent/companion/relay/fabric.c lists the variables that libfabric reads
 slurm src/command/cli/run/usage.c names a variable in its help
 slurm src/command/cli/suggest.c suggests `cairn sbatch`
+slurm src/command/cli/report/run.c shows the submission that `cairn sbatch` has stored
 proc src/transparent/port/port.c opens another process's memfd
 proc src/transparent/image/agent/ids/proc.c recognises the program's directories of /proc
 proc src/transparent/image/keeper/namespace.c mounts /proc in a new namespace
