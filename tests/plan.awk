@@ -21,6 +21,8 @@ function is_in_suite(name) {
 # change(PART, NAME, 1) puts a test into a part, and -1 takes it out.
 function change(part, name, sign,   kind) {
     member[part, name] = sign > 0
+    if (sign > 0) added[part, ++size[part]] = name
+    else if (added[part, size[part]] == name) size[part]--
     kind = has(name, "alone") ? "alone" : lane[name] == "sites" ? "sites" : "shared"
     sum[part, kind] += sign * seconds[name]
     if (has(name, "cluster") && kind == "shared") sum[part, "cluster"] += sign * seconds[name]
@@ -35,8 +37,8 @@ function max(a, b) {
 function duration(part,   i, name, shared, sites) {
     shared = max(sum[part, "shared"] / 3.5, sum[part, "cluster"])
     sites = sum[part, "sites"] / 2
-    for (i = 1; i <= count; i++) {
-        name = names[i]
+    for (i = 1; i <= size[part]; i++) {
+        name = added[part, i]
         if (!member[part, name] || has(name, "alone") || has(name, "divisible")) continue
         if (lane[name] == "sites") sites = max(sites, seconds[name])
         else shared = max(shared, seconds[name])
@@ -115,6 +117,10 @@ END {
     sort_shortest_first()
     if (suite == "changed") choose()
     else divide()
+    if (size[shard] == 0) {
+        print "tests/plan: no test is chosen" >"/dev/stderr"
+        exit 1
+    }
     printf "# This is expected to take %d s.\n", duration(shard)
     if (long_ones != "") print "# Left to ./dev test all long:" long_ones
     for (i = count; i >= 1; i--) {

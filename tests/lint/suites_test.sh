@@ -72,7 +72,7 @@ chooses unit.a basic
 chooses 'mpi.quick mpi.slow sanitizers sim.toy_mutants' wide
 chooses 'sites.disk sites.disk.all' sites long
 chooses 'lint mpi.quick mpi.slow sanitizers sim.toy_mutants sites.disk unit.a' all
-for words in 'all --shard 3/2' 'all --shard' 'wide long' 'changed --budget soon' none; do
+for words in 'all --shard 3/2' 'all --shard' 'all --shard 9/9' 'wide long' 'changed --budget soon' none; do
     # shellcheck disable=SC2086 # several words
     ! tests/plan $words >"$work/out" 2>&1 || fail "$words was accepted"
 done

@@ -195,7 +195,7 @@ else()
   endforeach()
 endif()
 
-# These run in `./dev test wide` only: the mutants, which test the simulators and not Cairn, and the
+# These are wide: the mutants, which test the simulators and not Cairn, and the
 # longest runs of seeds and states. Their shorter twins (_determinism, _small) check the same properties.
 get_directory_property(wide_tests TESTS)
 list(FILTER wide_tests INCLUDE REGEX
