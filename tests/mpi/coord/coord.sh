@@ -2,6 +2,7 @@
 # timeout: 240
 # The coordination service: its handles in the processes of a job; and `cairn kv` against processes that hold it (jobs/coord):
 # every command, cas races, locks whose tokens rise, watches that go on, paused processes, everything again after a stop.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
 dir=$room/dir

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Options of `cairn run` in real runs: the progress bar on a terminal, --interval auto with --mtbf,
 # --clock vector, --wait-timeout; and numbers in a locale with a decimal comma.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
 job=("$jobs/bank" --accounts 10 --transfers 1000 --work 1000)

@@ -2,6 +2,7 @@
 # timeout: 180
 # cairn stop: a run is told to stop for good, by a file in DIR; who obeys an old request and who does not; one run makes room for another;
 # what cairn run takes from a Slurm allocation.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
 unset "${!SLURM_@}"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Slow snapshots: the warning about --grace, and the stop before the end of the allocation.
 # shellcheck disable=SC2154
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 unset "${!SLURM_@}"
 dir=$room/dir

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # Lamport's rules and the strong clock condition over random traffic; 1, 2, 3, 4 and 8 processes, both kinds of clock.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # Collectives of all types and operations against what each process computes by itself; 1, 2, 3, 4 and 8 processes.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 

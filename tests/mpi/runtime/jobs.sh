@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 200
 # The jobs heat and bank: right answers, the same on every number of processes, and clear refusals.
+in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
@@ -53,13 +54,13 @@ echo "- wrong arguments: exit status 3 and one line"
 refuse() { # refuse JOB PATTERN ARGS...
     local job=$1 pattern=$2
     shift 2
-    on 3 "$job" "$@"
+    on "${ranks:-2}" "$job" "$@"
     expect_code 3 "$job $*"
     expect_text "$err" "^$job: $pattern" "$job $*"
     [ "$(grep -c "^$job: " "$err")" -eq 1 ] || fail "$job $*: not said exactly once"
     [ ! -s "$out" ] || fail "$job $*: something on stdout"
 }
-refuse heat '--size 2: fewer rows than ranks \(3\)' --size 2
+ranks=3 refuse heat '--size 2: fewer rows than ranks \(3\)' --size 2
 refuse heat '--size x: must be an integer' --size x
 refuse heat '--steps -1: must be an integer' --steps -1
 refuse heat '--alpha 0: ' --alpha 0

@@ -1,6 +1,7 @@
 #!/bin/bash
 # The message path of --transparent without deaths: flow control, progress, threads, several MPI
 # programs in a rank, the environment and the trace. plain_messages.c describes the cases.
+in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
