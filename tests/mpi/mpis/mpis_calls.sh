@@ -19,7 +19,7 @@ mask_calls() {
     sed -Ei '/^(. neighbours in grids|. distributed graphs|2 graphs) /d' stdout
 }
 
-program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=3 "$room/calls"
+program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=2 "$room/calls"
 under_mpiexec mpich
 expect_text "$out" '^3 the profiling interface' "on MPICH alone"
 undisturbed

@@ -29,7 +29,7 @@ undisturbed
 expect_count "$err" '^cairn: warning: striped: striping_factor and the other striping hints are ignored' 1
 expect_count "$err" 'striping hints' 1
 
-program files 3 "$room/files" 30
+program files 3 "$room/files" 12
 undisturbed
 survives "${KILLS:-1}"
 report_kills

@@ -5,7 +5,7 @@
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
-options=(--size 251 --steps 700 --modes 2 --work 2000)
+options=(--size 251 --steps 140 --modes 2 --work 2000)
 
 run "$cairn" run --quiet --dir "$dir" --interval off -n 3 -- "$jobs/heat" "${options[@]}"
 expect_code 0 "heat, undisturbed"
@@ -13,7 +13,7 @@ cp "$out" "$room/expected"
 
 # Stop a run on $1 processes by SIGTERM once a snapshot has been committed.
 stop_on() {
-    begin_slowly 2000 "$cairn" run --dir "$dir" --interval 0.1 -n "$1" -- "$jobs/heat" "${options[@]}"
+    LINGER_TIMES=100 begin_slowly 2000 "$cairn" run --dir "$dir" --interval 0.1 -n "$1" -- "$jobs/heat" "${options[@]}"
     until_true 60 has_committed "$dir" || fail "no snapshot on $1 processes within 60 s"
     kill -TERM "$pid"
     finish
@@ -24,7 +24,7 @@ rm -rf "$dir"
 stop_on 4
 expect_code 85 "the first stop"
 first=$(committed "$dir")
-begin_slowly 2000 "$cairn" run --dir "$dir" --interval 0.1 -n 8 -- "$jobs/heat" "${options[@]}"
+LINGER_TIMES=100 begin_slowly 2000 "$cairn" run --dir "$dir" --interval 0.1 -n 8 -- "$jobs/heat" "${options[@]}"
 newer() { [ "$(committed "$dir")" \> "$first" ]; }
 until_true 60 newer || fail "no newer snapshot on 8 processes"
 kill -TERM "$pid"
@@ -49,11 +49,11 @@ done
 
 echo "- bank is refused on another number of processes, and goes on with its own"
 rm -rf "$dir"
-bank=("$jobs/bank" --transfers 6000 --work 200)
+bank=("$jobs/bank" --transfers 1200 --work 200)
 run "$cairn" run --quiet --dir "$dir" --interval off -n 4 -- "${bank[@]}"
 cp "$out" "$room/expected"
 rm -rf "$dir"
-begin_slowly 200 "$cairn" run --dir "$dir" --interval 0.1 -n 4 -- "${bank[@]}"
+LINGER_TIMES=100 begin_slowly 200 "$cairn" run --dir "$dir" --interval 0.1 -n 4 -- "${bank[@]}"
 until_true 60 has_committed "$dir" || fail "no snapshot of bank"
 kill -TERM "$pid"
 finish

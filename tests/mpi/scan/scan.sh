@@ -19,7 +19,7 @@ same() {
 }
 
 echo "- DuckDB's answers"
-for n in 1 2 3 4 8; do
+for n in 1 3 8; do # 2 and 4 follow below
     scan_on "$n" --group-by origin --agg 'count,mean(delay),max(delay)' "$flights"
     expect_code 0 "origin on $n"
     same "$expected/flights-origin.csv" "origin on $n"
@@ -50,7 +50,7 @@ echo "- conditions and sketches: the same on any number of processes, after kill
 sketches='count,variance(delay),stddev(delay),median(delay),approx_quantile(delay,0.95),approx_distinct(date)'
 sketches+=',mode(distance),mode(destination),geomean(distance)'
 options=(--where "delay > 0 and not starts_with(origin, 'A')" --group-by origin --agg "$sketches" --order-by 'median(delay) desc')
-for n in 1 2 3 8; do
+for n in 1 2 8; do # 3 follows below
     scan_on "$n" "${options[@]}" "$flights"
     expect_code 0 "sketches on $n"
     [ "$n" != 1 ] || cp "$out" "$room/sketches.csv"
@@ -167,7 +167,7 @@ echo "- wrong arguments and input"
 wrong() {
     local pattern=$1
     shift
-    scan_on 3 "$@"
+    scan_on 2 "$@"
     expect_code 3 "$*"
     expect_text "$err" "^scan: $pattern" "$*"
     [ "$(grep -c '^scan: ' "$err")" -eq 1 ] || fail "$*: said more than once"

@@ -12,10 +12,13 @@ scan_on() {
     run_mpirun -n "$count" "$jobs/scan" --format csv "$@"
 }
 
-run "$cairn" run --quiet -n 3 --dir "$room/dir" --interval 0.1 -- "$jobs/heat" --size 300 --steps 600 --work 2000
-expect_code 0 "a job with snapshots"
+begin_slowly 2000 "$cairn" run --quiet -n 3 --dir "$room/dir" --interval 0.1 -- \
+    "$jobs/heat" --size 300 --steps 100000 --work 2000
+until_true 30 has_committed "$room/dir" || give_up "no snapshot"
+kill -TERM "$pid"
+finish
+expect_code 85 "a job with snapshots"
 number=$(committed "$room/dir")
-[ -n "$number" ] || give_up "no snapshot"
 mkdir "$room/parts" "$room/chunked" "$room/text"
 cp "$room/dir/snapshots/$number"/process-*.h5 "$room/parts/"
 for part in "$room"/parts/*.h5; do

@@ -124,7 +124,7 @@ int main(int argc, char **argv)
     for (int round = 0; round < rounds; round++) {
         take_turns(shared, (uint64_t)round, &added);
         churn(round);
-        if (world_rank == 0 && round % 10 == 0) {
+        if (world_rank == 0 && (round % 10 == 0 || round == rounds / 2)) {
             printf("round %d\n", round);
             (void)fflush(stdout);
         }

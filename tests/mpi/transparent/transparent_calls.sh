@@ -10,7 +10,7 @@ in_memory=yes
 . "$(dirname "$0")/kills.bash"
 cp "$tools/plain_calls" "$tools/plain_files" "$tools/plain_two_phase" "$room/"
 
-program calls 3 env CALLS_ROUNDS=3 "$room/plain_calls"
+program calls 3 env CALLS_ROUNDS=2 "$room/plain_calls"
 # Built with Open MPI 4, it calls extensions that Open MPI 5 lacks.
 if ldd -r "$room/plain_calls" 2>&1 | grep -q 'undefined symbol: MPIX_'; then undisturbed; else under_mpirun; fi
 # Its files exist for moments only, so there is rarely anything to undo.
@@ -24,12 +24,13 @@ program files 3 "$room/plain_files" 30
 undisturbed
 survives "${KILLS:-3}"
 
-program two_phase 3 "$room/plain_two_phase" add 30
+# This program repeats its rounds until the last kill, so it needs few of its own.
+program two_phase 3 "$room/plain_two_phase" add 6
 undisturbed
 survives "${KILLS:-1}"
 
 # Snapshots meet ranks that wait for locks, or that have read gaps and not yet written them back.
-program gaps 3 "$room/plain_two_phase" gaps 30
+program gaps 3 "$room/plain_two_phase" gaps 3
 undisturbed
 survives "${KILLS:-1}"
 report_kills

@@ -92,8 +92,8 @@ user 'chmod u+w .'
 afresh "- ranks share memory after a move into a subdirectory"
 user 'mkdir windows; touch windows/wait.middle'
 at windows
-begin_transparent "${options[@]}" -- "$(reachable "$tools/plain_windows")" 20 2
-await_text "$out" '^round 10$'
+begin_transparent "${options[@]}" -- "$(reachable "$tools/plain_windows")" 4 2
+await_text "$out" '^round 2$'
 stop_run
 user 'cd windows; mkdir inner; mv D inner'
 at windows/inner

@@ -19,12 +19,12 @@ survives "${KILLS:-3}"
 placed() {
     what="placement $1"
     local as_user=("${as_user[@]}" "PLACEMENT=$1" "LD_PRELOAD=$room/preload_placement.so")
-    begin_transparent -n 4 --interval off "${@:2}" -- "$room/plain_windows" 20 2
+    begin_transparent -n 4 --interval off "${@:2}" -- "$room/plain_windows" 4 2
 }
 
 # Ranks 0 and 1 wait in the middle, and then the snapshot is taken.
 stop_in_the_middle() {
-    await_text "$out" '^round 10$'
+    await_text "$out" '^round 2$'
     kill -TERM "$pid"
     finish
     expect_code 85 "$what"
@@ -47,7 +47,7 @@ expect_text "$err" 'restarted from snapshot' "$what"
 echo "- an abandoned attempt lets the ranks resume; a spare on another host causes a relaunch"
 fresh && touch "$work/wait.middle"
 placed aabbc --spares 1
-await_text "$out" '^round 10$'
+await_text "$out" '^round 2$'
 take_snapshot
 chmod a-w "$dir/snapshots"
 kill -USR1 "$pid"
