@@ -5,7 +5,9 @@
 # covers: src/protocols/spanning
 # A process is killed and the others go on: messages, collectives, serving, snapshots, leaving.
 #
-#   lost.sh [CASE]      stopped: it is not killed, but silent; silent.sh has that looked at
+#   lost.sh [CASE [RANKS VICTIM]]
+#
+# In the case `stopped`, which silent.sh runs, the process is not killed but silent.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
@@ -24,6 +26,11 @@ lose() {
     [ "$name" = leaving ] || [ "$name" = late ] ||
         expect_text "$err" "rank $victim is lost; the others continue; no more snapshots" "$name without $victim"
 }
+
+if [ $# -eq 3 ]; then
+    lose "$2" "$1" "$3"
+    report
+fi
 
 for name in ${1:-received torn sent collective serve snapshot leaving late}; do
     echo "- $name"

@@ -46,5 +46,13 @@ for signal in KILL STOP; do
 done
 
 echo "- one that was stopped for too long ends when it goes on"
-bash "$(dirname "$0")/lost.sh" stopped || fail "stopped"
+# These jobs only wait, so they run side by side.
+started=()
+for pair in 4:0 4:2 2:1; do
+    bash "$(dirname "$0")/lost.sh" stopped "${pair%:*}" "${pair#*:}" &
+    started+=("$!")
+done
+for pid in "${started[@]}"; do
+    wait "$pid" || fail "stopped"
+done
 report
