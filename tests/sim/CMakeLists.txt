@@ -198,6 +198,8 @@ endif()
 # These run in `./dev test wide` only: the mutants, which test the simulators and not Cairn, and the
 # longest runs of seeds and states. Their shorter twins (_determinism, _small) check the same properties.
 get_directory_property(wide_tests TESTS)
-list(FILTER wide_tests INCLUDE REGEX
-     "mutants|^sim[.](paxos|paxos_core|detector|(suspicion|scale)_large|explore_single_refusals|tables_[a-z]+_(eager|lazy))$")
+set(longest paxos paxos_core detector snapshot recovery match kept journal "(suspicion|scale)_large"
+    "tables_[a-z]+_(eager|lazy)" explore_single_refusals "explore_multi_(writing|election|admitted)")
+list(JOIN longest "|" longest)
+list(FILTER wide_tests INCLUDE REGEX "mutants|^sim[.](${longest})$")
 set_property(TEST ${wide_tests} APPEND PROPERTY LABELS wide)
