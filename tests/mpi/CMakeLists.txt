@@ -1,7 +1,7 @@
-# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME. Each takes two of the seven places of
-# tests/run, so three run at once beside a cluster or a unit: more would only take the cores from
-# each other. programs/NAME.c becomes build/tests/program_NAME, and preload/NAME.c the library
-# build/tests/preload_NAME.so, to be preloaded into a job.
+# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME. Each takes two of the places of tests/run,
+# whose odd number leaves one for a cluster or a unit. programs/NAME.c becomes
+# build/tests/program_NAME, and preload/NAME.c the library build/tests/preload_NAME.so, to be
+# preloaded into a job.
 if(NOT CAIRN_MPI)
   return()
 endif()
