@@ -30,16 +30,55 @@ exec {leash}> >(trap '' INT TERM HUP && exec >/dev/null 2>&1 && cat && rm -rf "$
 # One mpirun that ends takes away the folder that all share in /tmp while another one begins there, which then fails. And what
 # is left by those that are killed goes with the rest.
 mkdir -m 1777 "$room/tmp" && export TMPDIR=$room/tmp
-# libfabric looks for all kinds of fast networks whenever a program begins; the tests have none. What Open MPI makes of it is left as it
-# is, since `cairn run` does not choose where the environment has.
-export FI_PROVIDER=tcp
-# Every rank looks at the machine through hwloc, whose plugins load X11 and OpenCL, and which reads each PCI device. In a virtual machine
-# that is a third of what an empty job costs. Nothing here depends on devices.
-export HWLOC_PLUGINS_PATH=/nonexistent HWLOC_COMPONENTS=-linux:pci,-linux:io
+
+# With plain_environment=yes, set before this file is read, a test runs as a user's job does. It has
+# no variable that configures Cairn, MPI or their libraries, and gets no option from these files.
+is_plain() {
+    [ -n "${plain_environment-}" ]
+}
+
+# Sets the array $found_settings to the names of such variables in the environment.
+find_settings() {
+    local name
+    found_settings=()
+    for name in "${!CAIRN_@}" "${!OMPI_@}" "${!PRTE_@}" "${!PMIX_@}" "${!HWLOC_@}" "${!FI_@}" "${!UCX_@}" \
+        "${!MPIR_@}" "${!HYDRA_@}" "${!OMP_@}"; do
+        case $name in
+        CAIRN_BUILD | CAIRN_SOURCE | CAIRN_TEST_SLOW | OMPI_ALLOW_RUN_AS_ROOT*) ;;
+        *) [[ ${!name@a} != *x* ]] || found_settings+=("$name") ;;
+        esac
+    done
+}
+
+# Precedes each command that these files start for a test.
+check_environment() {
+    is_plain || return 0
+    find_settings
+    [ "${#found_settings[@]}" -eq 0 ] || give_up "the environment is not plain: ${found_settings[*]}"
+}
+
+# test_setting NAME=VALUE...: exports them, unless the test has a plain environment.
+test_setting() {
+    is_plain || export "${@?}"
+}
+
+if is_plain; then
+    find_settings
+    unset "${found_settings[@]}"
+    long_grace=()
+else
+    long_grace=(--grace "$patience")
+fi
+# libfabric looks for all kinds of fast networks whenever a program begins, and the tests have none.
+test_setting FI_PROVIDER=tcp
+# Every rank examines the machine through hwloc, whose plugins load X11 and OpenCL, and which reads
+# each PCI device. In a virtual machine that is a third of what an empty job costs.
+test_setting HWLOC_PLUGINS_PATH=/nonexistent HWLOC_COMPONENTS=-linux:pci,-linux:io
 # Protocol cores are held to their invariants after each step.
-export CAIRN_CHECK=1
-# Who waits inside of MPI gives the core away: several jobs share few cores, and each rank would spin until the last one has begun.
-export OMPI_MCA_mpi_yield_when_idle=1
+test_setting CAIRN_CHECK=1
+# Several jobs share few cores, and each rank would spin in MPI until the last one has begun.
+test_setting OMPI_MCA_mpi_yield_when_idle=1
+
 # Nobody writes into this pipe, and it does not end: to wait a moment without a process for it.
 exec {never}<> <(:)
 nap() {
@@ -144,6 +183,7 @@ has_ordinary_user() {
 # a hang is a failure.
 limit=60
 run() {
+    check_environment
     out=$room/out err=$room/err
     # Not in the foreground: a signal to this shell would wait for its end.
     timeout --foreground -k 5 "$((limit * slowness))" "$@" >"$out" 2>"$err" </dev/null &
@@ -158,7 +198,8 @@ run() {
 # The same in the background; its id is $pid. Wait for it with finish. When `cairn run` is told to stop its job has time for a last
 # snapshot.
 begin() {
-    [[ "$1 ${2-}" != *cairn\ run ]] || set -- "$1" run --grace "$patience" "${@:3}"
+    check_environment
+    [[ "$1 ${2-}" != *cairn\ run ]] || set -- "$1" run "${long_grace[@]}" "${@:3}"
     out=$room/out err=$room/err
     : >"$out" && : >"$err" # at once: what the run before has said must not be taken for this one's
     "$@" >"$out" 2>"$err" </dev/null &

@@ -3,7 +3,7 @@
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 [ -x "$build/libexec/cairn/cairn-tracer" ] || skip "this build has no file journal"
-export CAIRN_KILL_WAITS=1
+test_setting CAIRN_KILL_WAITS=1
 markers=/dev/shm/$(basename "$room")
 clean_up_more() {
     rm -rf "$markers"-*

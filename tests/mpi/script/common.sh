@@ -3,7 +3,7 @@
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../transparent/common.sh"
 
-export OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe
+test_setting OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe
 job=$room/job.sh
 
 # write_job <<EOF: the script $job, for bash.

@@ -141,9 +141,7 @@ other summary.txt other
 echo 2 >"$gates/attempt"
 rm "$gates/begin"
 begin_transparent --script --interval off -- "$job"
-# Each sleep is short, and await would look for it a second time.
-until_true "$limit" program_of 0 sleep >/dev/null || give_up "waited in vain for the gate"
-kill_job
+await "the gate" program_of 0 sleep && kill_job
 pass begin end
 begin_transparent --script --interval off -- "$job"
 await_text "$out" 'at lock'

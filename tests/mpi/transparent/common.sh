@@ -42,9 +42,10 @@ fresh
 
 # begin_transparent OPTION... -- PROGRAM ARG...: as `begin`. $pid is that of `cairn run`.
 begin_transparent() {
+    check_environment
     out=$room/out err=$room/err
     : >"$out" && : >"$err"
-    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --grace "$patience" "$@" >"$out" 2>"$err" <"$input" &
+    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${long_grace[@]}" "$@" >"$out" 2>"$err" <"$input" &
     pid=$!
     started+=("$pid")
     show=$err
@@ -76,14 +77,16 @@ fallback='messages between hosts go through the companions'
 
 # --- waiting: each of these gives the test up if the run ends first ---
 
+# Sets $has_held if the condition holds.
 holds_or_ended() {
-    "$@" || ! still_lives "$pid"
+    "$@" && has_held=yes || ! still_lives "$pid"
 }
 
-# await WHAT command...
+# await WHAT command...: a condition that has held once is not tested again, since it may pass.
 await() {
+    local has_held=
     until_true "$limit" holds_or_ended "${@:2}"
-    "${@:2}" >/dev/null 2>&1 || give_up "waited in vain for $1"
+    [ -n "$has_held" ] || "${@:2}" >/dev/null 2>&1 || give_up "waited in vain for $1"
 }
 
 # has_lines FILE PATTERN COUNT: at least so many.
