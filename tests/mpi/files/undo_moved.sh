@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # --undo-files in a run that is stopped, and then copied or moved with its working directory.
+plain_environment=yes
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"
 unshare --user --map-current-user --mount true 2>/dev/null || skip "the user can make no namespace"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A program of MPICH survives deaths under --transparent, on a spare and by a relaunch, with the
 # output and files of an undisturbed run under MPICH's own launcher.
-in_memory=yes
+plain_environment=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/../transparent/steps.bash"
 # shellcheck source=tests/mpi/mpis/common.sh

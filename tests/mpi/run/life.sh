@@ -3,7 +3,7 @@
 # rank, stop, resume, go back, branch, finish and extend. Each answer is that of one undisturbed
 # run.
 # timeout: 120
-in_memory=yes
+plain_environment=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../common.sh"
 cd "$room" || exit 1

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 180
 # Signals of the script to a launcher reach its step once. Those from outside do not.
+plain_environment=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

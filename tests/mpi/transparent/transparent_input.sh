@@ -4,7 +4,7 @@
 # told to end it, and damage to its copy is noticed.
 # shellcheck source-path=SCRIPTDIR source=common.sh
 # shellcheck disable=SC2016 # other shells expand these words
-in_memory=yes
+plain_environment=yes
 . "$(dirname "$0")/common.sh"
 
 command=(-n 1 --interval off -- bash -c 'while read -r line; do echo "$line" >>seen; done; echo end >>seen')

@@ -2,7 +2,7 @@
 # The tasks of docs/reference/long-runs.md with --transparent: status, snapshot, keep, a killed
 # rank, stop, go back and resume. The output and the files are those of an undisturbed run.
 # timeout: 120
-in_memory=yes
+plain_environment=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 

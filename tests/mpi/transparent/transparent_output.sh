@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # Standard output is that of the execution that survived, or Cairn says where that is.
-in_memory=yes
+plain_environment=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"
 err=$room/err show=$room/err
@@ -77,7 +77,7 @@ fresh
 write_program lines <<'EOF'
 for n in 1 2 3 4 5; do echo "line $n"; gate "$n"; done
 EOF
-command="run --transparent -n 1 --dir $dir --grace $patience --interval off -- ./lines"
+command="run --transparent -n 1 --dir $dir --interval off -- ./lines"
 start "$command >first"
 await_text "$work/first" 'line 1'
 stop_run
@@ -174,7 +174,7 @@ fresh
 heat=$(reachable "$jobs/heat")
 write_program wrapper <<<"echo setup; exec $heat --steps 1000000000 --size 16"
 for redirection in '>' '>>' '>'; do
-    start "run -n 1 --dir $dir --grace $patience --interval 0.1 -- ./wrapper $redirection result"
+    start "run -n 1 --dir $dir --interval 0.1 -- ./wrapper $redirection result"
     await_snapshot
     stop_run
     cat "$err" >>"$room/all"
@@ -186,7 +186,7 @@ echo "- a stop keeps its last snapshot if the reader is gone, and a resume tells
 fresh
 write_program talk <<<'until [ -e done ]; do echo line; sleep 0.01; done; echo end'
 mkfifo -m 666 "$room/pipe"
-talk="run --transparent -n 1 --dir $dir --grace $patience --interval off -- ./talk"
+talk="run --transparent -n 1 --dir $dir --interval off -- ./talk"
 start "$talk >$room/pipe"
 exec {reader}<"$room/pipe"
 read -r -u "$reader"

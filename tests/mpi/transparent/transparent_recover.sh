@@ -1,7 +1,7 @@
 #!/bin/bash
 # A plain MPI program survives deaths under --transparent, with the output and files of an
 # undisturbed run. The ranks other than 0 are in the middle of a collective at every snapshot.
-in_memory=yes
+plain_environment=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 make_reference 3
