@@ -301,7 +301,7 @@ static int set_up(supervisor *s)
     if (options->in_place && !options->kind.saves_processes) {
         cairn_job_input_share(&s->input, options->dir, &s->console);
     }
-    if (options->launcher->is_hydra && !options->kind.saves_processes &&
+    if (options->launcher->takes_no_input && !options->kind.saves_processes &&
         cairn_job_input_publish(&s->input, options->dir, s->traits.is_local, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
@@ -740,7 +740,7 @@ int cairn_supervise(const cairn_run_options *options)
 
     s.progress = (cairn_progress_display){.console = &s.console,
                                           .is_quiet = options->quiet,
-                                          .publish = in_allocation && !is_step ? cairn_slurm_set_comment : NULL,
+                                          .publish = in_allocation && !is_step ? cairn_scheduler_set_comment : NULL,
                                           .started = s.started};
     s.options.kill_count = options->kind.is_script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();

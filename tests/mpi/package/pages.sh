@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # wide
+# covers: src/command src/package src/foundation/usage jobs docs/reference/environment.md
 # The man pages, what bash completes, and --help say the same of each command and job, and
 # docs/reference/environment.md says it too. No mpirun.
 . "$(dirname "$0")/../common.sh"
@@ -86,7 +87,7 @@ completes() {
     [ "$got" = "$2" ] || fail "$1: completed by '$got' instead of '$2'"
 }
 completes 'cairn _' \
-    "run resume sbatch status stop snapshot list show verify keep prune rehearse check \
+    "run resume sbatch status stop snapshot list show verify keep prune rehearse check report \
 scan data kv lab trace scale serve help version"
 completes 'cairn help ve' 'verify version'
 completes 'cairn --ver' '--version'

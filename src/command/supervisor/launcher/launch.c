@@ -3,6 +3,7 @@
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
@@ -43,7 +44,7 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
 /* Without a launcher before it, cairn-rank is the command itself (script.c). */
 static void add_rank_program(const cairn_launch_plan *plan, cairn_command *command)
 {
-    if (plan->options->launcher->is_hydra) {
+    if (plan->options->launcher->wraps_ranks) {
         cairn_command_add(command, CAIRN_ARGV(plan->traits->rank_program));
     }
     if (plan->program->preload_list != NULL) {
@@ -62,7 +63,8 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
         return false;
     }
     cairn_launch_environment(plan, command);
-    cairn_command_add(command, CAIRN_ARGV(options->launcher->is_hydra ? plan->traits->path : options->launcher->name));
+    cairn_command_add(command,
+                      CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
     options->launcher->build(plan, scratch, command);
     cairn_command_add(command, (const char *const *)user_arguments);
     if (plan->traits->rank_program[0] != '\0') {
@@ -115,6 +117,50 @@ static void log_command(const cairn_launch_plan *plan, const cairn_command *comm
     free(line.data);
 }
 
+/* The length of a word without the value of a variable, as in NAME=VALUE or --env=NAME=VALUE. */
+static size_t length_without_value(const char *word)
+{
+    const char *equals = strchr(word, '=');
+
+    if (equals != NULL && cairn_starts_with(word, "--")) {
+        equals = strchr(equals + 1, '=');
+    }
+    return equals != NULL ? (size_t)(equals + 1 - word) : strlen(word);
+}
+
+/* Hydra's options have the form -genv NAME VALUE. */
+static bool is_value_of_variable(const cairn_strings *words, size_t index)
+{
+    if (index < 2 || words->items[index - 2][0] != '-' || strchr(words->items[index - 1], '=') != NULL) {
+        return false;
+    }
+    const char *const option = words->items[index - 2] + strspn(words->items[index - 2], "-");
+
+    return strcmp(option, "env") == 0 || strcmp(option, "genv") == 0;
+}
+
+/* The debug log is meant to be passed on, so it has neither values nor the program's arguments. */
+static void debug_command(const cairn_launch_plan *plan, const cairn_command *command)
+{
+    const cairn_strings *const words = &command->arguments;
+    size_t own = 0;
+    cairn_pack line = {0};
+
+    while (!plan->options->kind.is_part && plan->arguments[own] != NULL) {
+        own++;
+    }
+    for (size_t i = 0; i + own < words->count; i++) {
+        const size_t length = is_value_of_variable(words, i) ? 0 : length_without_value(words->items[i]);
+
+        cairn_pack_printf(&line, " %.*s%s", (int)length, words->items[i], words->items[i][length] != '\0' ? "..." : "");
+    }
+    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s with %zu arguments on %u ranks and %u spares%s%s", plan->number,
+                plan->program->path, own, plan->options->ranks, cairn_plan_ranks(plan) - plan->options->ranks,
+                plan->reason[0] != '\0' ? ", because " : "", plan->reason);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "its command is:%s", cairn_shell_text(&line));
+    free(line.data);
+}
+
 /* Opens a pipe whose reading end, *ours, does not block. */
 static bool open_pipe(int *ours, int *theirs)
 {
@@ -137,9 +183,9 @@ static cairn_child_fd inherit_lock(int lock)
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
                                    const cairn_console *console, cairn_error *error)
 {
-    const bool is_hydra = plan->options->launcher->is_hydra;
+    const bool separates_output = plan->options->launcher->separates_output;
     const int log = console->log != NULL ? fileno(console->log) : CAIRN_CHILD_NULL;
-    const bool passes_input = !is_hydra && cairn_plan_has_launcher_input(plan);
+    const bool passes_input = !plan->options->launcher->takes_no_input && cairn_plan_has_launcher_input(plan);
     int input = passes_input ? cairn_job_input_open(plan->input) : -1;
     int out = -1;
     int err = -1;
@@ -159,9 +205,9 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
             .program = plan->traits->path[0] != '\0' ? plan->traits->path : NULL,
             .env = (const char *const *)command->environment.items,
             .fds = {{STDIN_FILENO, input >= 0 ? input : CAIRN_CHILD_NULL},
-                    {STDOUT_FILENO, is_hydra ? log : out},
+                    {STDOUT_FILENO, separates_output ? log : out},
                     {STDERR_FILENO, err},
-                    is_hydra ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
+                    separates_output ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
                     inherit_lock(plan->lock),
                     inherit_lock(launch->scratch.session.lock),
                     inherit_lock(launch->scratch.shared_memory.lock)},
@@ -225,6 +271,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     }
     if (build_command(plan, &launch->scratch, &command)) {
         log_command(plan, &command, console);
+        if (CAIRN_DEBUG_IS_ON(DEBUG_LAUNCH)) {
+            debug_command(plan, &command);
+        }
         status = start_launcher(launch, plan, &command, console, error);
     } else {
         status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");
