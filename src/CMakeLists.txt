@@ -112,7 +112,7 @@ if(CAIRN_MPI)
   include(command/probe/Programs.cmake)
 endif()
 cairn_module(command/scheduler)
-cairn_module(command/supervisor USES ${jansson})
+cairn_module(command/supervisor PURE cores/ USES ${jansson})
 # Where the jobs and libcairnmpi are installed, relative to the command.
 file(RELATIVE_PATH libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/cairn)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
@@ -121,7 +121,7 @@ target_compile_definitions(cairn_command_supervisor PRIVATE CAIRN_LIBEXEC="${lib
                            CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
 set_source_files_properties(command/supervisor/translation/carrier.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_OPEN_MPI_MAJOR=${cairn_openmpi_major})
-cairn_module(command/cli USES ${hdf5} ${jansson})
+cairn_module(command/cli PURE sbatch/job/course USES ${hdf5} ${jansson})
 set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_FRONTS="${cairn_fronts_text}")
 add_executable(cairn_command command/main.c)

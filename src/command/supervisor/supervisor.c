@@ -2,29 +2,22 @@
 
 #include "command/supervisor/check/check.h"
 #include "command/supervisor/companion.h"
-#include "command/supervisor/costs.h"
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/launcher/preload.h"
-#include "command/supervisor/lock.h"
 #include "command/supervisor/logind.h"
 #include "command/supervisor/mistakes.h"
-#include "command/supervisor/monitor/monitor.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/output/passed.h"
-#include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
-#include "command/supervisor/restart/move.h"
-#include "command/supervisor/restart/policy.h"
 #include "command/supervisor/site.h"
+#include "command/supervisor/state.h"
 #include "command/supervisor/stdin/choice.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/files.h"
-#include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/signals.h"
-#include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
@@ -36,42 +29,9 @@
 #include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
-#include <math.h>
 #include <unistd.h>
 
-#define CONTINUE             (-1) /* instead of an exit status */
 #define HANG_TIMEOUT_DEFAULT 600.0
-#define BACKOFF_SECONDS_MAX  30.0
-
-typedef struct supervisor {
-    cairn_run_options options; /* with the defaults that depend on the program */
-    const cairn_run_options *given;
-    double started;
-    cairn_console console;
-    cairn_program program;
-    cairn_launcher_traits traits;
-    cairn_job_input input;
-    cairn_output *output; /* with --transparent or --undo-files */
-    cairn_hosts hosts;
-    char allocation_hostfile[CAIRN_PATH_BYTES];
-    cairn_dir_lock lock;
-    cairn_run run;
-    cairn_move move;
-    cairn_monitor_control control;
-    cairn_progress_display progress;
-    cairn_costs costs;
-
-    cairn_restarts restarts;
-    uint32_t failure_count;
-    cairn_verdict failure; /* the last one */
-    bool is_failure_unannounced;
-    bool is_refused; /* the ranks cannot use the snapshot, and have rolled no file back */
-    bool has_result; /* the exit status is the job's own, and that of a step is final */
-    bool has_launched;
-    bool is_forced; /* DIR may have files of --force */
-    unsigned spurious_crashes;
-    double backoff; /* seconds waited before the current launch */
-} supervisor;
 
 static int fail(supervisor *s, const cairn_error *error, int exit_status)
 {
@@ -308,301 +268,6 @@ static int set_up(supervisor *s)
     return CONTINUE;
 }
 
-/* ---------------------------------------------------------------- after a launch */
-
-/* The newest loss is the reason for the restart; the job may have recovered from earlier ones. */
-static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
-{
-    const cairn_report *const report = &evidence->report;
-
-    for (uint32_t i = 0; evidence->plan->traits->follows_hostfile && i < report->lost_daemon_count; i++) {
-        const char *const host = cairn_placement_daemon_host(&evidence->plan->placement, report->ended_daemons[i]);
-
-        if (host != NULL) {
-            cairn_hosts_mark_lost(&s->hosts, host);
-            *verdict = cairn_verdict_restart("host %s was lost", host);
-        }
-    }
-}
-
-/* For a launcher that names no lost host. One that fails the first launch is the user's mistake. */
-static void blame_silent_hosts(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
-{
-    const uint32_t known = s->hosts.lost.count;
-
-    if (s->options.launcher->find_lost == NULL || s->options.allocation.nodes.count > 0 ||
-        evidence->report.signal == SIGKILL || evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE ||
-        (verdict->outcome != CAIRN_OUTCOME_RESTART && s->failure_count == 0)) {
-        return;
-    }
-    s->options.launcher->find_lost(evidence->plan, &s->hosts);
-    if (s->hosts.lost.count > known) {
-        *verdict = cairn_verdict_restart("host %s was lost", s->hosts.lost.names[known]);
-    }
-}
-
-/* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
-static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
-{
-    const cairn_allocation *const allocation = &s->options.allocation;
-    const cairn_report *const report = &evidence->report;
-    const bool has_failed_to_start = verdict->outcome == CAIRN_OUTCOME_FAILED && evidence->ranks.joined == 0;
-
-    if (verdict->outcome != CAIRN_OUTCOME_RESTART && !has_failed_to_start) {
-        return;
-    }
-    /* Slurm knows better: mpirun may name a daemon that Slurm ended because of another. */
-    const bool has_lost_nodes = cairn_allocation_find_lost(allocation, &s->hosts, &s->console);
-    if (!has_lost_nodes && report->host_lost) {
-        cairn_hosts_mark_lost(&s->hosts, report->lost_host);
-    } else if (!has_lost_nodes && verdict->outcome == CAIRN_OUTCOME_RESTART) {
-        blame_daemons(s, evidence, verdict);
-    }
-    blame_silent_hosts(s, evidence, verdict);
-    if (has_lost_nodes || (report->start_failed && allocation->nodes.count > 0)) { /* Slurm may be back soon */
-        verdict->outcome = CAIRN_OUTCOME_RESTART;
-    } else if (has_failed_to_start && report->signal == SIGSEGV &&
-               s->spurious_crashes < s->options.launcher->spurious_crashes) {
-        s->spurious_crashes++; /* a crash of the job's own will recur */
-        verdict->outcome = CAIRN_OUTCOME_RESTART;
-    }
-}
-
-/* Returns whether libcairnmpi has caused the failure, and the job can be launched without it. */
-static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
-{
-    char text[400];
-    const bool has_load_error = cairn_evidence_load_error(evidence, text, sizeof text);
-
-    return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
-}
-
-/* Returns the exit status, which tells of lost output unless it tells of a failure already. */
-static int sync_output(supervisor *s, int exit_status)
-{
-    cairn_error error;
-
-    if (cairn_output_sync(s->output, &s->console, &error) == CAIRN_OK) {
-        return exit_status;
-    }
-    cairn_console_print(&s->console, CAIRN_WARNING,
-                        "%s. Output may be lost, and the run is not finished; to resume it: %s", error.text,
-                        s->options.resume_command);
-    return exit_status == CAIRN_EXIT_OK || exit_status == CAIRN_EXIT_STOPPED ? cairn_exit_code(error.status)
-                                                                             : exit_status;
-}
-
-static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
-{
-    const int exit_status = sync_output(s, CAIRN_EXIT_OK);
-
-    if (exit_status != CAIRN_EXIT_OK) {
-        return exit_status;
-    }
-    if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
-        cairn_console_print(&s->console, CAIRN_NOTE, "%s, but the job had ended by then", verdict->text);
-    }
-    if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
-        !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
-        cairn_console_print(&s->console, CAIRN_WARNING, "the job is done, but has NO FINAL SNAPSHOT; %s",
-                            s->run.newest_snapshot > 0 && !s->options.kind.saves_processes
-                                ? "--from would repeat the steps after its newest one"
-                                : "it cannot be extended");
-    }
-    s->has_result = true;
-    const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
-    cairn_error error;
-
-    if (is_finished && s->options.kind.saves_processes) {
-        cairn_transparent_finish(&s->run);
-    }
-    cairn_monitor_control_await_steps(&s->control, true);
-    if (cairn_transparent_correct_output(&s->run, s->output, &s->control, is_finished, &error) != CAIRN_OK) {
-        return fail(s, &error, CAIRN_EXIT_IO);
-    }
-    if (s->options.kind.ranks_keep_journal) { /* its journal stays, for `cairn resume --from` */
-        cairn_undo_files_check_used(&s->run);
-    }
-    const double seconds = cairn_monotonic() - s->started;
-    cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
-    if (s->options.costs) {
-        cairn_costs_report(&s->costs, seconds, s->failure_count, &s->options, &s->console);
-    }
-    return CAIRN_EXIT_OK;
-}
-
-static int stop(supervisor *s, const char *failure)
-{
-    cairn_monitor_control_await_steps(&s->control, false);
-    const cairn_steps_outcome steps = cairn_steps_get_outcome(s->control.steps);
-
-    if (steps.failed > 0) {
-        cairn_summary_step_failed(&s->run, steps.failed, steps.exit_status);
-        return steps.exit_status;
-    }
-    cairn_summary_stopped(&s->run, &s->control.shutdown, failure, steps.loss);
-    return CAIRN_EXIT_STOPPED;
-}
-
-/* The program has failed by itself. A step's failure is final, unless a stop may have caused it, or
- * the step is the whole run and can be resumed. */
-static int fail_by_itself(supervisor *s, const cairn_verdict *verdict)
-{
-    if (!s->options.kind.is_step) {
-        s->has_result = true;
-        cairn_transparent_fail(&s->run, s->output);
-        return verdict->exit_status;
-    }
-    if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE && !verdict->is_requested) {
-        return stop(s, verdict->text);
-    }
-    if (!verdict->is_requested && cairn_step_outlasts_failure(&s->run)) {
-        cairn_output_allow_repeats(s->output, false);
-        (void)sync_output(s, verdict->exit_status);
-        cairn_standin_await_output(s->options.step);
-        return verdict->exit_status;
-    }
-    const int exit_status = sync_output(s, CAIRN_EXIT_OK);
-
-    s->has_result = exit_status == CAIRN_EXIT_OK;
-    if (s->has_result && !verdict->is_requested) {
-        cairn_step_report(&s->run, verdict->text);
-    }
-    return s->has_result ? verdict->exit_status : exit_status;
-}
-
-/* Waits, longer each time, if no rank got as far as running the job. The file system takes a while
- * to release the locks of a lost host, and Slurm to come back. */
-static void back_off(supervisor *s, const cairn_evidence *evidence)
-{
-    if (cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0 ||
-        (s->hosts.lost.count == 0 && !evidence->report.start_failed)) {
-        s->backoff = 0;
-        return;
-    }
-    s->backoff = fmin(fmax(2 * s->backoff, 1), BACKOFF_SECONDS_MAX);
-    cairn_console_print(&s->console, CAIRN_NOTE, "no rank started running; waiting %.0f s before the next launch",
-                        s->backoff);
-    cairn_monitor_control_pause(&s->control, s->backoff);
-}
-
-/* A transparent run reads its own copy. */
-static cairn_status recheck_input(supervisor *s, cairn_error *error)
-{
-    if (s->options.kind.saves_processes) {
-        return CAIRN_OK;
-    }
-    const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
-    return cairn_run_recheck(&s->run, &identity, error);
-}
-
-static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
-{
-    const bool gives_up = !cairn_restarts_note(&s->restarts, &s->run, evidence, verdict);
-    const cairn_run_event failure =
-        cairn_summary_failure(evidence, verdict->text, gives_up ? RUN_RECOVERY_NONE : RUN_RECOVERY_RELAUNCH);
-    cairn_error error;
-
-    s->failure_count++;
-    s->failure = *verdict;
-    cairn_event_log_add(&s->console.record, &failure);
-    if (gives_up) {
-        if (s->output != NULL) {
-            (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
-        }
-        cairn_summary_gave_up(&s->run, s->restarts.count);
-        return CAIRN_EXIT_GAVE_UP;
-    }
-    if (s->options.layout != NULL && !cairn_step_relaunches(&s->options, &s->hosts)) {
-        return stop(s, NULL);
-    }
-    back_off(s, evidence);
-    if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE) {
-        return stop(s, NULL);
-    }
-    if (recheck_input(s, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, CAIRN_ERROR, "%s; not restarted, since the input file has changed",
-                            verdict->text);
-        return fail(s, &error, CAIRN_EXIT_USAGE);
-    }
-    s->is_failure_unannounced = true;
-    return CONTINUE;
-}
-
-/* Acts on the verdict on a launch whose processes are gone. */
-static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
-{
-    const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
-    const cairn_deadlock *const deadlock = cairn_monitor_deadlock(monitor);
-    const cairn_shutdown *const shutdown = &s->control.shutdown;
-
-    if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
-        !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
-        cairn_console_print(&s->console, CAIRN_ERROR,
-                            "%s was removed during the run, which cannot be resumed. If the program cleans its working "
-                            "directory, choose a --dir outside of it",
-                            s->options.dir);
-        return CAIRN_EXIT_CANNOT_WRITE;
-    }
-    blame_cluster(s, evidence, &verdict);
-    verdict = cairn_step_judge_tasks(&s->run, verdict);
-    verdict.is_own = verdict.is_own || (s->options.kind.is_step && cairn_step_is_failure_final(&s->run, &verdict));
-    if (s->output != NULL) {
-        verdict.is_own = verdict.is_own || (s->options.kind.ranks_keep_journal &&
-                                            verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
-        verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
-    }
-    if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
-        const cairn_run_event failure = cairn_summary_failure(evidence, verdict.text, RUN_RECOVERY_NONE);
-
-        cairn_console_event(&s->console, &failure, "%s", failure.text);
-        if (verdict.is_own) {
-            const int exit_status = fail_by_itself(s, &verdict);
-
-            cairn_restarts_suggest(&s->run, exit_status);
-            return exit_status;
-        }
-        if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
-            cairn_back_revoke(&s->run);
-            s->is_refused = true;
-        }
-        return verdict.exit_status;
-    }
-    if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase == CAIRN_SHUTDOWN_NONE &&
-        drop_preload(s, evidence)) {
-        return CONTINUE;
-    }
-    cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
-    if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
-        cairn_summary_failed(&s->run, evidence, verdict.text);
-        if (verdict.is_own) {
-            verdict.exit_status = fail_by_itself(s, &verdict);
-        }
-        if (deadlock != NULL) {
-            cairn_deadlock_report(deadlock, evidence->plan, s->run.newest_snapshot, &s->console);
-        }
-        cairn_restarts_end(&s->restarts, &s->run);
-        if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
-            cairn_back_revoke(&s->run);
-            s->is_refused = !s->options.kind.ranks_keep_journal;
-        }
-        return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
-    }
-    if (shutdown->nothing_to_save) { /* however the ranks have ended, they were told to */
-        return stop(s, NULL);
-    }
-    if (verdict.outcome == CAIRN_OUTCOME_DONE) {
-        return finish(s, evidence, &verdict);
-    }
-    if (verdict.outcome == CAIRN_OUTCOME_STOPPED) {
-        if (verdict.text[0] != '\0') {
-            cairn_console_print(&s->console, CAIRN_NOTE, "%s", verdict.text);
-        }
-        return stop(s, NULL);
-    }
-    return shutdown->phase != CAIRN_SHUTDOWN_NONE ? stop(s, verdict.text) : prepare_restart(s, evidence, &verdict);
-}
-
 /* ---------------------------------------------------------------- a launch */
 
 static void plan_launch(supervisor *s, cairn_launch_plan *plan)
@@ -674,7 +339,7 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     cairn_launch_close(launch);
     s->run.newest_snapshot = evidence->ranks.newest_snapshot;
     s->run.has_started = s->run.has_started || !evidence->report.start_failed;
-    return conclude(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
+    return cairn_conclude_launch(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
 }
 
 static int launch_once(supervisor *s)
@@ -686,9 +351,7 @@ static int launch_once(supervisor *s)
 
     const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;
     if (signal != 0) {
-        const cairn_verdict verdict = cairn_step_verdict_on_signal(s->options.dir, signal);
-
-        return fail_by_itself(s, &verdict);
+        return cairn_conclude_unlaunched(s, signal);
     }
     plan_launch(s, &plan);
     if (s->options.kind.ranks_keep_journal) { /* a relaunch repeats what the ranks print before they join */
@@ -712,10 +375,10 @@ static int conclude_part(supervisor *s, int exit_status)
 {
     const bool is_routine = exit_status == CAIRN_EXIT_STOPPED && s->has_launched;
 
-    if (!s->has_result && !is_routine) {
+    if (!s->end.has_result && !is_routine) {
         cairn_console_release(&s->console);
     }
-    return s->options.kind.is_step && s->has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
+    return s->options.kind.is_step && s->end.has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
 }
 
 int cairn_supervise(const cairn_run_options *options)
@@ -744,6 +407,7 @@ int cairn_supervise(const cairn_run_options *options)
                                           .started = s.started};
     s.options.kill_count = options->kind.is_script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();
+    cairn_choose_checks();
 
     int exit_status = examine(&s);
     if (exit_status == CONTINUE) {
@@ -754,8 +418,8 @@ int cairn_supervise(const cairn_run_options *options)
     }
 
     cairn_monitor_control_await_steps(&s.control, false);
-    if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.has_result)) {
-        exit_status = sync_output(&s, exit_status);
+    if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.end.has_result)) {
+        exit_status = cairn_supervisor_sync_output(&s, exit_status);
     }
     if (s.has_launched) {
         cairn_inputs_note_end(&s.run);
@@ -766,7 +430,7 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);
     cairn_output_copy_end(&s.console.copy);
-    if (s.is_refused) {
+    if (s.end.is_refused) {
         cairn_earlier_put_back(&s.run);
     }
     if (s.is_forced) {

@@ -1,7 +1,9 @@
 /* The supervisor runs a job to its end. It launches the job, watches it, and after a failure
  * launches it again, so that the ranks resume from their newest snapshot.
  *
- *   supervisor.c   the setup and the launch loop, with the policy for restarts
+ *   supervisor.c   the setup and the launch loop
+ *   conclusion.c   carries out what follows the end of a launch
+ *   cores/         decide that, and the life of a step, without any I/O
  *   kind.h         what differs between the kinds of run
  *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints

@@ -44,8 +44,8 @@ bool chain_extend(const char *dir, const cairn_strings *submission, cairn_string
     const char *const job = fields_get(state, "job");
     const char *const task = fields_get(state, "task");
     char path[CAIRN_PATH_BYTES];
-    char id[SLURM_ID_BYTES];
-    char cluster[SLURM_NAME_BYTES];
+    char id[CAIRN_JOB_ID_BYTES];
+    char cluster[CAIRN_JOB_WORD_BYTES];
     cairn_strings successor = {.has_failed = submission->has_failed};
     cairn_strings words = {0};
     char *output = NULL;
@@ -98,17 +98,17 @@ static bool is_link(const cairn_strings *state, const char *id)
     return false;
 }
 
-static bool submit_gate(const char *array_dir, const char *array, const char *after, char id[SLURM_ID_BYTES])
+static bool submit_gate(const char *array_dir, const char *array, const char *after, char id[CAIRN_JOB_ID_BYTES])
 {
-    char name[2 * SLURM_ID_BYTES];
+    char name[2 * CAIRN_JOB_ID_BYTES];
     cairn_strings gate = {0};
     cairn_pack option = {0};
-    slurm_job job;
+    cairn_scheduler_job job;
 
     (void)snprintf(name, sizeof name, GATE_NAME "%s", array);
     cairn_pack_printf(&option, "--dependency=afterany:%s", after);
     const bool is_submitted =
-        slurm_read_job(slurm_this_start().id, &job) && cairn_pack_string(&option) != NULL &&
+        cairn_scheduler_read_job(cairn_scheduler_this_start().id, &job) && cairn_pack_string(&option) != NULL &&
         slurm_submit_helper(&job, name, (const char *)option.data, CAIRN_ARGV("gate", array_dir, array), id);
     if (is_submitted) {
         fields_set(&gate, array, "%s", id);
@@ -120,16 +120,16 @@ static bool submit_gate(const char *array_dir, const char *array, const char *af
 }
 
 /* Leaves `id` as it is unless the array has a gate in the queue. */
-static bool find_gate(const char *array_dir, char id[SLURM_ID_BYTES])
+static bool find_gate(const char *array_dir, char id[CAIRN_JOB_ID_BYTES])
 {
     cairn_strings gate = {0};
-    slurm_job job;
+    cairn_scheduler_job job;
     const bool exists = fields_read(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL) == CAIRN_OK &&
-                        fields_get(&gate, id) != NULL && slurm_read_job(fields_get(&gate, id), &job) &&
+                        fields_get(&gate, id) != NULL && cairn_scheduler_read_job(fields_get(&gate, id), &job) &&
                         job.state[0] != '\0';
 
     if (exists) {
-        (void)snprintf(id, SLURM_ID_BYTES, "%s", fields_get(&gate, id));
+        (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%s", fields_get(&gate, id));
     }
     cairn_strings_free(&gate);
     return exists;
@@ -257,7 +257,7 @@ void chain_end(const char *dir, const cairn_strings *state)
     }
 }
 
-bool chain_current_job(const char *dir, char id[SLURM_ID_BYTES])
+bool chain_current_job(const char *dir, char id[CAIRN_JOB_ID_BYTES])
 {
     cairn_strings state = {0};
     cairn_strings queued = {0};
@@ -268,7 +268,7 @@ bool chain_current_job(const char *dir, char id[SLURM_ID_BYTES])
     const char *const job = is_queued ? fields_get(&queued, "job")
                                       : fields_get(&state, fields_get(&state, "continues") != NULL ? "next" : "job");
 
-    (void)snprintf(id, SLURM_ID_BYTES, "%s", job != NULL ? job : "");
+    (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%s", job != NULL ? job : "");
     cairn_strings_free(&state);
     cairn_strings_free(&queued);
     return id[0] != '\0';
@@ -306,9 +306,9 @@ bool chain_list_tasks(const char *dir, cairn_strings *tasks)
 static void translate_term(dependency *term, void *context)
 {
     char dir[CAIRN_PATH_BYTES];
-    char id[SLURM_ID_BYTES];
+    char id[CAIRN_JOB_ID_BYTES];
     cairn_strings state = {0};
-    slurm_job job;
+    cairn_scheduler_job job;
 
     (void)context;
     if (strcmp(term->type, "aftercorr") == 0 || !index_find(term->id, dir)) {
@@ -319,7 +319,7 @@ static void translate_term(dependency *term, void *context)
     } else if (fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
                (is_link(&state, term->id) || fields_equal(&state, "next", term->id)) && chain_current_job(dir, id)) {
         const bool was_lost = fields_equal(&state, "job", id) && fields_get(&state, "status") == NULL &&
-                              fields_get(&state, "next") != NULL && slurm_read_job(id, &job) &&
+                              fields_get(&state, "next") != NULL && cairn_scheduler_read_job(id, &job) &&
                               !slurm_job_is(&job, "RUNNING");
 
         (void)snprintf(term->id, sizeof term->id, "%s",
@@ -415,8 +415,8 @@ int chain_wait(const char *dir, const char *id)
 /* If the gate cannot be replaced by a later one, it waits itself. */
 int chain_gate(const char *array_dir, const char *array)
 {
-    const slurm_start self = slurm_this_start();
-    char next[SLURM_ID_BYTES];
+    const cairn_scheduler_start self = cairn_scheduler_this_start();
+    char next[CAIRN_JOB_ID_BYTES];
     outcome o;
     const bool is_known = read_outcome(array_dir, array, &o) && cairn_pack_string(&o.active) != NULL;
     int status = o.status;

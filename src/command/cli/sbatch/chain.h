@@ -28,7 +28,7 @@ void chain_hand_over(const char *dir, const cairn_strings *state);
 void chain_end(const char *dir, const cairn_strings *state);
 
 /* The newest job of the run in DIR, which may not have started. Returns false if there is none. */
-bool chain_current_job(const char *dir, char id[SLURM_ID_BYTES]);
+bool chain_current_job(const char *dir, char id[CAIRN_JOB_ID_BYTES]);
 /* Whether this is the directory of an array. */
 bool chain_is_array(const char *dir);
 /* If so, adds the DIRs of its tasks that have begun. Returns whether there are any. */

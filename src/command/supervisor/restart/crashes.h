@@ -1,5 +1,6 @@
 /* A watchdog for a crash that recurs after a recovery in place. The ranks would replace the process
- * again and again; only a relaunch can start from an older snapshot (policy.h). */
+ * again and again; only a relaunch can start from an older snapshot
+ * (../cores/restart_count.h). */
 #ifndef CAIRN_SUPERVISOR_RESTART_CRASHES_H
 #define CAIRN_SUPERVISOR_RESTART_CRASHES_H
 

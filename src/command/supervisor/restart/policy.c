@@ -2,6 +2,7 @@
 
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/files.h"
+#include "foundation/os/debug_log.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"
 
@@ -9,9 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A job that reports neither steps nor work may be stuck although it commits snapshots. */
-#define UNMEASURED_PER_RESTART 10
-#define SIGNAL_STATUS          128
+#define SIGNAL_STATUS 128
 
 static uint64_t larger(uint64_t a, uint64_t b)
 {
@@ -21,9 +20,9 @@ static uint64_t larger(uint64_t a, uint64_t b)
 /* ---------------------------------------------------------------- progress */
 
 /* Reads one commit record, and no part. A job without steps stores UINT64_MAX, which becomes 0. */
-static cairn_reach reach_in_dir(const cairn_run *run)
+static cairn_run_reach reach_in_dir(const cairn_run *run)
 {
-    cairn_reach reach = {0};
+    cairn_run_reach reach = {0};
     uint64_t *numbers = NULL;
     size_t count = 0;
     uint64_t step;
@@ -31,19 +30,19 @@ static cairn_reach reach_in_dir(const cairn_run *run)
     (void)cairn_store_numbers(run->options->dir, &numbers, &count, NULL);
     for (size_t i = 0; i < count && reach.snapshot == 0; i++) {
         if (cairn_store_step(run->options->dir, numbers[i], run->record->run, &step)) {
-            reach = (cairn_reach){.snapshot = numbers[i], .saved_steps = step + 1};
+            reach = (cairn_run_reach){.snapshot = numbers[i], .saved_steps = step + 1};
         }
     }
     free(numbers);
     return reach;
 }
 
-static cairn_reach reach_of(const cairn_run *run, const cairn_ranks *ranks)
+static cairn_run_reach reach_of(const cairn_run *run, const cairn_ranks *ranks)
 {
-    cairn_reach reach = reach_in_dir(run);
+    cairn_run_reach reach = reach_in_dir(run);
 
     if (run->options->local != NULL && run->newest_snapshot > reach.snapshot) {
-        reach = (cairn_reach){.snapshot = run->newest_snapshot, .is_local = true};
+        reach = (cairn_run_reach){.snapshot = run->newest_snapshot, .is_local = true};
     }
     if (ranks != NULL) {
         reach.steps = ranks->summary.most_steps;
@@ -56,25 +55,10 @@ static cairn_reach reach_of(const cairn_run *run, const cairn_ranks *ranks)
     return reach;
 }
 
-static bool note_progress(cairn_restarts *restarts, const cairn_reach *now, uint32_t allowed)
-{
-    cairn_reach *const best = &restarts->best;
-    const bool is_measured = now->saved_steps > 0 || now->steps > 0 || now->done > 0;
-    const bool is_further = now->saved_steps > best->saved_steps || now->steps > best->steps || now->done > best->done;
-    const bool has_progress =
-        now->snapshot > best->snapshot &&
-        (is_measured ? is_further : restarts->unmeasured++ < (uint64_t)UNMEASURED_PER_RESTART * allowed);
-
-    *best = (cairn_reach){.snapshot = larger(best->snapshot, now->snapshot),
-                          .saved_steps = larger(best->saved_steps, now->saved_steps),
-                          .steps = larger(best->steps, now->steps),
-                          .done = larger(best->done, now->done)};
-    return has_progress;
-}
-
 cairn_restarts cairn_restarts_begin(const cairn_run *run)
 {
-    return (cairn_restarts){.best = run->newest_snapshot > 0 ? reach_in_dir(run) : (cairn_reach){0}};
+    return (cairn_restarts){.allowed = run->options->restarts,
+                            .best = run->newest_snapshot > 0 ? reach_in_dir(run) : (cairn_run_reach){0}};
 }
 
 /* ---------------------------------------------------------------- the trial */
@@ -91,7 +75,7 @@ static bool has_unkept(const cairn_run *run, const cairn_entry *entries, size_t 
 
 /* The newest snapshot with an earlier state, or 0. One that is left only because the user keeps it,
  * or because the previous run ended with it, may be weeks old, and is not taken. */
-static uint64_t snapshot_before(const cairn_run *run, const cairn_reach *now)
+static uint64_t snapshot_before(const cairn_run *run, const cairn_run_reach *now)
 {
     cairn_entry *entries = NULL;
     size_t count = 0;
@@ -120,7 +104,7 @@ static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)
 
 void cairn_restarts_suggest(const cairn_run *run, int exit_status)
 {
-    const cairn_reach now = reach_of(run, NULL);
+    const cairn_run_reach now = reach_of(run, NULL);
     /* --from does not take the number of a step's snapshot. */
     const uint64_t before =
         !run->options->kind.is_step && cairn_is_crash(exit_status - SIGNAL_STATUS) ? snapshot_before(run, &now) : 0;
@@ -130,7 +114,7 @@ void cairn_restarts_suggest(const cairn_run *run, int exit_status)
     }
 }
 
-static void begin_trial(cairn_restarts *restarts, cairn_run *run, const cairn_reach *now)
+static void begin_trial(cairn_restarts *restarts, cairn_run *run, const cairn_run_reach *now)
 {
     const uint64_t before = snapshot_before(run, now);
     char what[160];
@@ -139,10 +123,7 @@ static void begin_trial(cairn_restarts *restarts, cairn_run *run, const cairn_re
     if (before == 0) {
         return;
     }
-    restarts->trial.phase = CAIRN_TRIAL_OVER;
-    restarts->trial.signal = restarts->crash;
-    restarts->trial.left = *now;
-    restarts->trial.left.steps = larger(now->steps, now->saved_steps);
+    cairn_trial_found(restarts, now);
     (void)snprintf(what, sizeof what, "the job has crashed twice (signal %d, %s) from snapshot %" PRIu64,
                    restarts->crash, strsignal(restarts->crash), now->snapshot);
     /* In these cases the run could not return, so the user decides. */
@@ -155,34 +136,18 @@ static void begin_trial(cairn_restarts *restarts, cairn_run *run, const cairn_re
         cairn_console_print(run->console, CAIRN_WARNING, "%s", error.text);
     }
     if (run->newest_snapshot == before) { /* the ranks complete moves that have failed */
-        restarts->trial.phase = CAIRN_TRIAL_RUNNING;
-        restarts->trial.last = run->record->back.last;
+        cairn_trial_moved(restarts, run->record->back.last);
         cairn_console_event(run->console, &(cairn_run_event){.kind = RUN_EVENT_FELL_BACK, .snapshot = before},
                             "%s: setting it aside, and trying snapshot %" PRIu64, what, before);
     }
 }
 
-static bool is_past_crash(const cairn_restarts *restarts, const cairn_reach *now)
+static void return_from_trial(const cairn_restarts *restarts, cairn_run *run)
 {
-    const cairn_reach *const left = &restarts->trial.left;
-
-    return now->snapshot > larger(left->snapshot, restarts->trial.last) &&
-           (now->saved_steps > 0 ? now->saved_steps > left->steps : now->steps > left->steps || now->done > left->done);
-}
-
-/* Without steps to compare, a trial that has committed a snapshot stays where it is. */
-static void end_trial(cairn_restarts *restarts, cairn_run *run, const cairn_reach *now)
-{
-    const cairn_reach *const left = &restarts->trial.left;
-    const bool is_behind =
-        now->snapshot <= restarts->trial.last || (now->saved_steps > 0 && now->saved_steps < left->saved_steps);
+    const cairn_run_reach *const left = &restarts->trial.left;
     char home[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    restarts->trial.phase = CAIRN_TRIAL_OVER;
-    if (!is_behind) {
-        return;
-    }
     /* `cairn prune --aside` may have removed it. Returning would then leave the run no snapshot. */
     (void)cairn_store_home(home, run->options->dir, left->snapshot);
     cairn_status status = left->is_local
@@ -206,31 +171,27 @@ static void end_trial(cairn_restarts *restarts, cairn_run *run, const cairn_reac
 bool cairn_restarts_note(cairn_restarts *restarts, cairn_run *run, const cairn_evidence *evidence,
                          const cairn_verdict *verdict)
 {
-    const cairn_reach now = reach_of(run, &evidence->ranks);
-    const bool has_progress = note_progress(restarts, &now, run->options->restarts);
+    const cairn_run_reach now = reach_of(run, &evidence->ranks);
     const int crash = cairn_report_crash(&evidence->report);
-    const bool is_repeated = crash != 0 && (verdict->has_crashed_twice || (crash == restarts->crash && !has_progress));
+    const cairn_trial_move move = cairn_restarts_count(restarts, &now, crash, verdict->has_crashed_twice);
 
-    restarts->crash = crash;
-    restarts->count = has_progress ? 1 : restarts->count + 1;
-
-    const bool is_allowed = restarts->count <= run->options->restarts;
-    if (restarts->trial.phase != CAIRN_TRIAL_NONE && is_past_crash(restarts, &now)) {
-        restarts->trial.phase = CAIRN_TRIAL_NONE;
-    }
-    if (restarts->trial.phase == CAIRN_TRIAL_RUNNING && (crash == restarts->trial.signal || !is_allowed)) {
-        end_trial(restarts, run, &now);
-    } else if (restarts->trial.phase == CAIRN_TRIAL_NONE && is_repeated && is_allowed) {
+    CAIRN_DEBUG(DEBUG_LAUNCH,
+                "failure %u in a row without progress, of %u allowed: snapshot %" PRIu64 ", saved steps %" PRIu64
+                ", steps %" PRIu64 ", work %" PRIu64 ", crash signal %d",
+                restarts->count, restarts->allowed, now.snapshot, now.saved_steps, now.steps, now.done, crash);
+    if (move == CAIRN_TRIAL_GO_BACK) {
         begin_trial(restarts, run, &now);
+    } else if (move == CAIRN_TRIAL_RETURN) {
+        return_from_trial(restarts, run);
     }
-    return is_allowed;
+    return cairn_restarts_allow_launch(restarts);
 }
 
 void cairn_restarts_end(cairn_restarts *restarts, cairn_run *run)
 {
-    if (restarts->trial.phase == CAIRN_TRIAL_RUNNING) {
-        const cairn_reach now = reach_of(run, NULL);
+    const cairn_run_reach now = reach_of(run, NULL);
 
-        end_trial(restarts, run, &now);
+    if (cairn_trial_end(restarts, &now) == CAIRN_TRIAL_RETURN) {
+        return_from_trial(restarts, run);
     }
 }

@@ -1,7 +1,6 @@
 /* Finds new steps without a listing, so that a look costs the same after any number of them. */
 #include "command/supervisor/steps/parts.h"
 
-#include "command/supervisor/steps/files.h"
 #include "foundation/base/array.h"
 
 #include <unistd.h>
@@ -33,23 +32,14 @@ void cairn_steps_find_directories(cairn_steps *steps)
         if (!CAIRN_RESERVE(steps->of, steps->capacity, steps->count + 1)) {
             return;
         }
-        if (has_ended) { /* an earlier supervisor may not have got so far */
-            cairn_step_discard_state(path);
-        }
-        steps->of[steps->count++] = (step){.number = steps->next, .state = has_ended ? STEP_ENDED : STEP_UNREQUESTED};
+        steps->of[steps->count++] = (step){.life.number = steps->next};
+        cairn_steps_tell(steps, steps->count - 1,
+                         (cairn_step_event){.kind = CAIRN_STEP_ON_FOUND, .has_result = has_ended});
     }
 }
 
 void cairn_steps_find_requests(cairn_steps *steps)
 {
     cairn_steps_find_directories(steps);
-    for (size_t i = 0; i < steps->count; i++) {
-        step *const s = &steps->of[i];
-
-        if (s->state == STEP_UNREQUESTED && cairn_steps_has_file(steps, s->number, RUNDIR_STEP_REQUEST)) {
-            s->state = STEP_WAITING;
-            steps->is_restored = true;
-            steps->newest_request = s->number > steps->newest_request ? s->number : steps->newest_request;
-        }
-    }
+    cairn_steps_tell_each(steps, CAIRN_STEP_ON_NEWS);
 }

@@ -1,9 +1,10 @@
 /* The steps of a script, as its supervisor keeps them (rundir/steps/step.h). It finds their
  * requests, and runs a child `cairn step` for each, until that has written the step's result.
  *
- *   set.c      when steps start, and what follows when a stand-in is gone
+ *   set.c      the events of a tick, and the snapshots of the script that they need
+ *   life.c     carries out what ../cores/step_life.h decides
  *   find.c     finding requests
- *   children.c the children, and what follows from their end
+ *   children.c signals to the children, and their end
  *   child.c    a child's command line
  *   standin.c  whether the script still waits for a step
  *   files.c    removing what is no longer needed
@@ -20,14 +21,16 @@
 #include <poll.h>
 #include <sys/types.h>
 
+#define CAIRN_STEPS_LOSS_BYTES 512
+
 typedef struct cairn_steps cairn_steps;
 
 /* What the steps mean for the end of the run. */
 typedef struct cairn_steps_outcome {
-    uint64_t stopper; /* the first step that has stopped by itself, or cannot continue; 0: none */
-    uint64_t failed;  /* the first that cannot continue */
-    int exit_status;  /* of the run then */
-    char loss[512];   /* work that a stop has lost, or "" */
+    uint64_t stopper;                  /* the first step that has stopped by itself, or cannot continue; 0: none */
+    uint64_t failed;                   /* the first that cannot continue */
+    int exit_status;                   /* of the run then */
+    char loss[CAIRN_STEPS_LOSS_BYTES]; /* work that a stop has lost, or "" */
 } cairn_steps_outcome;
 
 /* Hold DIR's lock. `options` are borrowed, and their times count from `started`. */

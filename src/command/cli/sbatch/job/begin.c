@@ -1,4 +1,4 @@
-/* The beginning of a start: its DIR, whether the run is to continue, and its successor. */
+/* The beginning of a start: its DIR, and what it records there. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"
@@ -10,15 +10,11 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
-#include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
-#include "foundation/usage/usage.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
 #include <unistd.h>
-
-#define IDLE_STARTS_MAX 5
 
 /* The working directory may not have existed at the submission, and a colleague's job may have come
  * first since. */
@@ -36,7 +32,7 @@ static void choose_default_dir(job *j)
 }
 
 /* Nothing is written to a DIR that is refused. */
-static cairn_status enter_dir(job *j, cairn_error *error)
+cairn_status job_enter_dir(job *j, cairn_error *error)
 {
     const char *const given = fields_get(&j->submission, "dir");
     const char *const task = strchr(j->start.id, '_');
@@ -67,7 +63,7 @@ static cairn_status enter_dir(job *j, cairn_error *error)
     return CAIRN_OK;
 }
 
-static cairn_status store_submission(job *j, cairn_error *error)
+cairn_status job_store_submission(job *j, cairn_error *error)
 {
     const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
     cairn_status status = is_new_run ? contents_check_free(j->dir, &j->submission, error) : CAIRN_OK;
@@ -105,36 +101,6 @@ static cairn_status store_submission(job *j, cairn_error *error)
     return status == CAIRN_OK ? fields_write(j->dir, RUNDIR_SBATCH_SUBMISSION, &j->submission, error) : status;
 }
 
-/* A successor starts however the job before it has ended. Returns the exit status if the run is
- * over. */
-static int check_predecessor(job *j)
-{
-    const char *const before = fields_get(&j->submission, "follows");
-    const char *const status = fields_get(&j->state, "status");
-    const bool is_new_link = before != NULL && !fields_equal(&j->state, "job", j->start.id);
-    slurm_job said;
-
-    if (is_new_link && (j->is_first_start || !fields_equal(&j->state, "job", before))) {
-        slurm_log(NULL, j->start.id, "not started: %s was removed, or another job has resumed its run", j->dir);
-        return CAIRN_EXIT_FAILURE;
-    }
-    if (!j->is_first_start && status != NULL && (is_new_link || strcmp(status, "0") == 0)) {
-        NOTE("not started: the run has ended with status %s", status);
-        return (int)cairn_leading_u64(status, CAIRN_EXIT_FAILURE);
-    }
-    if (is_new_link && fields_get(&j->state, "continues") == NULL && slurm_read_job(before, &said) &&
-        slurm_job_is(&said, "CANCELLED") && !said.is_interrupted) {
-        cairn_strings_remove(&j->state, "next");
-        return job_abandon(j, CAIRN_EXIT_STOPPED, "the job before this one was cancelled");
-    }
-    /* A supervisor waits for that of another job, and this one is on a node that was cut off. */
-    if (is_new_link && cairn_rundir_is_held(j->dir, false, NULL) &&
-        cairn_stop_read(j->dir, (char[128]){0}, 128) == CAIRN_STOP_NONE) {
-        (void)cairn_stop_write(j->dir, CAIRN_STOP_YIELD, &(cairn_error){0});
-    }
-    return CONTINUE;
-}
-
 /* A task of an array also has an id of its own, unless it has taken that of the array. */
 static void add_ids(job *j)
 {
@@ -149,7 +115,7 @@ static void add_ids(job *j)
     }
 }
 
-static void note_start(job *j)
+void job_note_start(job *j)
 {
     const char *const nodes = getenv("SLURM_JOB_NODELIST");
     const uint64_t starts = fields_number(&j->state, "starts");
@@ -173,33 +139,4 @@ static void note_start(job *j)
     }
     NOTE("start %" PRIu64 " on %s", starts, nodes != NULL ? nodes : "this host");
     free(progress.data);
-}
-
-cairn_status job_begin(job *j, cairn_error *error)
-{
-    slurm_job said;
-    cairn_status status = enter_dir(j, error);
-
-    job_log_declare(&j->submission);
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    j->exit_status = check_predecessor(j);
-    status = j->exit_status == CONTINUE && j->is_first_start ? store_submission(j, error) : CAIRN_OK;
-    if (status != CAIRN_OK || j->exit_status != CONTINUE) {
-        return status;
-    }
-    note_start(j);
-    status = job_save(j, error);
-    if (status == CAIRN_OK && fields_number(&j->state, "idle") >= IDLE_STARTS_MAX) {
-        j->exit_status =
-            job_abandon(j, CAIRN_EXIT_GAVE_UP,
-                        "the last " USAGE_NUMBER(IDLE_STARTS_MAX) " starts have saved no work: the job needs a "
-                                                                  "longer --time, or see `cairn status`");
-    } else if (status == CAIRN_OK && slurm_read_job(j->start.id, &said) && said.forbids_requeue &&
-               chain_extend(j->dir, &j->submission, &j->state)) {
-        status = job_save(j, error);
-        chain_hand_over(j->dir, &j->state);
-    }
-    return status;
 }

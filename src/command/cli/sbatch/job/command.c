@@ -28,7 +28,7 @@ static int add_to_index(char *const *words)
     char dir[CAIRN_PATH_BYTES];
 
     if (index_root(root) && cairn_path_absolute(dir, words[0], NULL) == CAIRN_OK) {
-        index_add(root, slurm_this_start().id, dir);
+        index_add(root, cairn_scheduler_this_start().id, dir);
     }
     return CAIRN_EXIT_OK;
 }
@@ -45,15 +45,15 @@ static int watch(char *const *words)
  * is the command that resumes it. Returns the exit status of the batch script. */
 static int requeue(char *const *words)
 {
-    const slurm_start start = slurm_this_start();
+    const cairn_scheduler_start start = cairn_scheduler_this_start();
     const uint64_t most = cairn_leading_u64(words[1], 0);
-    slurm_job job;
-    const slurm_fate fate = slurm_fate_of(&start, &job);
+    cairn_scheduler_job job;
+    const cairn_scheduler_fate fate = cairn_scheduler_fate_of(&start, &job);
 
-    if (fate == SLURM_REQUEUED || fate == SLURM_CANCELLED) {
+    if (fate == FATE_REQUEUED || fate == FATE_CANCELLED) {
         slurm_log(NULL, start.id, "%s; Slurm has taken the job already (%s, restart %" PRIu64 "): nothing to do here",
                   words[0], job.state, job.restarts);
-        if (fate == SLURM_CANCELLED) {
+        if (fate == FATE_CANCELLED) {
             slurm_log(NULL, start.id, "if it does not start again: %s resumes it", words[2]);
         }
         return CAIRN_EXIT_OK;
@@ -67,7 +67,7 @@ static int requeue(char *const *words)
     }
     slurm_log(NULL, start.id, "%s; requeueing, restart %" PRIu64 " of at most %" PRIu64, words[0], start.restarts + 1,
               most);
-    if (slurm_requeue(&start, false) == SLURM_REQUEUED) {
+    if (cairn_scheduler_requeue(&start, false) == FATE_REQUEUED) {
         return CAIRN_EXIT_OK;
     }
     slurm_log(NULL, start.id, "it could not be requeued: %s resumes it", words[2]);

@@ -1,10 +1,13 @@
 #include "command/cli/sbatch/job/guard.h"
 
 #include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/job/course.h"
 #include "command/scheduler/nodelist.h"
 #include "foundation/base/duration.h"
+#include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
@@ -18,7 +21,7 @@ pid_t guard_start(const char *log, const char *dir, const char *period)
 {
     const char *const host = getenv("SLURMD_NODENAME");
     const char *const list = getenv("SLURM_JOB_NODELIST");
-    const slurm_start start = slurm_this_start();
+    const cairn_scheduler_start start = cairn_scheduler_this_start();
     char cairn[CAIRN_PATH_BYTES];
     char restarts[24];
     char count[24];
@@ -68,7 +71,7 @@ static bool is_listed(const char *list, const char *name)
 }
 
 /* Whether the job's partitions have `needed` nodes outside of `list`. */
-static bool has_other_nodes(const slurm_job *job, const char *list, uint64_t needed)
+static bool has_other_nodes(const cairn_scheduler_job *job, const char *list, uint64_t needed)
 {
     cairn_nodelist seen;
     char *names = NULL;
@@ -87,10 +90,10 @@ static bool has_other_nodes(const slurm_job *job, const char *list, uint64_t nee
 /* If the lost node comes back, its slurmd takes the old start of the job for alive. It refuses the
  * new one, and Slurm drains the node and holds the job. So the new start goes elsewhere, if it
  * can. */
-static bool exclude(char *const *words, const slurm_job *job)
+static bool exclude(char *const *words, const cairn_scheduler_job *job)
 {
-    char id[SLURM_ID_BYTES + 8];
-    char option[SLURM_LIST_BYTES + SLURM_NAME_BYTES];
+    char id[CAIRN_JOB_ID_BYTES + 8];
+    char option[CAIRN_JOB_LIST_BYTES + CAIRN_JOB_WORD_BYTES];
 
     if (is_listed(job->excluded, words[HOST])) {
         return true;
@@ -109,11 +112,12 @@ static bool exclude(char *const *words, const slurm_job *job)
 
 int guard_release(char *const *words)
 {
-    slurm_job job;
+    cairn_scheduler_job job;
 
     for (;;) {
         cairn_sleep(1);
-        if (!slurm_read_job(words[JOB], &job) || slurm_job_is(&job, "COMPLETING") || slurm_job_is(&job, "REQUEUED") ||
+        if (!cairn_scheduler_read_job(words[JOB], &job) || slurm_job_is(&job, "COMPLETING") ||
+            slurm_job_is(&job, "REQUEUED") ||
             (slurm_job_is_active(&job) && job.restarts == cairn_leading_u64(words[RESTARTS], 0))) {
             continue;
         }
@@ -128,11 +132,11 @@ int guard_release(char *const *words)
 /* Without slurmdbd, Slurm lets nobody update a job that has lost a node until its old start is
  * over, and the guard is a part of that. So the job is requeued in a held state, and either the
  * guard or a small job excludes the node and releases it. */
-static bool requeue(char *const *words, const slurm_start *start, const slurm_job *job)
+static bool requeue(char *const *words, const cairn_scheduler_start *start, const cairn_scheduler_job *job)
 {
-    char name[2 * SLURM_ID_BYTES];
-    char option[SLURM_NAME_BYTES];
-    char helper[SLURM_ID_BYTES];
+    char name[2 * CAIRN_JOB_ID_BYTES];
+    char option[CAIRN_JOB_WORD_BYTES];
+    char helper[CAIRN_JOB_ID_BYTES];
 
     (void)snprintf(name, sizeof name, "cairn-%s", start->id);
     (void)snprintf(option, sizeof option, "--exclude=%s", words[HOST]);
@@ -140,7 +144,7 @@ static bool requeue(char *const *words, const slurm_start *start, const slurm_jo
         job, name, option,
         CAIRN_ARGV("release", words[JOB], words[RESTARTS], words[HOST], words[NODES], words[LOG], "", ""), helper);
 
-    if (slurm_requeue(start, holds) == SLURM_REQUEUED) {
+    if (cairn_scheduler_requeue(start, holds) == FATE_REQUEUED) {
         return guard_release(words) == CAIRN_EXIT_OK;
     }
     if (holds) {
@@ -149,37 +153,73 @@ static bool requeue(char *const *words, const slurm_start *start, const slurm_jo
     return false;
 }
 
-/* The successor starts when this job is over, and must not take that for the user's scancel. */
-static void leave_to_successor(const char *dir, const slurm_start *start)
+static bool submit_successor(const char *dir, cairn_strings *state)
 {
-    cairn_strings state = {0};
     cairn_strings submission = {0};
+    const bool is_read = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL) == CAIRN_OK;
+    const bool is_submitted = is_read && chain_extend(dir, &submission, state);
 
-    if (fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK && fields_equal(&state, "job", start->id) &&
-        (fields_get(&state, "next") != NULL ||
-         (fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL) == CAIRN_OK &&
-          chain_extend(dir, &submission, &state)))) {
-        fields_set(&state, "continues", "1");
-        (void)fields_write(dir, RUNDIR_SBATCH_STATE, &state, NULL);
-        chain_hand_over(dir, &state);
-        (void)slurm_call(CAIRN_ARGV("scancel", start->id), NULL);
+    cairn_strings_free(&submission);
+    return is_submitted;
+}
+
+/* Carries out an action of course.h, and returns its answer. `dir` is "" for slurm/cairn.sh. */
+static int act(job_action action, char *const *words, const cairn_scheduler_start *start,
+               const cairn_scheduler_job *job, cairn_strings *state)
+{
+    const char *const dir = words[DIR];
+
+    switch (action) {
+    case JOB_REQUEUE:
+        return requeue(words, start, job) ? FATE_REQUEUED : FATE_RUNNING;
+    case JOB_READ_STATE:
+        return dir[0] != '\0' && fields_read(dir, RUNDIR_SBATCH_STATE, state, NULL) == CAIRN_OK &&
+               fields_equal(state, "job", start->id);
+    case JOB_SUBMIT_SUCCESSOR:
+        return submit_successor(dir, state);
+    case JOB_RECORD_CONTINUES:
+        fields_set(state, "continues", "1");
+        return fields_write(dir, RUNDIR_SBATCH_STATE, state, NULL) == CAIRN_OK;
+    case JOB_HAND_OVER:
+        chain_hand_over(dir, state);
+        return 0;
+    case JOB_CANCEL_JOB:
+        return slurm_call(CAIRN_ARGV("scancel", start->id), NULL);
+    default:
+        cairn_broken("no action \"%s\" in a guard", job_action_text(action));
+    }
+}
+
+static void act_on_loss(char *const *words, const cairn_scheduler_start *start, const cairn_scheduler_job *job)
+{
+    job_course course = {.exit_status = JOB_UNDECIDED};
+    job_facts facts = {.forbids_requeue = job->forbids_requeue};
+    cairn_strings state = {0};
+
+    job_course_begin(&course, &facts, JOB_ON_NODE_LOST);
+    while (course.action != JOB_NOTHING) {
+        const int answer = act(course.action, words, start, job, &state);
+
+        CAIRN_DEBUG(DEBUG_BATCH, "%s: %s (answer %d)", course.why, job_action_text(course.action), answer);
+        facts.has_successor = fields_get(&state, "next") != NULL;
+        job_course_step(&course, &facts, answer);
     }
     cairn_strings_free(&state);
-    cairn_strings_free(&submission);
 }
 
 int guard_watch(char *const *words)
 {
-    slurm_start start = {.restarts = cairn_leading_u64(words[RESTARTS], 0)};
+    cairn_scheduler_start start = {.restarts = cairn_leading_u64(words[RESTARTS], 0)};
     double period = cairn_leading_real(GUARD_SECONDS, 0);
-    slurm_job job;
+    cairn_scheduler_job job;
 
     (void)snprintf(start.id, sizeof start.id, "%s", words[JOB]);
     (void)cairn_parse_duration(words[PERIOD], 0.01, 1e9, &period);
     do {
         cairn_sleep(period);
         /* A step that began as its job ended has missed its SIGTERM, and would hold the node. */
-        if (slurm_read_job(start.id, &job) && (slurm_job_is(&job, "COMPLETING") || !slurm_job_is_active(&job))) {
+        if (cairn_scheduler_read_job(start.id, &job) &&
+            (slurm_job_is(&job, "COMPLETING") || !slurm_job_is_active(&job))) {
             return CAIRN_EXIT_OK;
         }
     } while (!slurm_job_is(&job, "RUNNING") || job.nodes[0] == '\0' || is_listed(job.nodes, words[HOST]));
@@ -187,8 +227,6 @@ int guard_watch(char *const *words)
     (void)signal(SIGTERM, SIG_IGN); /* the job's end includes this step */
     slurm_log(words[LOG], start.id, "%s, the node of the batch script, is lost; %s", words[HOST],
               job.forbids_requeue ? "ending this job" : "requeueing");
-    if ((job.forbids_requeue || !requeue(words, &start, &job)) && words[DIR][0] != '\0') {
-        leave_to_successor(words[DIR], &start);
-    }
+    act_on_loss(words, &start, &job);
     return CAIRN_EXIT_OK;
 }

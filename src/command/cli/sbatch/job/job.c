@@ -3,6 +3,7 @@
 #include "command/cli/run/remember.h"
 #include "command/cli/sbatch/job/clock.h"
 #include "command/cli/sbatch/job/guard.h"
+#include "command/cli/sbatch/job/log.h"
 #include "command/cli/sbatch/job/start.h"
 #include "command/cli/sbatch/request.h"
 #include "command/supervisor/launcher/allocation.h"
@@ -44,9 +45,9 @@ static void forward(job *j, int number, bool is_for_script)
 static void read_end(const job *j, job_clock *clock)
 {
     const double left = cairn_allocation_seconds_left();
-    slurm_job said;
+    cairn_scheduler_job said;
 
-    if (isfinite(left) || !isfinite(clock->end) || slurm_read_job(j->start.id, &said)) {
+    if (isfinite(left) || !isfinite(clock->end) || cairn_scheduler_read_job(j->start.id, &said)) {
         clock->end = cairn_monotonic() + left;
     }
 }
@@ -89,7 +90,7 @@ static int supervise(job *j, job_clock *clock)
         const int number = sigtimedwait(&j->signals, NULL, &timeout);
 
         if (number == SIGTERM) {
-            job_follow_slurm(j);
+            job_drive(j, JOB_ON_SIGTERM);
             stop(j, "asked to stop");
         } else if (number == SUBMISSION_WAKE_SIGNAL) {
             due = 0;
@@ -184,33 +185,54 @@ static void prepare_environment(const cairn_strings *submission)
     cairn_config_set(CONFIG_DIR, NULL); /* a job that the script submits has its own */
 }
 
+static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *error)
+{
+    job_clock clock = {.began = cairn_monotonic(), .end = HUGE_VAL};
+
+    if (getenv("SLURM_JOB_ID") == NULL) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a Slurm job", wrapper);
+    }
+    cairn_status status = submission_unwrap(wrapper, &j->submission, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    prepare_environment(&j->submission);
+    status = job_enter_dir(j, error);
+    job_log_declare(&j->submission);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    job_drive(j, JOB_ON_BEGIN);
+    if (j->course.exit_status != JOB_UNDECIDED) {
+        return CAIRN_OK;
+    }
+    status = launch(j, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const char *const period = fields_get(&j->submission, "guard");
+    if (period != NULL) {
+        (void)guard_start(j->log, j->dir, period);
+    }
+    clock.lead = submission_lead(&j->submission);
+    j->run_status = supervise(j, &clock);
+    job_drive(j, JOB_ON_RUN_ENDED);
+    return CAIRN_OK;
+}
+
 int job_run(const char *wrapper)
 {
-    job the_job = {.start = slurm_this_start(), .exit_status = CONTINUE};
-    job *const j = &the_job;
-    job_clock clock = {.began = cairn_monotonic(), .end = HUGE_VAL};
+    job j = {.start = cairn_scheduler_this_start(), .course.exit_status = JOB_UNDECIDED};
     cairn_error error;
 
-    block_signals(j);
-    cairn_status status = getenv("SLURM_JOB_ID") != NULL
-                              ? submission_unwrap(wrapper, &j->submission, &error)
-                              : cairn_fail(&error, CAIRN_E_STATE, "%s runs only as a Slurm job", wrapper);
-    prepare_environment(&j->submission);
-    status = status == CAIRN_OK ? job_begin(j, &error) : status;
-    if (status == CAIRN_OK && j->exit_status == CONTINUE && (status = launch(j, &error)) == CAIRN_OK) {
-        const char *const period = fields_get(&j->submission, "guard");
+    block_signals(&j);
+    cairn_choose_checks();
+    const cairn_status status = run_this_start(&j, wrapper, &error);
 
-        if (period != NULL) {
-            (void)guard_start(j->log, j->dir, period);
-        }
-        clock.lead = submission_lead(&j->submission);
-        j->exit_status = job_conclude(j, supervise(j, &clock));
-    }
     if (status != CAIRN_OK) {
-        slurm_log(NULL, j->start.id, "%s", error.text);
-        j->exit_status = cairn_exit_code(status);
+        slurm_log(NULL, j.start.id, "%s", error.text);
     }
-    cairn_strings_free(&j->submission);
-    cairn_strings_free(&j->state);
-    return j->exit_status;
+    cairn_strings_free(&j.submission);
+    cairn_strings_free(&j.state);
+    return status != CAIRN_OK ? cairn_exit_code(status) : j.course.exit_status;
 }

@@ -71,7 +71,7 @@ static bool is_used_by_task(int fd, const cairn_strings *submission, const char 
 
 static bool truncates(const cairn_strings *submission)
 {
-    char appends[SLURM_NAME_BYTES];
+    char appends[CAIRN_JOB_WORD_BYTES];
 
     return fields_get(submission, "open-mode") != NULL
                ? !asks_to_append(submission)
@@ -96,7 +96,7 @@ void job_log_truncate(const cairn_strings *submission, const char *dir)
 size_t job_log_find_notice(const char *text, const char *id)
 {
     const size_t length = strlen(text);
-    char middle[2 * SLURM_ID_BYTES];
+    char middle[2 * CAIRN_JOB_ID_BYTES];
     size_t line = length > 0 ? length - 1 : 0;
 
     while (line > 0 && text[line - 1] != '\n') {

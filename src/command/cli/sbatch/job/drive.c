@@ -1,0 +1,211 @@
+/* Carries out what course.h decides about a start. */
+#include "command/cli/sbatch/job/start.h"
+
+#include "command/cli/sbatch/contents.h"
+#include "command/supervisor/launcher/allocation.h"
+#include "foundation/base/invariant.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
+
+#define NODE_POLL_SECONDS 3.0
+#define NODE_WAIT_SECONDS 600.0 /* twice the default of SlurmdTimeout */
+
+static cairn_status save(job *j, cairn_error *error)
+{
+    return fields_write(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
+}
+
+/* Returns the exit status of a start that cannot do without `write`. */
+static int require(job *j, cairn_status (*write)(job *j, cairn_error *error))
+{
+    cairn_error error;
+    const cairn_status status = write(j, &error);
+
+    if (status != CAIRN_OK) {
+        slurm_log(NULL, j->start.id, "%s", error.text);
+    }
+    return cairn_exit_code(status);
+}
+
+static cairn_stop_kind read_stop(const job *j)
+{
+    char by[128];
+
+    return cairn_stop_read(j->dir, by, sizeof by);
+}
+
+/* On a node that was cut off, this start may outlive the beginning of the next one. */
+static bool is_superseded(const job *j)
+{
+    cairn_strings stored = {0};
+    const bool is = fields_read(j->dir, RUNDIR_SBATCH_STATE, &stored, NULL) == CAIRN_OK &&
+                    (!fields_equal(&stored, "job", j->start.id) || fields_get(&stored, "continues") != NULL ||
+                     fields_number(&stored, "restarts") != j->start.restarts);
+
+    cairn_strings_free(&stored);
+    return is;
+}
+
+static bool runs_with_failed_node(const job *j)
+{
+    cairn_scheduler_job said;
+    cairn_allocation now = {0};
+    cairn_hosts failed = {.hostfile = ""};
+    bool is_found = false;
+
+    if (cairn_scheduler_fate_of(&j->start, &said) == FATE_RUNNING &&
+        cairn_nodelist_parse(&now.nodes, said.nodes, NULL) == CAIRN_OK) {
+        (void)cairn_allocation_find_lost(&now, &failed, &(cairn_console){.out = -1, .err = -1});
+    }
+    for (uint32_t i = 0; i < now.nodes.count; i++) {
+        is_found = is_found || cairn_hosts_is_lost(&failed, now.nodes.names[i]);
+    }
+    cairn_nodelist_free(&failed.lost);
+    cairn_allocation_free(&now);
+    return is_found;
+}
+
+/* The job cannot leave a node that does not respond until Slurm sets that down. If it was requeued
+ * before, Slurm starts it in that instant, without the usual delay, and that start may fail. */
+static void await_node_down(const job *j)
+{
+    const double until = cairn_monotonic() + NODE_WAIT_SECONDS;
+
+    if (!cairn_rundir_has(j->dir, RUNDIR_LOST_HOSTS) || read_stop(j) != CAIRN_STOP_NONE) {
+        return;
+    }
+    while (runs_with_failed_node(j) && cairn_monotonic() < until) {
+        cairn_sleep(NODE_POLL_SECONDS);
+    }
+}
+
+/* Carries out a request to the batch system, and returns its answer. */
+static int ask(job *j)
+{
+    cairn_scheduler_job said;
+
+    switch (j->course.action) {
+    case JOB_ASK_PREDECESSOR:
+        return cairn_scheduler_read_job(fields_get(&j->submission, "follows"), &said) &&
+               slurm_job_is(&said, "CANCELLED") && !said.is_interrupted;
+    case JOB_ASK_IF_CHAINED:
+        return cairn_scheduler_read_job(j->start.id, &said) && said.forbids_requeue;
+    case JOB_ASK_FATE:
+        return (int)cairn_scheduler_fate_of(&j->start, &said);
+    case JOB_ASK_SUCCESSOR:
+        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !slurm_job_is_active(&said);
+    case JOB_REQUEUE:
+        NOTE("%s; requeueing", j->course.why);
+        return (int)cairn_scheduler_requeue(&j->start, false);
+    case JOB_SUBMIT_SUCCESSOR:
+        return chain_extend(j->dir, &j->submission, &j->state);
+    case JOB_HAND_OVER:
+        chain_hand_over(j->dir, &j->state);
+        return 0;
+    case JOB_END_CHAIN:
+        chain_end(j->dir, &j->state);
+        NOTE("the run ends with status %d", j->course.exit_status);
+        return 0;
+    case JOB_AWAIT_NODE_DOWN:
+        await_node_down(j);
+        return 0;
+    default:
+        cairn_broken("no action \"%s\" in a start", job_action_text(j->course.action));
+    }
+}
+
+static int act(job *j)
+{
+    const char *const why = j->course.why;
+
+    switch (j->course.action) {
+    case JOB_REFUSE_STALE:
+        slurm_log(NULL, j->start.id, "not started: %s was removed, or another job has resumed its run", j->dir);
+        return 0;
+    case JOB_REFUSE_ENDED:
+        NOTE("not started: the run has ended with status %s", fields_get(&j->state, "status"));
+        return 0;
+    case JOB_FORGET_SUCCESSOR:
+        cairn_strings_remove(&j->state, "next");
+        return 0;
+    case JOB_ASK_TO_YIELD: /* a supervisor waits for that of another job, which is on a node that was cut off */
+        if (cairn_rundir_is_held(j->dir, false, NULL) && read_stop(j) == CAIRN_STOP_NONE) {
+            (void)cairn_stop_write(j->dir, CAIRN_STOP_YIELD, &(cairn_error){0});
+        }
+        return 0;
+    case JOB_STORE_SUBMISSION:
+        return require(j, job_store_submission);
+    case JOB_RECORD_START:
+        job_note_start(j);
+        return require(j, save);
+    case JOB_RECORD_SUCCESSOR:
+        return require(j, save);
+    case JOB_CHECK_SUPERSEDED:
+        return is_superseded(j);
+    case JOB_LEAVE:
+        NOTE("%s", why);
+        return 0;
+    case JOB_CHECK_OWN_STATUS:
+        return contents_is_own_status(j->dir, j->run_status);
+    case JOB_READ_STOP:
+        return (int)read_stop(j);
+    case JOB_CHECK_HELD:
+        return cairn_rundir_is_held(j->dir, false, NULL);
+    case JOB_RECORD_CONTINUES:
+        NOTE("%s; job %s continues", why, fields_get(&j->state, "next"));
+        fields_set(&j->state, "continues", "1");
+        (void)save(j, NULL);
+        return 0;
+    case JOB_ANNOUNCE_END:
+        NOTE("%s", why);
+        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
+        return 0;
+    case JOB_RECORD_END:
+        fields_set(&j->state, "status", "%d", j->course.exit_status);
+        cairn_strings_remove(&j->state, "continues");
+        (void)save(j, NULL);
+        return 0;
+    case JOB_REMOVE_BULK:
+        contents_remove_bulk(j->dir);
+        return 0;
+    default:
+        return ask(j);
+    }
+}
+
+static job_facts facts_of(const job *j)
+{
+    const char *const before = fields_get(&j->submission, "follows");
+    const char *const most = fields_get(&j->submission, "requeues");
+    const char *const status = fields_get(&j->state, "status");
+
+    return (job_facts){.is_first_start = j->is_first_start,
+                       .is_new_link = before != NULL && !fields_equal(&j->state, "job", j->start.id),
+                       .names_predecessor = before != NULL && fields_equal(&j->state, "job", before),
+                       .is_told_to_continue = fields_get(&j->state, "continues") != NULL,
+                       .has_successor = fields_get(&j->state, "next") != NULL,
+                       .status = status != NULL ? (int)cairn_leading_u64(status, CAIRN_EXIT_FAILURE) : JOB_UNDECIDED,
+                       .starts = fields_number(&j->state, "starts"),
+                       .idle_starts = fields_number(&j->state, "idle"),
+                       .requeues_max = most != NULL ? cairn_leading_u64(most, 0) : UINT64_MAX,
+                       .run_status = j->run_status};
+}
+
+void job_drive(job *j, job_event event)
+{
+    job_course *const course = &j->course;
+    job_facts facts = facts_of(j);
+
+    job_course_begin(course, &facts, event);
+    while (course->action != JOB_NOTHING) {
+        const int answer = act(j);
+
+        CAIRN_DEBUG(DEBUG_BATCH, "%s: %s (answer %d)", course->why, job_action_text(course->action), answer);
+        facts = facts_of(j);
+        job_course_step(course, &facts, answer);
+        CAIRN_CHECK_CORE(job_course_check, course);
+    }
+}

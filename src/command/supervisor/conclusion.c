@@ -1,0 +1,342 @@
+/* The end of a launch. This file completes the verdict on it, and carries out what
+ * cores/launch_end.h decides. */
+#include "command/supervisor/state.h"
+
+#include "command/supervisor/input_files/named.h"
+#include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/restart/back.h"
+#include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/lost.h"
+#include "command/supervisor/steps/standin.h"
+#include "command/supervisor/summary.h"
+#include "command/supervisor/transparent.h"
+#include "foundation/base/invariant.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+
+/* ---------------------------------------------------------------- the verdict */
+
+/* The newest loss is the reason for the restart; the job may have recovered from earlier ones. */
+static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const cairn_report *const report = &evidence->report;
+
+    for (uint32_t i = 0; evidence->plan->traits->follows_hostfile && i < report->lost_daemon_count; i++) {
+        const char *const host = cairn_placement_daemon_host(&evidence->plan->placement, report->ended_daemons[i]);
+
+        if (host != NULL) {
+            cairn_hosts_mark_lost(&s->hosts, host);
+            *verdict = cairn_verdict_restart("host %s was lost", host);
+        }
+    }
+}
+
+/* For a launcher that names no lost host. One that fails the first launch is the user's mistake. */
+static void blame_silent_hosts(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const uint32_t known = s->hosts.lost.count;
+
+    if (s->options.launcher->find_lost == NULL || s->options.allocation.nodes.count > 0 ||
+        evidence->report.signal == SIGKILL || evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE ||
+        (verdict->outcome != CAIRN_OUTCOME_RESTART && s->failure_count == 0)) {
+        return;
+    }
+    s->options.launcher->find_lost(evidence->plan, &s->hosts);
+    if (s->hosts.lost.count > known) {
+        *verdict = cairn_verdict_restart("host %s was lost", s->hosts.lost.names[known]);
+    }
+}
+
+/* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
+static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const cairn_allocation *const allocation = &s->options.allocation;
+    const cairn_report *const report = &evidence->report;
+    const bool has_failed_to_start = verdict->outcome == CAIRN_OUTCOME_FAILED && evidence->ranks.joined == 0;
+
+    if (verdict->outcome != CAIRN_OUTCOME_RESTART && !has_failed_to_start) {
+        return;
+    }
+    /* Slurm knows better: mpirun may name a daemon that Slurm ended because of another. */
+    const bool has_lost_nodes = cairn_allocation_find_lost(allocation, &s->hosts, &s->console);
+    if (!has_lost_nodes && report->host_lost) {
+        cairn_hosts_mark_lost(&s->hosts, report->lost_host);
+    } else if (!has_lost_nodes && verdict->outcome == CAIRN_OUTCOME_RESTART) {
+        blame_daemons(s, evidence, verdict);
+    }
+    blame_silent_hosts(s, evidence, verdict);
+    if (has_lost_nodes || (report->start_failed && allocation->nodes.count > 0)) { /* Slurm may be back soon */
+        verdict->outcome = CAIRN_OUTCOME_RESTART;
+    } else if (has_failed_to_start && report->signal == SIGSEGV &&
+               s->spurious_crashes < s->options.launcher->spurious_crashes) {
+        s->spurious_crashes++; /* a crash of the job's own will recur */
+        verdict->outcome = CAIRN_OUTCOME_RESTART;
+    }
+}
+
+/* ---------------------------------------------------------------- the actions */
+
+/* Returns whether libcairnmpi has caused the failure, and the job can be launched without it. */
+static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
+{
+    char text[400];
+    const bool has_load_error = cairn_evidence_load_error(evidence, text, sizeof text);
+
+    return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
+}
+
+int cairn_supervisor_sync_output(supervisor *s, int exit_status)
+{
+    cairn_error error;
+
+    if (cairn_output_sync(s->output, &s->console, &error) == CAIRN_OK) {
+        return exit_status;
+    }
+    cairn_console_print(&s->console, CAIRN_WARNING,
+                        "%s. Output may be lost, and the run is not finished; to resume it: %s", error.text,
+                        s->options.resume_command);
+    return exit_status == CAIRN_EXIT_OK || exit_status == CAIRN_EXIT_STOPPED ? cairn_exit_code(error.status)
+                                                                             : exit_status;
+}
+
+static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
+        cairn_console_print(&s->console, CAIRN_NOTE, "%s, but the job had ended by then", verdict->text);
+    }
+    if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
+        cairn_console_print(&s->console, CAIRN_WARNING, "the job is done, but has NO FINAL SNAPSHOT; %s",
+                            s->run.newest_snapshot > 0 && !s->options.kind.saves_processes
+                                ? "--from would repeat the steps after its newest one"
+                                : "it cannot be extended");
+    }
+    const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
+    cairn_error error;
+
+    if (is_finished && s->options.kind.saves_processes) {
+        cairn_transparent_finish(&s->run);
+    }
+    cairn_monitor_control_await_steps(&s->control, true);
+    if (cairn_transparent_correct_output(&s->run, s->output, &s->control, is_finished, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
+        return CAIRN_EXIT_IO;
+    }
+    if (s->options.kind.ranks_keep_journal) { /* its journal stays, for `cairn resume --from` */
+        cairn_undo_files_check_used(&s->run);
+    }
+    const double seconds = cairn_monotonic() - s->started;
+    cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
+    if (s->options.costs) {
+        cairn_costs_report(&s->costs, seconds, s->failure_count, &s->options, &s->console);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+static void announce_stop(supervisor *s, const cairn_verdict *verdict)
+{
+    const cairn_steps_outcome steps = cairn_steps_get_outcome(s->control.steps);
+
+    if (steps.failed > 0) {
+        cairn_summary_step_failed(&s->run, steps.failed, steps.exit_status);
+    } else {
+        cairn_summary_stopped(&s->run, &s->control.shutdown, s->end.names_failure ? verdict->text : NULL, steps.loss);
+    }
+}
+
+static bool count_failure(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    const bool is_allowed = cairn_restarts_note(&s->restarts, &s->run, evidence, verdict);
+    const cairn_run_event failure =
+        cairn_summary_failure(evidence, verdict->text, is_allowed ? RUN_RECOVERY_RELAUNCH : RUN_RECOVERY_NONE);
+
+    s->failure_count++;
+    s->failure = *verdict;
+    s->is_failure_unannounced = true;
+    cairn_event_log_add(&s->console.record, &failure);
+    return is_allowed;
+}
+
+/* A transparent run reads its own copy. */
+static bool is_input_unchanged(supervisor *s, const cairn_verdict *verdict)
+{
+    cairn_error error;
+
+    if (s->options.kind.saves_processes) {
+        return true;
+    }
+    const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
+    if (cairn_run_recheck(&s->run, &identity, &error) == CAIRN_OK) {
+        return true;
+    }
+    cairn_console_print(&s->console, CAIRN_ERROR, "%s; not restarted, since the input file has changed", verdict->text);
+    cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
+    return false;
+}
+
+/* Carries out an action that needs the monitor of the launch, and returns its answer. */
+static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
+{
+    const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
+
+    switch (s->end.action) {
+    case CAIRN_END_ANNOUNCE_ENDING: {
+        const cairn_run_event failure = cairn_summary_failure(evidence, verdict->text, RUN_RECOVERY_NONE);
+
+        cairn_console_event(&s->console, &failure, "%s", failure.text);
+        return 0;
+    }
+    case CAIRN_END_DROP_PRELOAD:
+        return drop_preload(s, evidence);
+    case CAIRN_END_COUNT_COSTS:
+        cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
+        return 0;
+    case CAIRN_END_ANNOUNCE_FAILURE:
+        cairn_summary_failed(&s->run, evidence, verdict->text);
+        return 0;
+    case CAIRN_END_CLOSE_FAILURE:
+        if (cairn_monitor_deadlock(monitor) != NULL) {
+            cairn_deadlock_report(cairn_monitor_deadlock(monitor), evidence->plan, s->run.newest_snapshot, &s->console);
+        }
+        cairn_restarts_end(&s->restarts, &s->run);
+        return 0;
+    case CAIRN_END_FINISH:
+        return finish(s, evidence, verdict);
+    case CAIRN_END_COUNT_FAILURE:
+        return count_failure(s, evidence, verdict);
+    default:
+        cairn_broken("no action \"%s\" after a launch", cairn_end_action_text(s->end.action));
+    }
+}
+
+static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
+{
+    switch (s->end.action) {
+    case CAIRN_END_RECORD_FAILURE:
+        cairn_transparent_fail(&s->run, s->output);
+        return 0;
+    case CAIRN_END_LEAVE_RESUMABLE:
+        cairn_output_allow_repeats(s->output, false);
+        (void)cairn_supervisor_sync_output(s, verdict->exit_status);
+        cairn_standin_await_output(s->options.step);
+        return 0;
+    case CAIRN_END_SYNC_OUTPUT:
+        return cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
+    case CAIRN_END_TELL_SCRIPT:
+        cairn_step_report(&s->run, verdict->text);
+        return 0;
+    case CAIRN_END_SUGGEST:
+        cairn_restarts_suggest(&s->run, s->end.exit_status);
+        return 0;
+    case CAIRN_END_REVOKE:
+        cairn_back_revoke(&s->run);
+        return 0;
+    case CAIRN_END_ANNOUNCE_REASON:
+        if (verdict->text[0] != '\0') {
+            cairn_console_print(&s->console, CAIRN_NOTE, "%s", verdict->text);
+        }
+        return 0;
+    case CAIRN_END_AWAIT_STEPS:
+        cairn_monitor_control_await_steps(&s->control, false);
+        return cairn_steps_get_outcome(s->control.steps).exit_status;
+    case CAIRN_END_ANNOUNCE_STOP:
+        announce_stop(s, verdict);
+        return 0;
+    case CAIRN_END_GIVE_UP:
+        if (s->output != NULL) {
+            (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+        }
+        cairn_summary_gave_up(&s->run, s->restarts.count);
+        return 0;
+    case CAIRN_END_CHECK_HOSTS:
+        return s->options.layout == NULL || cairn_step_relaunches(&s->options, &s->hosts);
+    case CAIRN_END_PAUSE:
+        cairn_console_print(&s->console, CAIRN_NOTE, "no rank started running; waiting %u s before the next launch",
+                            s->end.backoff);
+        cairn_monitor_control_pause(&s->control, s->end.backoff);
+        return 0;
+    case CAIRN_END_CHECK_INPUT:
+        return is_input_unchanged(s, verdict);
+    default:
+        return act_on_launch(s, monitor, verdict);
+    }
+}
+
+/* ---------------------------------------------------------------- the driver */
+
+/* `monitor` is NULL if there was no launch. */
+static cairn_end_facts facts_of(const supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
+{
+    const cairn_shutdown *const shutdown = &s->control.shutdown;
+    const cairn_evidence *const evidence = monitor != NULL ? cairn_monitor_evidence(monitor) : NULL;
+
+    return (cairn_end_facts){
+        .kind = &s->options.kind,
+        .verdict = verdict,
+        .is_stopping = shutdown->phase != CAIRN_SHUTDOWN_NONE,
+        .is_forced = shutdown->phase == CAIRN_SHUTDOWN_FORCED,
+        .has_nothing_to_save = shutdown->nothing_to_save,
+        .outlasts_failure = verdict->is_own && !verdict->is_requested && cairn_step_outlasts_failure(&s->run),
+        .has_run =
+            evidence != NULL && cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0,
+        .is_cluster_at_fault = s->hosts.lost.count > 0 || (evidence != NULL && evidence->report.start_failed),
+    };
+}
+
+static int drive(supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
+{
+    cairn_launch_end *const end = &s->end;
+    cairn_end_facts facts = facts_of(s, monitor, verdict);
+
+    if (monitor != NULL) {
+        cairn_launch_end_begin(end, &facts);
+    } else {
+        cairn_launch_end_cancel(end, &facts);
+    }
+    for (;;) {
+        CAIRN_CHECK_CORE(cairn_launch_end_check, end);
+        CAIRN_DEBUG(DEBUG_LAUNCH, "%s: %s (status %d)", end->why, cairn_end_action_text(end->action), end->exit_status);
+        if (end->action == CAIRN_END_RELAUNCH) {
+            return CONTINUE;
+        }
+        if (end->action == CAIRN_END_EXIT) {
+            return end->exit_status;
+        }
+        const int answer = act(s, monitor, verdict);
+
+        facts = facts_of(s, monitor, verdict);
+        cairn_launch_end_step(end, &facts, answer);
+    }
+}
+
+int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
+{
+    const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
+
+    if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
+        cairn_console_print(&s->console, CAIRN_ERROR,
+                            "%s was removed during the run, which cannot be resumed. If the program cleans its working "
+                            "directory, choose a --dir outside of it",
+                            s->options.dir);
+        return CAIRN_EXIT_CANNOT_WRITE;
+    }
+    blame_cluster(s, evidence, &verdict);
+    verdict = cairn_step_judge_tasks(&s->run, verdict);
+    verdict.is_own = verdict.is_own || (s->options.kind.is_step && cairn_step_is_failure_final(&s->run, &verdict));
+    if (s->output != NULL) {
+        verdict.is_own = verdict.is_own || (s->options.kind.ranks_keep_journal &&
+                                            verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);
+        verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
+    }
+    return drive(s, monitor, &verdict);
+}
+
+int cairn_conclude_unlaunched(supervisor *s, int signal)
+{
+    const cairn_verdict verdict = cairn_step_verdict_on_signal(s->options.dir, signal);
+
+    return drive(s, NULL, &verdict);
+}

@@ -1,0 +1,51 @@
+/* The state of a supervisor, as supervisor.c and conclusion.c share it. */
+#ifndef CAIRN_SUPERVISOR_STATE_H
+#define CAIRN_SUPERVISOR_STATE_H
+
+#include "command/supervisor/cores/launch_end.h"
+#include "command/supervisor/costs.h"
+#include "command/supervisor/lock.h"
+#include "command/supervisor/monitor/monitor.h"
+#include "command/supervisor/output.h"
+#include "command/supervisor/restart/move.h"
+#include "command/supervisor/restart/policy.h"
+
+#define CONTINUE (-1) /* instead of an exit status */
+
+typedef struct supervisor {
+    cairn_run_options options; /* with the defaults that depend on the program */
+    const cairn_run_options *given;
+    double started;
+    cairn_console console;
+    cairn_program program;
+    cairn_launcher_traits traits;
+    cairn_job_input input;
+    cairn_output *output; /* with --transparent or --undo-files */
+    cairn_hosts hosts;
+    char allocation_hostfile[CAIRN_PATH_BYTES];
+    cairn_dir_lock lock;
+    cairn_run run;
+    cairn_move move;
+    cairn_monitor_control control;
+    cairn_progress_display progress;
+    cairn_costs costs;
+
+    cairn_launch_end end;
+    cairn_restarts restarts;
+    uint32_t failure_count;
+    cairn_verdict failure; /* the last one */
+    bool is_failure_unannounced;
+    bool has_launched;
+    bool is_forced; /* DIR may have files of --force */
+    unsigned spurious_crashes;
+} supervisor;
+
+/* Acts on the verdict on a launch whose processes are gone. Returns the exit status, or CONTINUE
+ * for another launch. */
+int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict);
+/* The script has ended this step with a signal before its launch. Returns the exit status. */
+int cairn_conclude_unlaunched(supervisor *s, int signal);
+/* Returns the exit status, which tells of lost output unless it tells of a failure already. */
+int cairn_supervisor_sync_output(supervisor *s, int exit_status);
+
+#endif
