@@ -9,6 +9,7 @@
 #include "command/supervisor/launcher/allocation.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debug.h"
 #include "foundation/rundir/requests/script_signal.h"
 
 #include <math.h>
@@ -183,6 +184,10 @@ static void prepare_environment(const cairn_strings *submission)
     /* --export would also hold for each srun with which Cairn launches. */
     (void)setenv("SLURM_EXPORT_ENV", "ALL", 1);
     cairn_config_set(CONFIG_DIR, NULL); /* a job that the script submits has its own */
+    if (fields_get(submission, "log") != NULL) {
+        cairn_config_set(CONFIG_LOG, fields_get(submission, "log"));
+    }
+    (void)cairn_rundir_debug_start("batch-job", NULL); /* the supervisor reports an unknown topic */
 }
 
 static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *error)
@@ -203,6 +208,9 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
         return status;
     }
     job_drive(j, JOB_ON_BEGIN);
+    if (cairn_debug_topics != 0 && access(j->log, F_OK) == 0) { /* DIR is this job's */
+        cairn_rundir_debug_open(j->dir, false);
+    }
     if (j->course.exit_status != JOB_UNDECIDED) {
         return CAIRN_OK;
     }
