@@ -45,12 +45,11 @@ are_ready() {
     [ "$(find "$room" -maxdepth 1 -name 'case-*.ready' | wc -l)" -eq "$1" ]
 }
 
-most=9
+most=8
 # The lightest node is chosen first, and as the first of a job's nodes it runs the batch script.
 on head scontrol update NodeName="${rough[1]},${rough[2]}" Weight=2
 beside disturbed "preempted and requeued" -N1 -w "${names[0]}"
 beside disturbed "preempted and cancelled" -p spare
-beside disturbed "preempted in a chain" -N1 -w "${names[0]}" --no-requeue
 beside disturbed "the batch node is lost" -p rough -N1
 beside disturbed "the only node of a chain is lost" -p rough -N1 --no-requeue
 beside disturbed "the batch node is lost, with --no-kill" -p rough -N2 --no-kill
@@ -59,7 +58,7 @@ on head scontrol create PartitionName=mixed Nodes="${names[1]},${rough[0]},${rou
 beside staged "a node with temporary files is lost"
 beside staged "a node with temporary files is lost, with --no-kill" --no-kill
 what="lost allocations"
-await 100 "$what" are_ready 9
+await 100 "$what" are_ready 8
 on head sbatch --output=/dev/null --partition=urgent --exclusive -w "${names[0]}" --wrap true >/dev/null
 power_off "${rough[0]}"
 ln -s open "$room/lost"

@@ -39,6 +39,7 @@ expect_text "$dir/log/mpirun.log" 'noticed that process rank 1' "the log"
 expect_text "$dir/log/mpirun.log" '^== launch 1' "the log"
 fresh
 run "$cairn" run --dir "$dir" --restarts 0 -n 1 -- sh -c 'printf half; sleep 0.3; kill -9 $$'
+expect_code 69 "no restart allowed"
 expect_no_text "$err" 'mpirun noticed|-----|Primary job' "mpirun's noise behind half a line of output"
 expect_text "$err" 'rank 0 was killed \(signal 9\)' "who died, behind half a line of output"
 
@@ -111,9 +112,6 @@ expect_code 69 "gives up"
 expect_text "$err" 'still failing after 2 restarts' "gives up"
 expect_text "$err" "To resume: $cairn resume $dir\$" "gives up"
 [ "$(grep -c 'launch [0-9]: rank 1 was killed' "$err")" -eq 3 ] || fail "gives up: three failures are not told"
-fresh
-run "$cairn" run --dir "$dir" -n 2 --restarts 0 -- "$fake" --at 3 1 signal:9
-expect_code 69 "no restart allowed"
 
 echo "- mpirun is killed, or stands still while a process dies"
 fresh
