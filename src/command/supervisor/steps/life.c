@@ -1,9 +1,10 @@
-/* Carries out what ../cores/step_life.h decides about a step. */
+/* Finds the steps, and carries out what ../cores/step_life.h decides about each. */
 #include "command/supervisor/steps/parts.h"
 
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/standin.h"
+#include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
@@ -13,8 +14,44 @@
 #include "foundation/rundir/steps/step.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #define SIGNAL_STATUS 128
+
+const char *cairn_steps_path(char path[CAIRN_PATH_BYTES], const cairn_steps *steps, uint64_t number)
+{
+    (void)cairn_rundir_numbered(path, steps->options->dir, RUNDIR_STEP, number, NULL);
+    return path;
+}
+
+bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, cairn_steps_path(path, steps, number), entry, 0, NULL);
+    return access(path, F_OK) == 0;
+}
+
+/* Needs no listing, so that a look costs the same after any number of steps. It may move the
+ * list. */
+static void find_directories(cairn_steps *steps)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (; access(cairn_steps_path(path, steps, steps->next), F_OK) == 0; steps->next++) {
+        const bool has_ended = cairn_steps_has_file(steps, steps->next, RUNDIR_STEP_RESULT);
+
+        if (has_ended && !cairn_steps_has_file(steps, steps->next, RUNDIR_STEP_OUTPUT)) {
+            continue;
+        }
+        if (!CAIRN_RESERVE(steps->of, steps->capacity, steps->count + 1)) {
+            return;
+        }
+        steps->of[steps->count++] = (step){.life.number = steps->next};
+        cairn_steps_tell(steps, steps->count - 1,
+                         (cairn_step_event){.kind = CAIRN_STEP_ON_FOUND, .has_result = has_ended});
+    }
+}
 
 static bool start_child(cairn_steps *steps, step *s, const char *path)
 {
@@ -81,7 +118,7 @@ static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
     case CAIRN_STEP_DO_HAS_STANDIN:
         return cairn_standin_exists(number, steps->launcher, &s->standin);
     case CAIRN_STEP_DO_NEXT_NUMBER:
-        cairn_steps_find_directories(steps);
+        find_directories(steps);
         return steps->next;
     case CAIRN_STEP_DO_START_CHILD:
         return start_child(steps, s, path);
@@ -136,4 +173,10 @@ void cairn_steps_tell_each(cairn_steps *steps, cairn_step_event_kind kind)
     for (size_t i = 0; i < steps->count; i++) {
         cairn_steps_tell(steps, i, (cairn_step_event){.kind = kind});
     }
+}
+
+void cairn_steps_find_requests(cairn_steps *steps)
+{
+    find_directories(steps);
+    cairn_steps_tell_each(steps, CAIRN_STEP_ON_NEWS);
 }

@@ -35,14 +35,11 @@ struct cairn_steps {
     char loss[CAIRN_STEPS_LOSS_BYTES];
 };
 
-/* --- find.c --- */
+/* --- life.c --- */
 const char *cairn_steps_path(char path[CAIRN_PATH_BYTES], const cairn_steps *steps, uint64_t number);
 bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundir_entry entry);
-/* These two may move the list. The second includes the first. */
-void cairn_steps_find_directories(cairn_steps *steps);
+/* It may move the list. */
 void cairn_steps_find_requests(cairn_steps *steps);
-
-/* --- life.c --- */
 /* These give an event to the step with this index, or to each, and may move the list. */
 void cairn_steps_tell(cairn_steps *steps, size_t index, cairn_step_event event);
 void cairn_steps_tell_each(cairn_steps *steps, cairn_step_event_kind kind);

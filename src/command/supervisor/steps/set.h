@@ -2,8 +2,7 @@
  * requests, and runs a child `cairn step` for each, until that has written the step's result.
  *
  *   set.c      the events of a tick, and the snapshots of the script that they need
- *   life.c     carries out what ../cores/step_life.h decides
- *   find.c     finding requests
+ *   life.c     finds the steps, and carries out what ../cores/step_life.h decides
  *   children.c signals to the children, and their end
  *   child.c    a child's command line
  *   standin.c  whether the script still waits for a step
