@@ -7,23 +7,6 @@
 
 #include <stdio.h>
 
-/* The names that job/ and chain.c use for those of command/scheduler/job.h. */
-#define SLURM_ID_BYTES    CAIRN_JOB_ID_BYTES
-#define SLURM_NAME_BYTES  CAIRN_JOB_WORD_BYTES
-#define SLURM_LIST_BYTES  CAIRN_JOB_LIST_BYTES
-#define SLURM_SILENT      FATE_SILENT
-#define SLURM_RUNNING     FATE_RUNNING
-#define SLURM_REQUEUED    FATE_REQUEUED
-#define SLURM_INTERRUPTED FATE_INTERRUPTED
-#define SLURM_CANCELLED   FATE_CANCELLED
-#define slurm_this_start  cairn_scheduler_this_start
-#define slurm_read_job    cairn_scheduler_read_job
-#define slurm_fate_of     cairn_scheduler_fate_of
-#define slurm_requeue     cairn_scheduler_requeue
-typedef cairn_scheduler_start slurm_start;
-typedef cairn_scheduler_job slurm_job;
-typedef cairn_scheduler_fate slurm_fate;
-
 /* Submits a job of one processor that runs `cairn slurm-job ARGUMENTS`, with the partition and the
  * account of `like`. `option` is one more for sbatch. */
 bool slurm_submit_helper(const cairn_scheduler_job *like, const char *name, const char *option,
