@@ -21,7 +21,7 @@
 
 static char directory[PATH_ROOM];
 static cairn_console console;
-static cairn_output *output;
+static cairn_job_output *output;
 static cairn_output_position written[RANKS];
 static double now;
 static cairn_run_options options;

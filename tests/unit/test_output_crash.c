@@ -171,7 +171,7 @@ static void add_round(cairn_pack *text, int round, int start)
     }
 }
 
-static void print_round(cairn_output *output, int round, int start)
+static void print_round(cairn_job_output *output, int round, int start)
 {
     char path[CAIRN_PATH_BYTES];
     char notice[40];
@@ -216,7 +216,7 @@ static bool supervise(int start, int calls)
     const int messages = memfd_create("", 0);
     cairn_console console = {.out = log, .err = is_step ? log : messages}; /* a step then has one stream */
     struct pollfd events[CAIRN_OUTPUT_STREAMS];
-    cairn_output *output = NULL;
+    cairn_job_output *output = NULL;
     uint64_t epoch;
 
     for (uint32_t rank = 0; rank < RANKS; rank++) {

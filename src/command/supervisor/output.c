@@ -19,7 +19,7 @@
 
 static const char *const stream_names[CAIRN_OUTPUT_STREAMS] = {"standard output", "standard error"};
 
-struct cairn_output {
+struct cairn_job_output {
     cairn_console *console;
     uint32_t ranks;
     cairn_output_slot slots[CAIRN_OUTPUT_STREAMS];
@@ -33,7 +33,7 @@ struct cairn_output {
 
 /* ---------------------------------------------------------------- notices */
 
-static void take_line(cairn_output *o)
+static void take_line(cairn_job_output *o)
 {
     o->line[o->line_bytes] = '\0';
 
@@ -58,7 +58,7 @@ static void take_line(cairn_output *o)
     o->line_bytes = 0;
 }
 
-void cairn_output_pass_others(cairn_output *output, bool is_first_launch)
+void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch)
 {
     cairn_destination *const d = cairn_stream_destination(output->slots[0].stream);
 
@@ -66,7 +66,7 @@ void cairn_output_pass_others(cairn_output *output, bool is_first_launch)
     d->begins_anew = false;
 }
 
-void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes)
+void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++) {
         output->line[output->line_bytes++] = data[i];
@@ -78,7 +78,7 @@ void cairn_output_take_notices(cairn_output *output, const char *data, size_t by
 
 /* ---------------------------------------------------------------- both streams */
 
-cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, cairn_error *error)
+cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase phase, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -90,7 +90,7 @@ cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, 
     return status;
 }
 
-bool cairn_output_watch(const cairn_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS])
+bool cairn_output_watch(const cairn_job_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS])
 {
     bool is_pending = false;
 
@@ -106,7 +106,7 @@ bool cairn_output_watch(const cairn_output *output, double now, struct pollfd ev
     return is_pending;
 }
 
-cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *error)
+cairn_status cairn_output_show(cairn_job_output *output, double now, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -116,12 +116,12 @@ cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *er
     return status;
 }
 
-static cairn_destination *destination_of(const cairn_output *output, unsigned i)
+static cairn_destination *destination_of(const cairn_job_output *output, unsigned i)
 {
     return output->slots[i].stream != NULL ? cairn_stream_destination(output->slots[i].stream) : NULL;
 }
 
-cairn_status cairn_output_wait(cairn_output *output, cairn_error *error)
+cairn_status cairn_output_wait(cairn_job_output *output, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -133,7 +133,7 @@ cairn_status cairn_output_wait(cairn_output *output, cairn_error *error)
     return status;
 }
 
-cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error)
+cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *console, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
@@ -156,7 +156,7 @@ cairn_status cairn_output_sync(cairn_output *output, const cairn_console *consol
     return status;
 }
 
-bool cairn_output_has_shown(const cairn_output *output)
+bool cairn_output_has_shown(const cairn_job_output *output)
 {
     bool has_shown = false;
 
@@ -167,7 +167,7 @@ bool cairn_output_has_shown(const cairn_output *output)
     return has_shown;
 }
 
-cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn_error *error)
+cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error)
 {
     /* The report of a step's failure is yet to come, and would be missing from a corrected file. */
     const bool may_correct = !has_failed || output->slots[1].stream != NULL;
@@ -184,12 +184,12 @@ cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn
     return has_failed ? CAIRN_OK : status;
 }
 
-void cairn_output_defer_catch_up(cairn_output *output, bool is_deferred)
+void cairn_output_defer_catch_up(cairn_job_output *output, bool is_deferred)
 {
     output->defers_catch_up = is_deferred;
 }
 
-void cairn_output_adopt_step(cairn_output *output, const char *dir)
+void cairn_output_adopt_step(cairn_job_output *output, const char *dir)
 {
     for (const cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
         if (slot->stream != NULL) {
@@ -198,7 +198,7 @@ void cairn_output_adopt_step(cairn_output *output, const char *dir)
     }
 }
 
-void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt)
+void cairn_output_allow_repeats(cairn_job_output *output, bool is_other_attempt)
 {
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
         cairn_destination *const d = destination_of(output, i);
@@ -299,8 +299,8 @@ static void read_request(cairn_output_slot *slot, const char *step, unsigned i)
     cairn_step_request_free(&request);
 }
 
-static cairn_status open_stream(cairn_output *o, unsigned i, const char *directory, const cairn_run_options *options,
-                                bool is_new, cairn_error *error)
+static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *directory,
+                                const cairn_run_options *options, bool is_new, cairn_error *error)
 {
     const char *const pattern = options->streams.file[i];
     cairn_output_slot *const slot = &o->slots[i];
@@ -333,7 +333,7 @@ static cairn_status open_stream(cairn_output *o, unsigned i, const char *directo
     return cairn_output_slot_open(slot, options->is_resume, error);
 }
 
-static cairn_status open_streams(cairn_output *o, const char *directory, const cairn_run_options *options,
+static cairn_status open_streams(cairn_job_output *o, const char *directory, const cairn_run_options *options,
                                  cairn_error *error)
 {
     char errors[CAIRN_PATH_BYTES];
@@ -374,15 +374,15 @@ static uint32_t count_ranks(const char *directory, const cairn_run_options *opti
     return earlier > options->ranks ? earlier : options->ranks;
 }
 
-cairn_status cairn_output_open(cairn_output **out, const char *directory, const cairn_run_options *options,
+cairn_status cairn_output_open(cairn_job_output **out, const char *directory, const cairn_run_options *options,
                                cairn_console *console, cairn_error *error)
 {
-    cairn_output *const o = calloc(1, sizeof *o);
+    cairn_job_output *const o = calloc(1, sizeof *o);
 
     if (o == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", options->ranks);
     }
-    *o = (cairn_output){
+    *o = (cairn_job_output){
         .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
 
     if (cairn_config_is_set(CONFIG_OWN_LOG)) {
@@ -398,7 +398,7 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, const 
     return CAIRN_OK;
 }
 
-void cairn_output_close(cairn_output *output)
+void cairn_output_close(cairn_job_output *output)
 {
     for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
         cairn_stream_close(output->slots[i].stream);

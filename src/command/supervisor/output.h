@@ -22,48 +22,48 @@
 
 #define CAIRN_OUTPUT_STREAMS 2
 
-typedef struct cairn_output cairn_output;
+typedef struct cairn_job_output cairn_job_output;
 
 /* `directory` is the run's RUNDIR_OUTPUT, which exists. */
-cairn_status cairn_output_open(cairn_output **out, const char *directory, const cairn_run_options *options,
+cairn_status cairn_output_open(cairn_job_output **out, const char *directory, const cairn_run_options *options,
                                cairn_console *console, cairn_error *error);
 /* Accepts NULL. */
-void cairn_output_close(cairn_output *output);
+void cairn_output_close(cairn_job_output *output);
 /* Whether any output has been shown, by this supervisor or an earlier one. */
-bool cairn_output_has_shown(const cairn_output *output);
+bool cairn_output_has_shown(const cairn_job_output *output);
 
 /* Takes the launcher's standard output. What is not a notice is passed on to standard error, or to
  * standard output in the first launch, and in one that writes a file from its beginning again. */
-void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes);
-void cairn_output_pass_others(cairn_output *output, bool is_first_launch);
+void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes);
+void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch);
 
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */
-cairn_status cairn_output_enter(cairn_output *output, cairn_output_phase phase, cairn_error *error);
+cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase phase, cairn_error *error);
 
 /* Returns whether there is output to show, and for poll(2) the events that allow it. Accepts
  * NULL. */
-bool cairn_output_watch(const cairn_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS]);
+bool cairn_output_watch(const cairn_job_output *output, double now, struct pollfd events[static CAIRN_OUTPUT_STREAMS]);
 /* Shows a limited amount of it, without waiting for a destination. */
-cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *error);
+cairn_status cairn_output_show(cairn_job_output *output, double now, cairn_error *error);
 /* Waits until files have got what was shown. */
-cairn_status cairn_output_wait(cairn_output *output, cairn_error *error);
+cairn_status cairn_output_wait(cairn_job_output *output, cairn_error *error);
 
 /* Makes the destinations durable if they are files, and then the record of what was shown. `output`
  * is NULL in a run that has none. Call it when no launch follows. */
-cairn_status cairn_output_sync(cairn_output *output, const cairn_console *console, cairn_error *error);
+cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *console, cairn_error *error);
 
 /* After the run has ended, warns if what was shown is not its exact output. CAIRN_E_MISMATCH: that
  * was binary data, and the program has not failed. */
-cairn_status cairn_output_check_end(cairn_output *output, bool has_failed, cairn_error *error);
+cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error);
 /* Whether a sync leaves to a later one the file that the run has left for a pipe. */
-void cairn_output_defer_catch_up(cairn_output *output, bool is_deferred);
+void cairn_output_defer_catch_up(cairn_job_output *output, bool is_deferred);
 /* For a finished script in `dir` that has printed nothing but the output of its only step. If that
  * has differed after a rollback, the script's output rolls back to its beginning, and becomes the
  * step's exact one. Show it again afterwards, which corrects a file. */
-void cairn_output_adopt_step(cairn_output *output, const char *dir);
+void cairn_output_adopt_step(cairn_job_output *output, const char *dir);
 /* A resumed run shall show all that follows its snapshot. After a failure of the program's own,
  * that is either the same error message or new output in its place. With `is_other_attempt` there
  * is nothing to resume, so what was shown stays in a file, as it would without Cairn. */
-void cairn_output_allow_repeats(cairn_output *output, bool is_other_attempt);
+void cairn_output_allow_repeats(cairn_job_output *output, bool is_other_attempt);
 
 #endif

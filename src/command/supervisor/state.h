@@ -20,7 +20,7 @@ typedef struct supervisor {
     cairn_program program;
     cairn_launcher_traits traits;
     cairn_job_input input;
-    cairn_output *output; /* with --transparent or --undo-files */
+    cairn_job_output *output; /* with --transparent or --undo-files */
     cairn_hosts hosts;
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;

@@ -108,7 +108,7 @@ static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cai
                                                          : status;
 }
 
-cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **output, cairn_error *error)
+cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **output, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     bool inherits = false;
@@ -193,8 +193,8 @@ void cairn_transparent_remove_earlier(const cairn_run *run)
 /* ---------------------------------------------------------------- the end of a launch */
 
 /* CAIRN_E_STOPPED: a signal has ended the wait. */
-static cairn_status show_all(cairn_output *output, cairn_monitor_control *control, cairn_output_phase phase, bool waits,
-                             cairn_error *error)
+static cairn_status show_all(cairn_job_output *output, cairn_monitor_control *control, cairn_output_phase phase,
+                             bool waits, cairn_error *error)
 {
     const cairn_shutdown_phase before = control->shutdown.phase;
     struct pollfd fds[1 + CAIRN_OUTPUT_STREAMS] = {{.fd = control->signals, .events = POLLIN}};
@@ -219,7 +219,7 @@ static cairn_status show_all(cairn_output *output, cairn_monitor_control *contro
 }
 
 /* No snapshot fits the script's output afterwards, so the run must be unable to go back. */
-cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output *output,
+cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_job_output *output,
                                               cairn_monitor_control *control, bool is_finished, cairn_error *error)
 {
     if (!run->options->kind.adopts_step) {
@@ -238,7 +238,8 @@ cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output
     return status == CAIRN_OK ? cairn_output_sync(output, run->console, error) : status;
 }
 
-cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_control *control, cairn_verdict verdict)
+cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,
+                                          cairn_verdict verdict)
 {
     const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
     cairn_error error;
@@ -294,7 +295,7 @@ void cairn_transparent_finish(const cairn_run *run)
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
 }
 
-void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
+void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output)
 {
     const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
     char path[CAIRN_PATH_BYTES];

@@ -19,7 +19,7 @@ cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *er
 void cairn_undo_files_check_used(const cairn_run *run);
 
 /* Creates what is missing of the run's directory, and opens its output. */
-cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_output **output, cairn_error *error);
+cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **output, cairn_error *error);
 /* Records in DIR whether a script is one on a guess. */
 cairn_status cairn_transparent_note_guess(const cairn_run_options *options, cairn_error *error);
 /* Removes the directories of earlier runs. Call it for any run, once its record is written. */
@@ -27,15 +27,16 @@ void cairn_transparent_remove_earlier(const cairn_run *run);
 
 /* Shows the rest of the output after a launch, and waits for a slow reader unless a relaunch
  * follows. Returns the verdict, or another one if the output could not be shown. */
-cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_monitor_control *control, cairn_verdict verdict);
+cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,
+                                          cairn_verdict verdict);
 
 /* The job is done, and that is recorded. */
 void cairn_transparent_finish(const cairn_run *run);
 /* The program has failed by itself. */
-void cairn_transparent_fail(const cairn_run *run, cairn_output *output);
+void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output);
 /* After `cairn mpirun ...` has succeeded, gives a file the exact output of the step. For any other
  * run it does nothing. `is_finished`: DIR has recorded the end. */
-cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_output *output,
+cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_job_output *output,
                                               cairn_monitor_control *control, bool is_finished, cairn_error *error);
 
 #endif

@@ -35,7 +35,7 @@ typedef struct cairn_launch_plan {
     const cairn_program *program;
     const char *const *arguments; /* of the program; ends with NULL */
     const cairn_job_input *input;
-    struct cairn_output *output; /* with --transparent; otherwise NULL */
+    struct cairn_job_output *output; /* with --transparent; otherwise NULL */
     cairn_placement placement;
     const char *run_id;
     uint32_t number;           /* 0 for the first launch of a run */

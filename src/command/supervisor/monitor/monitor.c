@@ -506,7 +506,7 @@ static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_ST
 
 static void pass_output(cairn_monitor *m, double now)
 {
-    cairn_output *const output = m->evidence.plan->output;
+    cairn_job_output *const output = m->evidence.plan->output;
     char data[CHUNK_BYTES];
     cairn_error error;
     size_t bytes;
@@ -548,7 +548,7 @@ static void discount_suspension(cairn_monitor *m)
 /* Waits for input, output, a ring or a signal, at most until the deadline, and handles it. */
 static void handle_events(cairn_monitor *m, double deadline)
 {
-    cairn_output *const output = m->evidence.plan->output;
+    cairn_job_output *const output = m->evidence.plan->output;
     struct pollfd fds[5 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
                                                                       {.fd = m->launch->err, .events = POLLIN},
                                                                       {.fd = m->launch->out, .events = POLLIN},

@@ -27,7 +27,7 @@ cairn_status cairn_session_begin(const char *dir, const char *run, cairn_error *
     return status == CAIRN_OK ? cairn_replace_file(path, line, strlen(line), error) : status;
 }
 
-cairn_status cairn_session_read(const char *dir, cairn_session *session, cairn_error *error)
+cairn_status cairn_session_read(const char *dir, cairn_script_session *session, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES];

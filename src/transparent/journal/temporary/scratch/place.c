@@ -41,7 +41,7 @@ void jn_scratch_open(cairn_journal *journal)
 
 /* Ranks are placed by the order of the hosts, so their files are too. Without an allocation, the
  * script names its hosts itself. */
-static cairn_status find_place(jn_scratch *scratch, const cairn_session *session, const jn_files *files,
+static cairn_status find_place(jn_scratch *scratch, const cairn_script_session *session, const jn_files *files,
                                cairn_error *error)
 {
     const uint32_t count = cairn_allocations_count(scratch->dir);
@@ -259,7 +259,7 @@ void jn_scratch_pass_on_warnings(const cairn_journal *journal)
 cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
-    cairn_session session;
+    cairn_script_session session;
 
     if (scratch->session != 0) {
         return CAIRN_OK;
