@@ -163,9 +163,10 @@ bool cairn_scheduler_job_runs(void)
 void cairn_scheduler_set_comment(const char *text)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
+    const cairn_scheduler_driver *const own = driver();
 
-    if (start.id[0] != '\0' && driver()->set_comment != NULL) {
+    if (start.id[0] != '\0' && own->set_comment != NULL) {
         CAIRN_DEBUG(DEBUG_BATCH, "setting the comment of job %s: %s", start.id, text);
-        driver()->set_comment(start.id, text);
+        own->set_comment(start.id, text);
     }
 }
