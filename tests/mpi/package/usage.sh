@@ -70,7 +70,7 @@ expect_text "$room/screen" '^Starting and resuming:' "the first screen"
 first=$(sed -nE 's/^ {2,6}(-[a-z], )?(--[a-z-]+).*/\2/p' "$room/screen" | head -n 6 | xargs)
 [ "$first" = '--processes --transparent --interval --dir --spares --help' ] || fail "the first screen has $first"
 variables=$(grep -oE 'CAIRN_[A-Z_]+' "$out" | xargs)
-[ "$variables" = 'CAIRN_LIVENESS_PORTS CAIRN_LIVENESS_INTERFACE CAIRN_LOST_AFTER CAIRN_ELECTION' ] ||
+[ "$variables" = 'CAIRN_LOG CAIRN_LIVENESS_PORTS CAIRN_LIVENESS_INTERFACE CAIRN_LOST_AFTER CAIRN_ELECTION' ] ||
     fail "cairn run --help names $variables"
 
 echo "- how many processes"

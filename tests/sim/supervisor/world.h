@@ -25,12 +25,14 @@
 #define WAIT         (-1) /* instead of an answer: the action is not over */
 
 /* The cases that many seeds must reach. */
-#define CASES(X)                                                                                                       \
-    X(relaunches)                                                                                                      \
-    X(pauses) X(given_up) X(trials) X(returns) X(failures_in_stops) X(failed_syncs) X(child_deaths) X(resumed_steps)   \
-        X(queued_steps) X(replays) X(abandoned_steps) X(unawaited_steps) X(forgotten_steps) X(requeues) X(links)       \
-            X(lost_replies) X(cut_offs) X(superseded) X(superseded_late) X(takeovers) X(guards) X(refusals)            \
-                X(cancellations) X(stops) X(limits) X(idle_ends) X(kills_between_effects) X(resumes)
+// clang-format off
+#define CASES(X) \
+    X(relaunches) X(pauses) X(given_up) X(trials) X(returns) X(failures_in_stops) X(failed_syncs) \
+    X(child_deaths) X(resumed_steps) X(queued_steps) X(replays) X(abandoned_steps) X(unawaited_steps) \
+    X(forgotten_steps) X(requeues) X(links) X(lost_replies) X(cut_offs) X(superseded) X(superseded_late) \
+    X(takeovers) X(guards) X(refusals) X(cancellations) X(stops) X(limits) X(idle_ends) \
+    X(kills_between_effects) X(resumes)
+// clang-format on
 
 typedef struct totals {
 #define CASE_FIELD(name) uint64_t name;
