@@ -90,7 +90,7 @@ completes 'cairn _' \
     "run resume sbatch status stop snapshot list show verify keep prune rehearse check report \
 scan data kv lab trace scale serve help version"
 completes 'cairn help ve' 'verify version'
-completes 'cairn --ver' '--version'
+completes 'cairn --vers' '--version'
 completes 'cairn ./f' './file ./folder'
 completes 'cairn mpirun -n 4 ./solver fi' 'file'
 completes 'cairn --interv' '--interval'
