@@ -15,7 +15,8 @@ done
 "$nm" -Au "$@" | awk '
     NR == FNR { own[$1]; next }
     $NF in own || $NF ~ /^((mem|str)[a-z]+|_GLOBAL_OFFSET_TABLE_)$/ { next }
-    $NF ~ /^(malloc|calloc|realloc|free|qsort)$/ && /\/(schedule|viewers|replication|journal\/core|suspicion)\// { next }
+    $NF ~ /^(malloc|calloc|realloc|free|qsort)$/ &&
+        /\/(schedule|viewers|replication|journal\/core|suspicion)\// { next }
     { print "core_symbols: " $1 " calls " $NF; found = 1 }
     END { exit found }' "$room/own" - >&2
 echo "$# object files call only each other, mem* and str*"

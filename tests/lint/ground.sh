@@ -29,16 +29,21 @@ memory;os/host;os/host/peek.h;process_vm_readv(pid, &a, 1, &b, 1, 0);$(call proc
 descendants;os/host;os/host/descendants.h;f("task/%d/children");/children"
 passing;os/host;os/host/passing.h;part->cmsg_type = SCM_RIGHTS;SCM_RIGHTS|CMSG_(DATA|FIRSTHDR)
 proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
-slurm;scheduler;scheduler/scheduler.h or command/scheduler/job.h;getenv("SLURM_JOB_ID");"(SLURMD?_|SRUN_|#?SBATCH)|"s(queue|control|info|batch|cancel|acct|alloc)"|\bs(queue|control|info|cancel) (-|show|update)
+slurm;scheduler;scheduler/scheduler.h or command/scheduler/job.h;getenv("SLURM_JOB_ID");"(SLURMD?_|SRUN_|#?SBATCH)|\
+"s(queue|control|info|batch|cancel|acct|alloc)"|\bs(queue|control|info|cancel) (-|show|update)
 arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
 numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
 variables;rundir;rundir/config.h;getenv("CAIRN_DIR");"CAIRN_[A-Z_]+(=[^ ]*)?"
 paths;rundir;rundir/paths.h;f("%s/run.json", dir);("%[.0-9*]*s/|path_join[(].*, ")($names)([/"%]|$)
 assembly;arch;arch/arch.h;__asm__("pause");(^|[:;{]) *_*asm_*[(]|\b_*asm_* +(_*volatile|goto|inline)|\bregister .*asm
-registers;arch;arch/arch.h;at = r[REG_RIP];\bREG_(R[A-Z0-9]{1,2}|EFL)\b|mcontext|\bgreg_t|user_(fp)?regs|PTRACE_([GS]ET(FP)?REG|(PEEK|POKE)USER)
-processors;arch;arch/arch.h or arch/core.h;#ifdef __x86_64__;__(x86_64|amd64|i386|aarch64|arm|powerpc(64)?|SSE[0-9_]*|AVX[0-9A-Z]*)__|__ARM_|__riscv|\b(EM|AUDIT_ARCH)_[A-Z]|__builtin_(ia32|cpu)_|(intrin|cpuid|arm_neon)[.]h|"GLIBC_2
-calls;arch;a call that all processors have, or arch/arch.h;syscall(SYS_open, path);\b(SYS|__NR)_($older)\b|(SYS|SYSTEM_CALL)_[A-Za-z0-9_]+( +| = )[0-9]
-pages;arch;CAIRN_PAGE_BYTES of arch/core.h;#define PAGE_BYTES 4096;PAGE[A-Z_]*[ =][^,]*\b(4096|0x1000)[UL]*\b|[~&%] ?([(][a-z0-9_]+[)])?(409[56]|0xfff)[UL]*\b
+registers;arch;arch/arch.h;at = r[REG_RIP];\bREG_(R[A-Z0-9]{1,2}|EFL)\b|mcontext|\bgreg_t|user_(fp)?regs|\
+PTRACE_([GS]ET(FP)?REG|(PEEK|POKE)USER)
+processors;arch;arch/arch.h or arch/core.h;#ifdef __x86_64__;__(x86_64|amd64|i386|aarch64|arm|powerpc(64)?|SSE[0-9_]*|\
+AVX[0-9A-Z]*)__|__ARM_|__riscv|\b(EM|AUDIT_ARCH)_[A-Z]|__builtin_(ia32|cpu)_|(intrin|cpuid|arm_neon)[.]h|"GLIBC_2
+calls;arch;a call that all processors have, or arch/arch.h;syscall(SYS_open, path);\b(SYS|__NR)_($older)\b|(SYS|\
+SYSTEM_CALL)_[A-Za-z0-9_]+( +| = )[0-9]
+pages;arch;CAIRN_PAGE_BYTES of arch/core.h;#define PAGE_BYTES 4096;PAGE[A-Z_]*[ =][^,]*\b(4096|0x1000)[UL]*\b|\
+[~&%] ?([(][a-z0-9_]+[)])?(409[56]|0xfff)[UL]*\b
 RULES
 
 # Columns: the rule, a file or a directory/ that may break it, and why.

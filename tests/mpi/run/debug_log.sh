@@ -8,7 +8,7 @@ in_memory=yes
 . "$(dirname "$0")/queue.bash"
 [ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
 dir=$room/dir log=$room/log
-mkdir "$room/work" && cd "$room/work" || exit 1
+mkdir "$room/files" && cd "$room/files" || exit 1
 
 # The job changes its files once $room/change exists, and ends once $room/end does.
 cat >"$room/job" <<JOB
@@ -81,13 +81,13 @@ supervisor failure: launch 2 has failed: rank 0 was killed
 supervisor launch: the verdict on launch 2 is 'failed, and a restart may help'
 rank0 restore: snapshot 3 is chosen
 rank0 journal: files roll back to snapshot 3
-rank0 journal: /.*/work/data: truncating it from 13 to 7 bytes
+rank0 journal: /.*/files/data: truncating it from 13 to 7 bytes
 rank0 journal: the rollback is complete
 supervisor launch: cairn resume ends with exit status 0
 LINES
-expect_text "$log" "/work/created: removing it" "a new file"
-expect_text "$log" "/work/moved: renaming it back from /.*/work/renamed" "a renamed file"
-expect_text "$log" "/work/deleted: (restoring it|creating it anew)" "a removed file"
+expect_text "$log" "/files/created: removing it" "a new file"
+expect_text "$log" "/files/moved: renaming it back from /.*/files/renamed" "a renamed file"
+expect_text "$log" "/files/deleted: (restoring it|creating it anew)" "a removed file"
 expect_text "$log" "restore: process 0 has the descriptor [0-9]+ again: file /.*/job," "a descriptor"
 expect_no_text "$log" "secret" "values and arguments"
 ! grep -vE '^[0-9-]{10}T[0-9:]{8}\.[0-9]{6}Z [^ ]+ (supervisor|rank0) [a-z]+: .' "$log" || fail "the form of a line"

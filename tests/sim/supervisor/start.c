@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define CALL_TICKS    3  /* until a command of Slurm times out */
-#define REQUEUE_TICKS 21 /* until all tries to requeue have */
+#define REQUEUE_TICKS 21 /* a silent batch system has used up all tries to requeue by then */
 #define LEAD_TICKS    5  /* of the stop before the time limit */
 
 static bool is_silent(const start *s)
