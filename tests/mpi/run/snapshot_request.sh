@@ -44,23 +44,30 @@ request
 reply 0 '^1$'
 [ "$(committed "$dir")" = 000001 ] || fail "$what: it is not committed"
 
+what="the status after a request"
+for number in 2 3 4 5; do
+    run "$cairn" snapshot "$dir"
+    run "$cairn" status "$dir"
+    show=$out expect_text "$out" "^  snapshots +$number paused the job" "$what"
+done
+
 what="several requests at once"
 "$cairn" snapshot "$dir" >"$room/other" &
 other=$!
 request
-reply 0 '^[23]$'
+reply 0 '^[67]$'
 wait "$other" || fail "$what: the other one has failed"
 
 what="a snapshot that cannot be written"
 blocked=$dir/snapshots/$(printf %06d $((10#$(committed "$dir") + 1)))
 : >"$blocked"
 request
-reply 73 'snapshot [34] could not be written; the cause is in .*mpirun.log'
+reply 73 'snapshot [78] could not be written; the cause is in .*mpirun.log'
 rm "$blocked"
 
 what="a snapshot that began before the request does not count"
 request
-reply 0 '^[45]$'
+reply 0 '^[89]$'
 earlier=$(($(tail -n 1 "$room/reply") + 1))
 : >"$room/gate"
 kill -USR1 "$pid"

@@ -409,7 +409,7 @@ static void tick(cairn_monitor *m, double now)
         cairn_steps_ring(m->control->steps, lookout->has_far_news);
     }
     cairn_steps_serve(m->control->steps, lookout->checks_unasked);
-    cairn_requests_serve(&m->requests, &m->evidence, lookout->has_news);
+    cairn_requests_serve(&m->requests, &m->evidence, m->history.snapshot, lookout->has_news);
     if (m->evidence.plan->options->kind.is_step) {
         pass_signals(m, now);
     }

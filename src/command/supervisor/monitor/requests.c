@@ -93,14 +93,15 @@ static void take_requests(cairn_requests *requests, const cairn_evidence *eviden
                    : "not all ranks have joined the job");
 }
 
-static void check_reply(cairn_requests *requests)
+/* A commit is reported once the run's events have it, so that `cairn status` then shows it too. */
+static void check_reply(cairn_requests *requests, uint64_t recorded)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_snapshot_reply reply;
 
     (void)cairn_rundir_path(path, requests->dir, RUNDIR_REPLY, NULL);
     if (requests->awaited > 0 && cairn_snapshot_reply_read(path, &reply) && reply.launch == requests->sent.launch &&
-        reply.requests >= requests->awaited) {
+        reply.requests >= requests->awaited && (reply.result != CAIRN_REPLY_COMMITTED || reply.snapshot <= recorded)) {
         pass_reply(requests, &reply);
     }
 }
@@ -133,11 +134,11 @@ static void forward(cairn_requests *requests)
     }
 }
 
-void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, bool is_prompted)
+void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, uint64_t recorded, bool is_prompted)
 {
     const bool was_serving = requests->waiting_count > 0; /* later requests have been left in DIR */
 
-    check_reply(requests);
+    check_reply(requests, recorded);
     if (is_prompted || was_serving) {
         take_requests(requests, evidence);
     }
@@ -158,6 +159,6 @@ void cairn_requests_close(cairn_requests *requests, const cairn_evidence *eviden
     const bool has_failed =
         verdict->outcome == CAIRN_OUTCOME_RESTART && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE;
 
-    check_reply(requests);
+    check_reply(requests, UINT64_MAX);
     reply_with(requests, has_failed ? CAIRN_REPLY_RELAUNCHED : CAIRN_REPLY_ENDED, verdict->text);
 }
