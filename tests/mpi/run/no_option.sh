@@ -15,7 +15,7 @@ reach 2
 "${as_user[@]}" "$cairn" snapshot >/dev/null || give_up "$what: no snapshot"
 reach 3
 dir=$step kill_program 1
-await_text "$step/log/events.jsonl" '"event":"computing"' 2
+dir=$step await "the relaunch" has_computed 2
 reach 4
 
 what="a stop"

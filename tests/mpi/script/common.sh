@@ -11,9 +11,9 @@ write_job() {
     { echo '#!/bin/bash' && cat; } >"$job" && chmod a+rx "$job"
 }
 
-# step_dir NUMBER
+# step_dir NUMBER: step 0 is the script.
 step_dir() {
-    printf '%s/steps/%06d\n' "$dir" "$1"
+    if [ "$1" = 0 ]; then echo "$dir"; else printf '%s/steps/%06d\n' "$dir" "$1"; fi
 }
 
 # in_step NUMBER command...: a function that looks at $dir, such as kill_program, for that step.
@@ -26,11 +26,9 @@ step_has_ended() {
     [ -e "$(step_dir "$1")/result" ]
 }
 
-# step_events NUMBER KIND: how many it has recorded. Step 0 is the script.
+# step_events NUMBER KIND: how many it has recorded.
 step_events() {
-    local of=$dir
-    [ "$1" = 0 ] || of=$(step_dir "$1")
-    grep -c "\"event\":\"$2\"" "$of/log/events.jsonl" 2>/dev/null
+    grep -c "\"event\":\"$2\"" "$(step_dir "$1")/log/events.jsonl" 2>/dev/null
 }
 
 # has_step_events NUMBER KIND COUNT: at least so many.
@@ -38,9 +36,9 @@ has_step_events() {
     [ "$(step_events "$1" "$2")" -ge "$3" ] 2>/dev/null
 }
 
-# await_step NUMBER [COUNT]: its ranks compute, for the COUNTth time.
+# await_step NUMBER [LIFE]: its ranks compute, in that life (see count_lives).
 await_step() {
-    await "step $1" has_step_events "$1" computing "${2:-1}"
+    await "step $1" in_step "$1" has_computed "${2:-1}"
 }
 
 # The process id of a step's supervisor.
@@ -60,12 +58,17 @@ open_ranks() {
     : >"$room/open"
 }
 
-# Kills the script's shell, and waits until the script is launched again.
+# kill_step NUMBER [RANK]: kills the rank's program, and waits until the step computes again.
+kill_step() {
+    local life
+    await "the program of step $1" in_step "$1" program_of "${2:-0}"
+    life=$(in_step "$1" next_life)
+    in_step "$1" kill_program "${2:-0}"
+    await_step "$1" "$life"
+}
+
 kill_script() {
-    local launches
-    launches=$(step_events 0 computing)
-    kill_program 0
-    await_step 0 $((launches + 1))
+    kill_step 0
 }
 
 # Stops the run, moves its DIR and resumes it. Its output is appended, as to the log of a job.

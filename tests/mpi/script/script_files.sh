@@ -53,14 +53,6 @@ open_gates() {
     (cd "$gates" && touch "$@")
 }
 
-# kill_part NUMBER: kills the script (0) or a step, and waits until it runs again.
-kill_part() {
-    local count
-    count=$(step_events "$1" computing)
-    if [ "$1" = 0 ]; then kill_program 0; else in_step "$1" kill_program 0; fi
-    await "part $1 again" has_step_events "$1" computing $((count + 1))
-}
-
 # `cairn snapshot` would save the steps too.
 save_script() {
     local before
@@ -112,8 +104,8 @@ gate written
 echo third >&3
 EOF
     start
-    reach changed && kill_part 1 && reach changed && kill_part 0
-    open_gates changed && reach written && kill_part 0 && reach written
+    reach changed && kill_step 1 && reach changed && kill_step 0
+    open_gates changed && reach written && kill_step 0 && reach written
     stop_run && start
     open_gates written && expect_end
     expect_file appended first step second third
@@ -178,7 +170,7 @@ EOF
     open_gates a1 && reach a2
     open_gates b1 && reach b2
     in_step 1 has_snapshot_above 0 || fail "$what: the first step has taken no snapshot"
-    kill_part 1 && kill_part 2 && reach b2
+    kill_step 1 && kill_step 2 && reach b2
     open_gates a2 && reach a && open_gates script && reach end
     kill_job && start
     open_gates b2 && reach b && stop_run && start
@@ -198,7 +190,7 @@ wait
 EOF
     start
     reach a && reach b && open_gates a b && reach enda && reach endb
-    kill_part 1 && kill_part 2
+    kill_step 1 && kill_step 2
     open_gates enda endb && expect_end
     expect_file a a b
     expect_file b b a
@@ -219,10 +211,10 @@ wait
 EOF
     start
     open_gates before1 && reach after1
-    rm "$gates/before1" && kill_part 1 && reach before1
+    rm "$gates/before1" && kill_step 1 && reach before1
     open_gates next && await_claim 0 W
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
-    open_gates before1 && reach before2 && kill_part 1
+    open_gates before1 && reach before2 && kill_step 1
     open_gates after1 before2 after2 && expect_end
     expect_file out.1 one
     expect_file out.2 two
@@ -260,7 +252,7 @@ EOF
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
     open_gates epoch1 && reach epoch2
     expect_few_claims
-    open_gates overwrite && reach overwritten && kill_part 1
+    open_gates overwrite && reach overwritten && kill_step 1
     open_gates epoch2 overwritten && expect_end
     expect_file log epoch 1: old epoch 2: old
     expect_silence
@@ -280,7 +272,7 @@ EOF
     rm "$gates/before" "$dir/steps/claims/extensions" && start && reach before
     open_gates before && reach after && expect_few_claims
     [ ! -e "$dir/steps/claims/extensions" ] || fail "$what: a resume has made the mark"
-    rm "$gates/before" && kill_part 1 && reach before
+    rm "$gates/before" && kill_step 1 && reach before
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
     open_gates overwrite && await_claim 0 P
     open_gates before && reach after && expect_silence
@@ -301,7 +293,7 @@ wait
 EOF
     start
     open_gates start && reach made && open_gates second consume && reach consumed
-    kill_part 1
+    kill_step 1
     open_gates made consumed && expect_end
     cmp -s "$work/box/value" "$work/copy" || fail "$what: the copy is of a value that was undone"
 fi
@@ -319,7 +311,7 @@ cat <&3 >seen
 EOF
     start
     reach one && reach watching && save_script && open_gates watching one && reach watched
-    kill_part 0
+    kill_step 0
     ! in_step 1 has_snapshot_above 0 || fail "$what: the step had to take a snapshot"
     expect_silence
     open_gates two watched && expect_end
@@ -334,7 +326,7 @@ gate read
 wait
 EOF
     start
-    reach one && reach read && kill_part 1
+    reach one && reach read && kill_step 1
     open_gates one read && expect_end
     expect_text "$err" 'step 1 repeats its last changes of .*/log' "$what"
 fi

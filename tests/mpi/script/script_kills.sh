@@ -20,7 +20,7 @@ supervisor=$(supervisor_of 2)
 kill -STOP "$(mpirun_of "$supervisor")" # it keeps the step's lock
 must_kill "$supervisor" && await_step 2 3
 ! is_dead "$script" || fail "$what: the script was killed with a step"
-must_kill "$script" && await "the script" has_step_events 0 computing 2
+must_kill "$script" && await_step 0 2
 ! is_dead "$sibling" || fail "$what: a step was killed with another part"
 expect_result
 [ "$(step_events 3 launch)" = 1 ] || fail "$what: step 3 was launched again"

@@ -27,8 +27,7 @@ EOF
 
 begin_transparent --interval off -- "$job" "$gate" "$room/out"
 await_text "$out" waiting
-kill_program 0
-await "the restored script" has_step_events 0 computing 2
+kill_script
 touch "$gate.1"
 await_text "$out" waiting 2
 take_snapshot

@@ -60,10 +60,10 @@ await_text "$out" begins
 kill -TERM "$pid" && finish
 for tool in keeper loader; do
     what="the $tool of a restore"
-    path=$room/copy/libexec/cairn/cairn-$tool before=$(newest_snapshot) launches=$(step_events 0 computing)
+    path=$room/copy/libexec/cairn/cairn-$tool before=$(newest_snapshot) life=$(next_life)
     mv "$path" "$room/copy/tool" && cp "$room/wrapper" "$path" && : >"$room/hold"
     begin_transparent --script --interval off -- "$job"
-    await_step 0 $((launches + 1))
+    await_step 0 "$life"
     cancel_while_held
     has_snapshot_above "$before" || give_up "$what: there is no last snapshot"
 done

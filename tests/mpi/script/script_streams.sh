@@ -59,8 +59,7 @@ take_snapshot
 touch "$work/1"
 await_text "$out" five
 await_text "$err" four
-kill_program 0
-await "the relaunch" has_step_events 0 computing 2
+kill_script
 touch "$work"/{2,3}
 await_text "$err" 'at 4'
 in_step 1 kill_program 1

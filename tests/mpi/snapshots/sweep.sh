@@ -69,7 +69,7 @@ stop_a_run() {
     state)
         begin "${as_user[@]}" LINGER=500 LINGER_TIMES=1000 "LD_PRELOAD=$(reachable "$tools/preload_linger.so")" \
             "$cairn" run -n 3 --dir "$dir" --interval off --grace "$patience" -- "${heat[@]}"
-        await "the ranks" has_step_events 0 computing 1
+        await_step 0
         ;;
     esac
     [ "$subject" = state ] || await "the ranks" test -e "$work/waits.0" -a -e "$work/waits.1"

@@ -82,11 +82,23 @@ holds_or_ended() {
     "$@" && has_held=yes || ! still_lives "$pid"
 }
 
+# Prints what is needed to understand a hang that may never happen again.
+describe_hang() {
+    local events
+    echo "The test waits in line ${BASH_LINENO[-2]}. These are the processes and the last events of its run:"
+    job_processes | xargs ps --forest -o pid,stat,wchan:16,args -p | cut -c1-160
+    while read -r events; do
+        tail -n 6 "$events" | sed "s|^|${events#"$dir"/}: |" | cut -c1-240
+    done < <(find "$dir" -name events.jsonl 2>/dev/null | sort)
+}
+
 # await WHAT command...: a condition that has held once is not tested again, since it may pass.
 await() {
     local has_held=
     until_true "$limit" holds_or_ended "${@:2}"
-    [ -n "$has_held" ] || "${@:2}" >/dev/null 2>&1 || give_up "waited in vain for $1"
+    [ -n "$has_held" ] || "${@:2}" >/dev/null 2>&1 && return
+    describe_hang
+    give_up "waited in vain for $1"
 }
 
 # has_lines FILE PATTERN COUNT: at least so many.
@@ -126,6 +138,25 @@ take_snapshot() {
 # await_recoveries COUNT: so many deaths of this `cairn run` are over, in place or by a relaunch.
 await_recoveries() {
     await_text "$err" '; restart [0-9]+ of |recovered in place' "$1"
+}
+
+# A launch, and a recovery in place, each begin a new life of the ranks. The supervisor records that
+# they compute a moment after they do, so a life that a test ends at once may lack that event.
+# count_lives prints how many have begun, and the number of the last one that has computed.
+count_lives() {
+    awk '/"event":"launch"|"recovery":"in_place"/ { begun++ } /"event":"computing"/ { computed = begun }
+        END { print begun + 0, computed + 0 }' "$dir/log/events.jsonl"
+}
+
+# has_computed LIFE: the ranks have computed in that life, or in a later one.
+has_computed() {
+    local counts
+    counts=$(count_lives) && [ "${counts#* }" -ge "$1" ]
+}
+
+next_life() {
+    local counts
+    counts=$(count_lives) && echo $((${counts% *} + 1))
 }
 
 # --- the processes of the run on this host ---

@@ -76,9 +76,9 @@ expect_links 0 "little has changed"
 expect_completion
 expect_no_text "$err" 'hard link' "$what"
 
-# await_step COUNT: the ranks of the script's step compute, for the COUNTth time.
+# await_step LIFE: the ranks of the script's step compute.
 await_step() {
-    await "the step" has_lines "$dir/steps/000001/log/events.jsonl" '"event":"computing"' "$1" 2>/dev/null
+    dir=$dir/steps/000001 await "the step" has_computed "$1"
 }
 
 afresh "a step, with one file for both ranks"
