@@ -36,7 +36,8 @@ bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind);
 
 /* Serves `cairn snapshot` and `cairn status --stacks`. Call it on every tick, with `is_prompted` if
  * a request may have come. `recorded` is the newest snapshot among the run's events. */
-void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, uint64_t recorded, bool is_prompted);
+void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence, uint64_t recorded,
+                          bool is_prompted);
 /* Replies to those that still wait when the launch has ended. */
 void cairn_requests_close(cairn_requests *requests, const cairn_evidence *evidence, const cairn_verdict *verdict);
 
