@@ -80,11 +80,13 @@ fi
 what="many at once, with snapshots and kills all the time"
 fresh
 : >"$calls"
+rm -f "$open" # the script must not end before the last kill
 write_job <<'EOF'
 for lane in a b c d; do
     for ((i = 0; i < 8; i++)); do sbatch <<<"$lane$i" || echo failed; done >"$lane" &
 done
 wait
+until [ -e "$open" ]; do sleep 0.2; done
 cat a b c d
 EOF
 begin_transparent --script --interval 0.05 --restarts 20 -- "$job"
@@ -92,6 +94,7 @@ for count in 2 10 18; do
     await_text "$calls" . $((count + RANDOM % 8))
     kill_script
 done
+open_ranks
 finish
 expect_code 0 "$what"
 expect_lines "$out" "$what: the output" "job "{a,b,c,d}{0..7}
