@@ -168,17 +168,26 @@ static void return_from_trial(const cairn_restarts *restarts, cairn_run *run)
     }
 }
 
+static void debug_reach(const char *when, const cairn_run_reach *reach)
+{
+    CAIRN_DEBUG(DEBUG_LAUNCH,
+                "%s, the run had reached snapshot %" PRIu64 ", saved steps %" PRIu64 ", steps %" PRIu64
+                ", work %" PRIu64,
+                when, reach->snapshot, reach->saved_steps, reach->steps, reach->done);
+}
+
 bool cairn_restarts_note(cairn_restarts *restarts, cairn_run *run, const cairn_evidence *evidence,
                          const cairn_verdict *verdict)
 {
     const cairn_run_reach now = reach_of(run, &evidence->ranks);
     const int crash = cairn_report_crash(&evidence->report);
+
+    debug_reach("before this launch", &restarts->best);
+    debug_reach("by this failure", &now);
     const cairn_trial_move move = cairn_restarts_count(restarts, &now, crash, verdict->has_crashed_twice);
 
-    CAIRN_DEBUG(DEBUG_LAUNCH,
-                "failure %u in a row without progress, of %u allowed: snapshot %" PRIu64 ", saved steps %" PRIu64
-                ", steps %" PRIu64 ", work %" PRIu64 ", crash signal %d",
-                restarts->count, restarts->allowed, now.snapshot, now.saved_steps, now.steps, now.done, crash);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the count of failures without progress is %u, of %u allowed; crash signal %d",
+                restarts->count, restarts->allowed, crash);
     if (move == CAIRN_TRIAL_GO_BACK) {
         begin_trial(restarts, run, &now);
     } else if (move == CAIRN_TRIAL_RETURN) {

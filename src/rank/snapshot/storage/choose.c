@@ -201,9 +201,8 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
         if (p->self == COORDINATOR) {
             CAIRN_DEBUG(DEBUG_RESTORE,
-                        "snapshot %" PRIu64 " is chosen: it is the newest that all ranks can open (%s, taken %s, "
-                        "ranks: %u)",
-                        number, local != NULL ? "on the hosts" : "in DIR", o.summary.committed, o.summary.count);
+                        "snapshot %" PRIu64 " is chosen: all ranks can open it (%s, taken %s, ranks: %u)", number,
+                        local != NULL ? "on the hosts" : "in DIR", o.summary.committed, o.summary.count);
         }
         p->checkpoint->storage->chosen = o;
         return CAIRN_OK;
