@@ -348,6 +348,18 @@ static void make_directory(void)
     (void)cairn_rundir_child(paths[PIECES], directory, RUNDIR_PIECES, 0, NULL);
 }
 
+/* Each call gets every third kind of loss, in turn. The sanitized build tries all of them. */
+static bool is_tried(int call, size_t kind)
+{
+#ifdef __SANITIZE_ADDRESS__
+    const size_t stride = 1;
+#else
+    const size_t stride = 3;
+#endif
+
+    return ((size_t)call + kind) % stride == 0;
+}
+
 static void at_every_call(const int *losses, size_t count, bool has_foreign_lines)
 {
     bool has_lived = false;
@@ -356,6 +368,9 @@ static void at_every_call(const int *losses, size_t count, bool has_foreign_line
     make_directory();
     for (; !has_lived; calls++) {
         for (size_t i = 0; i < 2 * (count + 2); i++) {
+            if (!is_tried(calls, i / 2)) {
+                continue;
+            }
             tears = i % 2 != 0;
             if (tears && !has_died_in_write) { /* it would be the last case again */
                 continue;
