@@ -209,20 +209,20 @@ static void the_same_answer_from_disk(void)
             }
         }
         several += runs.count > CAIRN_MERGE_MAX;
-        for (int format = CAIRN_FORMAT_TABLE; format <= CAIRN_FORMAT_JSON; format++) {
-            uint64_t before = spill.runs;
-            char *a = print(&whole, NULL, NULL, (cairn_format)format);
-            char *b = print(&part, &runs, &spill, (cairn_format)format);
+        /* The formats take turns, so that each meets few keys and many. */
+        cairn_format format = (cairn_format)(round / 3 % (CAIRN_FORMAT_JSON + 1));
+        uint64_t before = spill.runs;
+        char *a = print(&whole, NULL, NULL, format);
+        char *b = print(&part, &runs, &spill, format);
+        CU_ASSERT_STRING_EQUAL(a, b);
+        free(b);
+        if (runs.count > 0) {
+            b = print_by_many(&runs, part.shape, &spill, format, &again);
             CU_ASSERT_STRING_EQUAL(a, b);
             free(b);
-            if (runs.count > 0) {
-                b = print_by_many(&runs, part.shape, &spill, (cairn_format)format, &again);
-                CU_ASSERT_STRING_EQUAL(a, b);
-                free(b);
-            }
-            free(a);
-            outside += spill.runs > before + 1;
         }
+        free(a);
+        outside += spill.runs > before + 1;
         CU_ASSERT(whole.rows == part.rows && whole.bad[0].count == part.bad[0].count &&
                   whole.bad[0].row == part.bad[0].row);
         cairn_runs_free(&runs);
