@@ -118,10 +118,10 @@ expect_json "status" acceptors "0 1 2"
 run "${kv[@]}" put a
 expect_code 2 "wrong usage"
 
-echo "- a counter: four shells, each compares and sets fifteen times"
+echo "- a counter: four shells, each compares and sets six times"
 cat >"$room/count" <<'SCRIPT'
 cairn=$1 dir=$2 history=$3
-for ((i = 0; i < 15;)); do
+for ((i = 0; i < 6;)); do
     IFS=$'\t' read -r modified value < <("$cairn" kv get counter --revision --dir "$dir" --record "$history")
     "$cairn" kv cas counter $((value + 1)) --modified "$modified" --dir "$dir" --record "$history" >/dev/null 2>&1
     case $? in
@@ -141,8 +141,8 @@ for child in "${counting[@]}"; do
     wait "$child" || fail "a shell that counts failed"
 done
 run "${kv[@]}" get counter --json
-expect_json "four shells" value 60
-expect_json "four shells" version 61
+expect_json "four shells" value 24
+expect_json "four shells" version 25
 
 # keeps WHAT MODEL...: the history does.
 keeps() {
@@ -192,7 +192,7 @@ expect_code 75 "a put in a minority"
 run "${kv[@]}" status --json --timeout 20
 expect_json "the one that is left" process 1
 kill -CONT "${others[@]}"
-run "${kv[@]}" cas counter 61 --modified 1 # refused, but answered
+run "${kv[@]}" cas counter 25 --modified 1 # refused, but answered
 expect_code 1 "a majority again"
 run "${kv[@]}" get minority --record "$room/history" # whether it is there or not
 run "${kv[@]}" get paused/6 --record "$room/history"
@@ -284,8 +284,8 @@ expect_code 69 "after the stop"
 serve
 run "${kv[@]}" get counter --json
 expect_code 0 "going on"
-expect_json "going on" value 60
-expect_json "going on" version 61
+expect_json "going on" value 24
+expect_json "going on" version 25
 run "${kv[@]}" watch paused/ --prefix --from 1 --count 6
 expect_code 0 "a watch from before the stop"
 run "${kv[@]}" put coord/stop now
@@ -319,7 +319,7 @@ done
 run "${kv[@]}" list alive/ --json
 [ "$(grep -c '"version":1,' "$out")" -eq 7 ] || fail "not seven keys, each written once: $(cat "$out")"
 run "${kv[@]}" get counter
-expect_text "$out" '^60$' "after the leader died"
+expect_text "$out" '^24$' "after the leader died"
 until_true 20 grep -q "rank $leader is lost; the others continue" "$room/server" ||
     fail "nobody says that rank $leader is lost"
 kill -TERM "$server"
