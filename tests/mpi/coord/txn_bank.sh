@@ -35,7 +35,8 @@ is_stopped_or_over() {
     is_stopped "$1" || is_dead "$1"
 }
 
-# transfers COMMAND WAY SECONDS: one for each point. $sums has what the auditor found at each.
+# transfers COMMAND WAY SECONDS [PATTERN]: one for each point, or until the auditor has found such
+# a sum. $sums has what it found at each.
 transfers() {
     local point coordinator table
     sums=()
@@ -57,6 +58,10 @@ transfers() {
         kill -CONT "$coordinator"
         wait "$coordinator" || fail "$2: the transfer of point $point ended with status $?"
         [ "$(audit "$patience")" = 3000 ] || fail "$2: another sum after the transfer of point $point"
+        if [ $# -gt 3 ] && [[ ${sums[-1]} =~ ^($4)$ ]]; then
+            started=("$pid")
+            return
+        fi
     done
     fail "$2: no end after $point points"
 }
@@ -65,15 +70,16 @@ found() { # PATTERN
     printf '%s\n' "${sums[@]}" | grep -Ecx "$1"
 }
 
+other_sum='29[0-9]0|30[1-9]0'
 for way in 2pc paxos; do
     transfers "$cairn" $way 0.2
     echo "- $way: ${sums[*]}"
     [ "$(found '3000|waits')" -eq ${#sums[@]} ] || fail "$way: the auditor found another sum"
     [ "$(found waits)" -gt 0 ] || fail "$way: the auditor met no lock"
 
-    transfers "$tools/mutant_unlocked" $way "$patience"
+    transfers "$tools/mutant_unlocked" $way "$patience" "$other_sum"
     echo "- $way without locks: ${sums[*]}"
-    [ "$(found '29[0-9]0|30[1-9]0')" -gt 0 ] || fail "$way without locks: the auditor found no other sum"
+    [ "$(found "$other_sum")" -gt 0 ] || fail "$way without locks: the auditor found no other sum"
 done
 
 "$cairn" kv put coord/stop now >/dev/null
