@@ -34,6 +34,7 @@ cat >crash <<'SCRIPT'
 #!/bin/bash
 echo PrivateStepOutput
 echo PrivateStepError >&2
+echo "$0: error while loading shared libraries: libabsent.so" >&2
 kill -SEGV $$
 SCRIPT
 chmod +x job.sh crash
@@ -64,6 +65,8 @@ for wanted in "$("$cairn" --version | tr '()' '..')" "^kernel: $(uname -r | tr +
     '"event":"failure"' '^the run resumes from snapshot' ' snapshots/[0-9]+/snapshot.h5$'; do
     expect_text "$file" "$wanted" "failed"
 done
+[ "$(grep -c '^error while loading shared libraries: libabsent' "$file")" = 2 ] ||
+    fail "the loader's message is not shown for the script and for its step"
 for wanted in '^  step 1: record and options' '^Left out:' 'CAIRN_LOG=all' "^Wrote $file"; do
     expect_text "$room/contents" "$wanted" "the list of contents"
 done
@@ -76,11 +79,12 @@ rule=$(printf -- '-%.0s' {1..74})
 printf '%s\n' "$rule" PrivateTable "$rule" "$rule" 'mpirun noticed the cause' "$rule" \
     'PrivateHalfcairn: run: stopped. To resume: cairn ./a PrivateArgument' \
     'cairn: run: to go on from it: cairn run -n 2 --dir plain -- heat PrivateArgument' \
+    'cairn: run: /runs/L=4,T=300/out is kept, with KEY=PrivateValue' \
     'cairn: run: --export=ALL,KEY=PrivateValue is refused' >>plain/log/mpirun.log
 make_report "plain" plain
 for wanted in 'exit status 9' '^option: --mpirun-args -x A=\.\.\.$' '^\| mpirun noticed the cause' \
     '^cairn: run: stopped' 'is refused$' "left out: the program's standard error" \
-    'Z [^ ]+ supervisor launch: '; do
+    ' /runs/L=4,T=300/out is kept' 'Z [^ ]+ supervisor launch: '; do
     expect_text "$file" "$wanted" "plain"
 done
 

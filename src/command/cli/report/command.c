@@ -89,7 +89,8 @@ static void list_contents(report_document *document, cairn_pack *out)
     add_wrapped(out, contents != NULL ? contents : "");
     cairn_pack_printf(out, "Left out:\n");
     add_wrapped(out, "the contents of snapshots, memory images, journals and your own files\n"
-                     "the program's arguments, standard input, output and standard error\n"
+                     "the program's arguments, standard input and output\n"
+                     "its standard error, but for lines that look like Cairn's, MPI's or Slurm's\n"
                      "the text of job scripts, but for Slurm's options for resources\n"
                      "the environment, but for Cairn's own settings; all tokens\n"
                      "the middle of each section that is marked as cut");

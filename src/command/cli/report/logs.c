@@ -180,8 +180,8 @@ static size_t measure_block(const cairn_strings *lines, size_t first)
 /* The part of a line that Cairn, the launcher or the dynamic loader has written, or NULL. */
 static const char *find_message(const char *line)
 {
-    static const char *const patterns[] = {"cairn: *", "cairn-rank: *", "\\[mpiexec@*", "\\[proxy:*@*",
-                                           "Abort(*) on node *"};
+    static const char *const patterns[] = {"cairn: *",     "cairn-rank: *",      "\\[mpiexec@*",
+                                           "\\[proxy:*@*", "Abort(*) on node *", "mpirun: error: *"};
     static const char *const endings[] = {
         "cairn: run: ", "error while loading shared libraries: ", "symbol lookup error: "};
 
@@ -208,12 +208,13 @@ static const char *find_launch_arguments(const char *line)
     return command != NULL ? strchr(command + 2, ' ') : NULL;
 }
 
-void report_print_messages(report_document *document, const char *dir, const char *program)
+void report_print_messages(report_document *document, const char *path, const char *program)
 {
     static const char kind[] = "the program's standard error";
-    cairn_strings lines = read_log(document, dir, RUNDIR_LAUNCHER_LOG);
+    cairn_strings lines = {0};
     size_t omitted = 0;
 
+    read_lines(document, path, LOG_BYTES_READ, &lines);
     for (size_t i = 0; i < lines.count; i++) {
         const char *const line = lines.items[i];
         const char *const arguments = find_launch_arguments(line);

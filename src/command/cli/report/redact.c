@@ -193,6 +193,15 @@ static size_t measure_variable(const char *text)
     return length > 0 && isupper((unsigned char)text[0]) && text[length] == '=' && !is_cairns ? length + 1 : 0;
 }
 
+/* A directory of a parameter study may be named like a variable, as in /runs/T=300/out. */
+static bool is_in_path(const char *message, const char *at)
+{
+    while (at > message && strchr(" '\"(", at[-1]) == NULL) {
+        at--;
+    }
+    return *at == '/';
+}
+
 void report_redact_message(cairn_pack *line, const char *message)
 {
     const char *const quotation = find_quotation(message);
@@ -200,7 +209,7 @@ void report_redact_message(cairn_pack *line, const char *message)
 
     for (const char *at = message; at < end;) {
         const bool begins_word = at == message || (!isalnum((unsigned char)at[-1]) && at[-1] != '_');
-        const size_t name = begins_word ? measure_variable(at) : 0;
+        const size_t name = begins_word && !is_in_path(message, at) ? measure_variable(at) : 0;
 
         if (name == 0) {
             cairn_pack_u8(line, (uint8_t)*at++);

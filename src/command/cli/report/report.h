@@ -58,7 +58,7 @@ void report_redact_message(cairn_pack *line, const char *message);
 /* These print into the open section. A file that does not exist adds nothing. */
 void report_print_file(report_document *document, const char *path);
 void report_print_events(report_document *document, const char *dir);
-void report_print_messages(report_document *document, const char *dir, const char *program);
+void report_print_messages(report_document *document, const char *path, const char *program);
 void report_print_batch_log(report_document *document, const char *dir);
 void report_print_debug_log(report_document *document, const char *dir);
 

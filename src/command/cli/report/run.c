@@ -21,6 +21,11 @@
 #define HOSTS_READ         64
 #define CHECK_SECONDS      20
 
+static const char *program_of(const cairn_run_record *record)
+{
+    return record != NULL && record->argument_count > 0 ? record->arguments[0] : NULL;
+}
+
 /* It frees the words. */
 static void print_words(report_document *document, const char *label, cairn_strings *words)
 {
@@ -195,11 +200,9 @@ static void print_status(report_document *document, const char *dir)
     (void)check_read(document, cairn_run_steps_read(&status, 0, CAIRN_RUN_STEPS_LISTED, &error), &error);
     for (size_t i = 0; i < status.script.count; i++) {
         cairn_run_step *const step = &status.script.of[i];
-        const cairn_run_record *const record = step->status.record;
         cairn_strings shown = {0};
 
-        report_redact_command(&shown, (const char *const *)step->command.items,
-                              record != NULL && record->argument_count > 0 ? record->arguments[0] : NULL);
+        report_redact_command(&shown, (const char *const *)step->command.items, program_of(step->status.record));
         cairn_strings_free(&step->command);
         step->command = shown;
     }
@@ -240,6 +243,29 @@ static void print_state(report_document *document, const char *dir, const cairn_
         document->is_cut = true;
     }
     free(hosts);
+}
+
+/* A script and its steps keep their standard error apart from the launcher's log. It has what the
+ * script's own launcher and the dynamic loader have said. */
+static void add_messages(report_document *document, const char *dir, const cairn_run_record *record, bool is_step)
+{
+    const char *const program = program_of(record);
+    char errors[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_LAUNCHER_LOG, NULL);
+    report_print_messages(document, path, program);
+    report_end_section(document, "messages of Cairn and the launcher", REPORT_KIB(64));
+    if (is_step) {
+        (void)cairn_rundir_child(path, dir, RUNDIR_STEP_ERRORS, 0, NULL);
+    } else if (record != NULL) {
+        (void)cairn_rundir_of_run(errors, dir, record->run, RUNDIR_ERRORS, NULL);
+        (void)cairn_rundir_child(path, errors, RUNDIR_RANK_OUTPUT, 0, NULL);
+    } else {
+        return;
+    }
+    report_print_messages(document, path, program);
+    report_end_section(document, "such messages on standard error", REPORT_KIB(16));
 }
 
 /* The commands that read snapshots run as children. So their time is limited, and the report
@@ -376,19 +402,17 @@ static void add_directory(report_document *document, const char *dir, bool is_st
     char steps[CAIRN_PATH_BYTES];
     const bool is_array = document->depth == 0 && chain_is_array(dir);
     cairn_run_record *const record = is_array ? NULL : print_record(document, dir);
-    const char *const program = record != NULL && record->argument_count > 0 ? record->arguments[0] : NULL;
 
     print_invocation(document, dir);
     if (is_step) {
-        print_request(document, dir, program);
+        print_request(document, dir, program_of(record));
     }
     report_end_section(document, "record and options", REPORT_KIB(32));
     if (!is_step) {
         print_status(document, dir);
         report_end_section(document, "status", REPORT_KIB(16));
     }
-    report_print_messages(document, dir, program);
-    report_end_section(document, "messages of Cairn and the launcher", REPORT_KIB(64));
+    add_messages(document, dir, record, is_step);
     report_print_events(document, dir);
     report_end_section(document, "events", REPORT_KIB(32));
     print_batch(document, dir);
