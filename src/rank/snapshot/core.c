@@ -148,8 +148,8 @@ static void tell_supervisor(const cairn_process *p, const cut *c)
 
     if (p->self == COORDINATOR) {
         CAIRN_DEBUG(DEBUG_SNAPSHOT,
-                    "snapshot %" PRIu64 " is committed %s, %.3f s after its cut: %" PRIu64 " bytes, of which %" PRIu64
-                    " had no copy; ranks waited up to %.3f s",
+                    "snapshot %" PRIu64 " is committed %s, %.3f s after its cut: %" PRIu64 " bytes are stored, %" PRIu64
+                    " bytes of memory had no copy; ranks waited up to %.3f s",
                     c->head.number, places[cairn_level_of(p, c->head.number)], own->stats.latency,
                     own->parts.totals.bytes, own->parts.totals.lent_bytes, own->parts.totals.blocked);
         cairn_launch_history_paused(own->parts.totals.blocked);

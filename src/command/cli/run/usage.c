@@ -114,8 +114,9 @@ static const cairn_usage_row rows[] = {
     USAGE_HEADING("Inspecting a run"),
     FLAG("quiet", quiet, "print no progress and no summary"),
     USAGE_FLAG("verbose", 'v', 'v',
-               "write each decision and its reason to DIR/log/debug, also after a resume. CAIRN_LOG=restore,journal "
-               "chooses topics instead: snapshot, restore, journal, failure, launch, steps, batch, message"),
+               "write each decision and its reason to DIR/log/debug, also after `cairn resume`. "
+               "CAIRN_LOG=restore,journal chooses topics instead: snapshot, restore, journal, failure, launch, steps, "
+               "batch, message"),
     FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
     INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
             "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),

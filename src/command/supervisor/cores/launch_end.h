@@ -27,12 +27,12 @@
     X(LEAVE_RESUMABLE, "leave the step without a result")                                                              \
     X(SYNC_OUTPUT, "make the output durable") /* an exit status */                                                     \
     X(TELL_SCRIPT, "tell the script of the failure")                                                                   \
-    X(SUGGEST, "suggest an older snapshot after a crash")                                                              \
+    X(SUGGEST, "suggest an older snapshot, if it has crashed")                                                         \
     X(CLOSE_FAILURE, "report a deadlock, and end a trial")                                                             \
     X(REVOKE, "revoke --from")                                                                                         \
     X(FINISH, "finish the run") /* an exit status */                                                                   \
     X(ANNOUNCE_REASON, "say why the job has stopped")                                                                  \
-    X(AWAIT_STEPS, "stop the steps") /* the exit status of one that cannot continue, or 0 */                           \
+    X(AWAIT_STEPS, "stop any steps") /* the exit status of one that cannot continue, or 0 */                           \
     X(ANNOUNCE_STOP, "announce the stop")                                                                              \
     X(COUNT_FAILURE, "count the failure") /* whether --restarts allows a launch */                                     \
     X(GIVE_UP, "give up")                                                                                              \
