@@ -40,6 +40,7 @@ int main(int argc, char **argv)
     MUST(cairn_restore(program_process, NULL)); /* else a wish to stop has nothing to wait for */
     MUST(cairn_set_deadline(program_process, seconds * 4.0 + 60.0));
     MUST(cairn_barrier(program_process));
+    fprintf(stderr, "compute: process %u begins\n", cairn_id(program_process));
     for (double end = now() + seconds; cairn_id(program_process) > 0 && now() < end;) {
         if (argc > 3 && access(argv[3], F_OK) == 0) {
             break;

@@ -4,9 +4,9 @@
 # Silence of a job is not silence of its process: who computes for long without a call is not lost, on a busy machine
 # either; who is killed is, at once; who is stopped is, after a while.
 #
-#   silent.sh [SECONDS]     of computing (default 5)
+#   silent.sh [SECONDS]     of computing (default 3: a silence of more than 2 s is never tolerated)
 . "$(dirname "$0")/../common.sh"
-seconds=${1:-5}
+seconds=${1:-3}
 limit=$((${seconds%.*} * 4 + 60))
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
@@ -22,17 +22,15 @@ pid_of() {
     rank_pid "$room/run" "$1"
 }
 
-all_run() {
-    ranks_show "$room/run" 4 'phase running'
+all_compute() {
+    [ "$(grep -c '^compute: process [1-3] begins' "$err")" -eq 3 ] && ranks_show "$room/run" 4 'phase running'
 }
-
 
 for signal in KILL STOP; do
     echo "- SIG$signal to one that computes"
-    begin "$cairn" run --survive -n 4 --interval off --dir "$room/run" -- "$tools/program_compute" 4 10 \
+    begin "$cairn" run --survive -n 4 --interval off --dir "$room/run" -- "$tools/program_compute" 4 "$patience" \
         "$room/enough"
-    until_true 30 all_run || fail "SIG$signal: the job does not run"
-    sleep 2
+    until_true 30 all_compute || fail "SIG$signal: the job does not run"
     begun=$EPOCHREALTIME
     victim=$(pid_of 2)
     kill -"$signal" "$victim"
