@@ -29,12 +29,23 @@ go_on() {
     runs[$1]=$!
     started+=("$!")
 }
+
+# resume NAME: the same, but it finds the arguments and the ranks.
+resume() {
+    "$cairn" resume "$1.cairn" --interval 1 >"$1.got" 2>"$1.err" </dev/null &
+    runs[$1]=$!
+    started+=("$!")
+}
+
+# hurried MICROSECONDS COMMAND...: its job omits the waits of --work, which cost more than its work.
+hurried() {
+    LINGER=$1 LINGER_TIMES=0 LD_PRELOAD=$tools/preload_linger.so "${@:2}"
+}
+
 export PATH=$jobs:$PATH # the arguments of a run are its own: a job is named as it was then
-go_on heat 2 heat --size 48 --steps 4000 --work 4000
+hurried 4000 go_on heat 2 heat --size 48 --steps 4000 --work 4000
 chmod go-w bank.cairn/run.json
-"$cairn" resume bank.cairn --interval 1 >bank.got 2>bank.err </dev/null & # it finds the arguments and the ranks
-runs[bank]=$!
-started+=("$!")
+hurried 50 resume bank
 go_on scan 2 scan --read-rate 150K --group-by origin,destination \
     --agg 'count,mean(delay),min(delay),max(delay),approx_distinct(distance),median(delay)' flights
 go_on late 3 scan --block-size 16K --read-rate 50K --group-by station --agg 'count,min(late),max(late),min(remark)' late.csv

@@ -24,6 +24,9 @@ int nanosleep(const struct timespec *pause, struct timespec *rest)
     if (text != NULL && pause->tv_sec == 0 && pause->tv_nsec == strtol(text, NULL, 10) * 1000 && !is_over()) {
         long long all = (long long)pause->tv_nsec * (times == NULL ? 20 : strtol(times, NULL, 10));
 
+        if (all == 0) { /* LINGER_TIMES=0: even an empty wait would cost a timer */
+            return 0;
+        }
         longer.tv_sec = (time_t)(all / 1000000000);
         longer.tv_nsec = (long)(all % 1000000000);
     }
