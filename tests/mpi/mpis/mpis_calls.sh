@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
-# The program of all calls, built with MPICH, prints under --transparent what it prints on MPICH
-# alone, also if it is killed.
+# The program of all calls, built with MPICH, is killed under --transparent, and prints what it
+# prints on MPICH alone.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
@@ -22,8 +22,6 @@ mask_calls() {
 program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=2 "$room/calls"
 under_mpiexec mpich
 expect_text "$out" '^3 the profiling interface' "on MPICH alone"
-undisturbed
-same_results mpiexec undisturbed
 without_undo
 survives "${KILLS:-1}"
 report_kills

@@ -199,6 +199,8 @@ kill_in_undo() {
 # start_for KILL: a launch with the spares that the kill of this number needs.
 start_for() {
     local spares=${ways[$1 % ${#ways[@]}]#*:}
+    # Each spare costs a process. The first two ways need one spare each.
+    [ "$kills_wanted" -gt 2 ] || spares=$((spares < kills_wanted ? spares : kills_wanted))
     if [ "$spares" -gt 0 ]; then
         start_transparent --spares "$spares"
     else
@@ -208,7 +210,7 @@ start_for() {
 
 # Kills one run until it ends, or $done reaches the number of kills.
 kill_one_run() {
-    local newest=0 resumed_from=0
+    local newest=0 resumed_from=0 kills_wanted=$1
     fresh_directories
     touch "$hold"
     start_for "$done"

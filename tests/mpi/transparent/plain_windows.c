@@ -5,6 +5,8 @@
  *
  * Each GROUP consecutive ranks share windows. While the file wait.start exists, the ranks
  * wait before the first window; while wait.middle does, after half of the rounds. */
+#include "held.h"
+
 #include <mpi.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -121,10 +123,10 @@ int main(int argc, char **argv)
     wait_while("wait.start");
     board *shared = allocate(sizeof *shared, 0, group, &window);
 
-    for (int round = 0; round < rounds; round++) {
+    for (int round = 0; round < rounds || is_held(); round++) {
         take_turns(shared, (uint64_t)round, &added);
         churn(round);
-        if (world_rank == 0 && (round % 10 == 0 || round == rounds / 2)) {
+        if (world_rank == 0 && round < rounds && (round % 10 == 0 || round == rounds / 2)) {
             printf("round %d\n", round);
             (void)fflush(stdout);
         }

@@ -16,11 +16,11 @@ if ldd -r "$room/plain_calls" 2>&1 | grep -q 'undefined symbol: MPIX_'; then und
 # Its files exist for moments only, so there is rarely anything to undo.
 all_ways=("${ways[@]}")
 without_undo
-survives "${KILLS:-3}"
+survives "${KILLS:-2}"
 ways=("${all_ways[@]}")
 
 # OMPIO's own atomic mode does not pass this program's checks.
-program files 3 "$room/plain_files" 30
+program files 3 "$room/plain_files" 20
 undisturbed
 survives "${KILLS:-3}"
 

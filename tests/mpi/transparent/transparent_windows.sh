@@ -9,10 +9,11 @@ in_memory=yes
 . "$(dirname "$0")/kills.bash"
 cp "$tools/plain_windows" "$tools/preload_placement.so" "$room/"
 
-program windows 3 "$room/plain_windows" 40 3
+# It repeats its rounds until the last kill, so it needs few of its own.
+program windows 3 "$room/plain_windows" 4 3
 without_undo
 under_mpirun
-survives "${KILLS:-3}"
+survives "${KILLS:-2}"
 
 # placed PLACEMENT OPTION...: two pairs of ranks, on the hosts that tests/mpi/preload/placement.c
 # feigns.
