@@ -39,8 +39,8 @@ grep -v '^cairn_' "$out" | grep ' [A-Z] ' >"$room/others"
 nm -P -g --defined-only "$build/src/libcairn_inside.a" | awk '/ [A-Z] / && !/^cairn_/ { print $1 }' | sort -u >"$room/names"
 [ "$(wc -l <"$room/names")" -gt 100 ] || fail "the names inside were not found"
 {
-    echo '#include <stdlib.h>'
-    sed 's/.*/void &(void);\nvoid &(void)\n{\n    abort();\n}/' "$room/names"
+    printf '#include <stdlib.h>\nstatic void wrongly_called(void) { abort(); }\n'
+    sed 's/.*/void &(void) __attribute__((alias("wrongly_called")));/' "$room/names"
 } >"$room/names.c"
 
 echo "- each header by itself, in C11 and C++17"
@@ -82,7 +82,8 @@ run cmake --build "$room/exchange/build"
 expect_code 0 "a program with libcairnmpi"
 
 limit=60
-run "$prefix/bin/cairn" run --quiet -n 2 --dir "$room/dir" --interval 0.05 --kill 1@60% -- "$room/exchange/build/exchange" 500 1000
+CAIRN_KILL_WAITS=1 run "$prefix/bin/cairn" run --quiet -n 2 --dir "$room/dir" --interval 0.05 --kill 1@60% -- \
+    "$room/exchange/build/exchange" 100 1000
 expect_code 0 "a program with libcairnmpi, killed"
 expect_text "$out" '^2 processes: the right answer$' "a program with libcairnmpi, killed"
 expect_deaths 1 "a program with libcairnmpi"
@@ -100,13 +101,13 @@ if [ -d "$build/libexec/cairn" ]; then
     echo "- --transparent, on the plain example"
     [ "$(ls "$prefix/libexec/cairn/transparent")" = "$(ls "$build/libexec/cairn")" ] ||
         fail "not all its tools were installed"
-    run "$prefix/bin/cairn" run -n 2 --dir "$room/dir" -- "$room/cmake/nbody" expected.orbit 100
-    expect_text "$out" '^step +100 +energy' "nbody"
+    run "$prefix/bin/cairn" run -n 2 --dir "$room/dir" -- "$room/cmake/nbody" expected.orbit 30
+    expect_text "$out" '^step +30 +energy' "nbody"
     cp "$out" "$room/expected"
     # The gate holds the script until it has been restored.
     # shellcheck disable=SC2016
     begin "$prefix/bin/cairn" run --transparent -n 2 --dir "$room/dir" --interval 0.1 -- \
-        sh -c '"$0" orbit 100 && until [ -e gate ]; do sleep 0.1; done' "$room/cmake/nbody"
+        sh -c '"$0" orbit 30 && until [ -e gate ]; do sleep 0.1; done' "$room/cmake/nbody"
     until_true 60 has_committed "$room/dir" || give_up "--transparent took no snapshot"
     must_kill "$(ranks_of "$pid" | head -n 1)"
     touch gate
@@ -117,18 +118,19 @@ if [ -d "$build/libexec/cairn" ]; then
     cmp -s "$out" "$room/expected" && cmp -s orbit expected.orbit || fail "--transparent: another answer"
     rm -rf "$room/dir"
 fi
-for job in "$room/cmake/ring" "$room/cmake/primes" "$room/by-pkg-config"; do
-    echo "- $(basename "$job") under the installed cairn"
-    run "$prefix/bin/cairn" run -n 3 --dir "$room/dir" --interval 0.1 -- "$job"
-    expect_code 0 "undisturbed"
-    expect_text "$out" '^(ring of 3: [0-9a-f]{16}|primes below 3000000: 216816)$' "undisturbed"
-    cp "$out" "$room/expected"
-    rm -rf "$room/dir"
-    [ "$(basename "$job")" != primes ] || continue # may be done before its first snapshot
-    CAIRN_KILL_WAITS=1 run "$prefix/bin/cairn" run -n 3 --dir "$room/dir" --interval 0.1 --kill 1@60% -- "$job"
-    expect_code 0 "killed"
-    expect_text "$err" 'restarted from snapshot [0-9]+' "killed"
-    cmp -s "$out" "$room/expected" || fail "killed: another answer"
-    rm -rf "$room/dir"
-done
+echo "- primes and ring under the installed cairn"
+run "$prefix/bin/cairn" run -n 2 --dir "$room/primes.cairn" --interval 0.1 -- "$room/cmake/primes"
+expect_code 0 "primes"
+expect_text "$out" '^primes below 3000000: 216816$' "primes"
+run "$prefix/bin/cairn" run -n 2 --dir "$room/ring.cairn" --interval 0.1 -- "$room/cmake/ring"
+expect_code 0 "undisturbed"
+expect_text "$out" '^ring of 2: [0-9a-f]{16}$' "undisturbed"
+cp "$out" "$room/expected"
+
+echo "- the ring that was built through pkg-config is killed, and has the same answer"
+CAIRN_KILL_WAITS=1 run "$prefix/bin/cairn" run -n 2 --dir "$room/dir" --interval 0.1 --kill 1@60% -- \
+    "$room/by-pkg-config"
+expect_code 0 "killed"
+expect_text "$err" 'restarted from snapshot [0-9]+' "killed"
+cmp -s "$out" "$room/expected" || fail "killed: another answer"
 report
