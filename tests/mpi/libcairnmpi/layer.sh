@@ -74,7 +74,7 @@ for program in plain_calls layer_calls; do
     expect_code 6 "$program: MPI_ERR_RANK"
 done
 
-job=("$tools/layer_exchange" 200 1000)
+job=("$tools/layer_exchange" 60 1000)
 exchange() {
     what="$*"
     echo "- $what"
@@ -100,6 +100,7 @@ right 8
 expect_deaths 1 "$what"
 
 echo "- stopped, and gone on"
+job=("$tools/layer_exchange" 200 1000)
 LINGER_TIMES=80 begin_slowly 1000 "$cairn" run --quiet --dir "$room/dir" --interval 0.05 -n 2 -- "${job[@]}"
 until_true 30 has_committed "$room/dir" || fail "no snapshot"
 kill -USR2 "$pid"

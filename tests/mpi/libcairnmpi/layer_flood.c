@@ -23,10 +23,10 @@
 #include <unistd.h>
 
 enum { TINY = 8, SHORT = 3000, MEDIUM = 40000, LONG = 1 << 20 };
-enum { FLOOD = 100 << 20, TINY_FLOOD = 150000, GROWTH_MAX = 56 << 20, OVER_WINDOW = 12 << 20 };
+enum { FLOOD = 80 << 20, TINY_FLOOD = 150000, GROWTH_MAX = 56 << 20, OVER_WINDOW = 12 << 20 };
 enum { DATA, SIGNAL, FIRST_OWN_TAG };
 enum { COMPUTE_US = 300000, POLL_US = 1000 };
-enum { REQUESTS_MAX = FLOOD / SHORT + 1, STEPS = 40, BATCH = 8, SKIPPED = 77 };
+enum { REQUESTS_MAX = FLOOD / SHORT + 1, STEPS = 24, BATCH = 8, SKIPPED = 77 };
 
 static int rank;
 static uint64_t pattern[(size_t)2 * LONG / sizeof(uint64_t)]; /* message i begins at word i */

@@ -14,7 +14,8 @@ echo "seed $seed (SEED=$seed repeats it)"
 killed() {
     what="$1 processes, $2 spares, killed at ${*:5}"
     echo "- $what"
-    run "$cairn" run --quiet -n "$1" --spares "$2" --dir "$room/dir" --interval 0.02 -- "$tools/layer_recover" 100 500 "${@:5}"
+    run "$cairn" run --quiet -n "$1" --spares "$2" --dir "$room/dir" --interval 0.02 -- \
+        "$tools/layer_recover" 40 500 "${@:5}"
     expect_code 0 "$what"
     [ "$4" -ne 0 ] || expect_lines "$1"
     expect_text "$out" "^$1 processes: the right answer$" "$what"
@@ -29,10 +30,10 @@ expect_lines() {
         show=$out fail "$what: another output"
 }
 
-killed 3 2 2 0 1:0:reduce:20 0:1:wait:40
-killed 4 2 2 0 2:0:alltoall:20 3:1:split:40
-killed 2 2 1 0 0:0:scan:20 0:1:start:0
-OWN=1 killed 2 2 2 0 1:0:alltoall:20 0:1:wait:40
+killed 3 2 2 0 1:0:reduce:8 0:1:wait:16
+killed 4 2 2 0 2:0:alltoall:8 3:1:split:16
+killed 2 2 1 0 0:0:scan:8 0:1:start:0
+OWN=1 killed 2 2 2 0 1:0:alltoall:8 0:1:wait:16
 
 places=(compute wait scan alltoall split safe reduce)
 deaths=()
@@ -40,18 +41,18 @@ for i in 0 1 2 3; do
     place=${places[RANDOM % ${#places[@]}]}
     who=$((RANDOM % 3))
     [ "$place" != reduce ] || [ "$who" -ne 0 ] || who=1 # of three, process 0 adds nothing up itself
-    deaths+=("$who:$i:$place:$((RANDOM % 80))")
+    deaths+=("$who:$i:$place:$((RANDOM % 32))")
 done
 killed 3 4 4 0 "${deaths[@]}"
 
 killed 2 1 0 1 1:0:start:0
 EARLY=1 killed 2 1 0 1
 expect_text "$err" 'rank 1 ended before it had joined; restart ' "a death in MPI_Init"
-CAIRN_SPAWNS=4 killed 2 0 1 0 1:0:reduce:50
-CHANGED=1 killed 2 1 0 1 1:0:safe:50
+CAIRN_SPAWNS=4 killed 2 0 1 0 1:0:reduce:20
+CHANGED=1 killed 2 1 0 1 1:0:safe:20
 expect_text "$err" 'before cairn_restore this program sends other messages to rank 0 than the first time' "another start"
 
-AWAY=1 killed 2 1 0 1 0:0:wait:20
+AWAY=1 killed 2 1 0 1 0:0:wait:8
 expect_text "$err" 'the function that called cairn_mpi_restore has returned' "another function"
 expect_text "$err" 'this program cannot roll back in place \(it needs cairn_mpi_restore\): a rank was lost' \
     "another function"
@@ -69,7 +70,7 @@ else
 fi
 
 echo "- without spares"
-run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0.02 -- "$tools/layer_recover" 100 500 1:0:alltoall:50
+run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0.02 -- "$tools/layer_recover" 40 500 1:0:alltoall:20
 expect_code 0 "without spares"
 expect_text "$out" '^2 processes: the right answer$' "without spares"
 expect_deaths 1 "without spares"

@@ -34,7 +34,9 @@ launch 87 order 2 --mpi=yes
 says 'mistake \(collective-call\)'
 launch 87 operation 2 --mpi=yes
 says 'MPI_Allreduce on MPI_COMM_WORLD has the operations MPI_(SUM and MPI_MAX|MAX and MPI_SUM)'
-launch 0 correct 5 --mpi=yes
+# With thousands of calls open, a check of the invariants after each message costs seconds. The same
+# case has these checks below, under --watch mpi.
+CAIRN_CHECK=0 launch 0 correct 5 --mpi=yes
 if [ -x "$build/libexec/cairn/cairn-companion" ]; then
     launch 87 call 2 --transparent
     says 'mistake \(collective-call\)'
