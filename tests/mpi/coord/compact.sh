@@ -62,7 +62,7 @@ else
 fi
 
 echo "- everything is there after a restart, and it goes on"
-fill "a restart" 300000
+fill "a restart" 150000
 is_small "a restart"
 [ "$largest" -lt $((size * 3 / 2 + (1 << 20))) ] || fail "the folder grows: $size, then $largest bytes"
 

@@ -1,4 +1,4 @@
-/* What channels promise, over real MPI. Run by channels.sh with 1, 2, 3, 4 and 8 processes.
+/* What channels promise, over real MPI. Run by channels.sh with 1, 2, 3 and 8 processes.
  *
  * Goal: order, integrity and blocking are as in cairn/channel.h, whatever the size, the peer (also oneself) and the way
  * of receiving. Method: contents are drawn from (sender, receiver, index), so that a receiver knows every byte that

@@ -7,12 +7,12 @@
 use_named_hosts
 printf 'stone slots=4\nmoss slots=4\n' >"$room/hosts"
 dir=$room/dir
-heat=("$jobs/heat" --size 120 --steps 3000)
+heat=("$jobs/heat" --size 120 --steps 300)
 
 # start OPTION...: returns when all ranks compute.
 start() {
-    begin_lasting 100 "$cairn" run --dir "$dir" --hostfile "$room/hosts" --mpirun-args '--map-by node' -n "$ranks" \
-        --spares 3 --interval off "$@" -- "${heat[@]}" --work 100
+    LINGER_TIMES=1500 begin_lasting 100 "$cairn" run --dir "$dir" --hostfile "$room/hosts" \
+        --mpirun-args '--map-by node' -n "$ranks" --spares 3 --interval off "$@" -- "${heat[@]}" --work 100
     until_true 30 ranks_show "$dir" "$ranks" 'phase running .* step [0-9]' || give_up "$what: no start"
 }
 

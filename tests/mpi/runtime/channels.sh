@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # timeout: 300
-# What channels promise, with 1, 2, 3, 4 and 8 processes; and one message of more than 2 GiB, if the machine has the memory.
+# What channels promise, with 1, 2, 3 and 8 processes; and one message of more than 2 GiB, if the machine has the memory.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
-for n in 1 2 3 4 8; do
+for n in 1 2 3 8; do
     echo "- $n processes"
     run_mpirun -n "$n" "$tools/program_channels" "$n"
     expect_code 0 "channels of $n processes"

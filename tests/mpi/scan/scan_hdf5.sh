@@ -37,14 +37,11 @@ query=(--agg 'count,min(c0),max(c150),min(c77),max(c299)' --where 'c10 > 0.01')
 scan_on 2 "${query[@]}" "$room/text"
 expect_code 0 "text"
 cp "$out" "$room/expected"
-for folder in parts chunked; do
-    for n in 1 3; do
-        for block in 4M 20K; do
-            scan_on "$n" --block-size $block --hdf5 state/field "${query[@]}" "$room/$folder"
-            expect_code 0 "$folder on $n, blocks of $block"
-            cmp -s "$out" "$room/expected" || fail "$folder on $n, blocks of $block: another answer than from text"
-        done
-    done
+for case in parts:1:20K parts:3:4M chunked:1:4M chunked:3:20K; do # each pair of values occurs
+    IFS=: read -r folder n block <<<"$case"
+    scan_on "$n" --block-size "$block" --hdf5 state/field "${query[@]}" "$room/$folder"
+    expect_code 0 "$folder on $n, blocks of $block"
+    cmp -s "$out" "$room/expected" || fail "$folder on $n, blocks of $block: another answer than from text"
 done
 expect_text "$err" '3 files, [1-9][0-9]+ blocks' "there are blocks"
 

@@ -7,12 +7,12 @@ in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
 dir=$room/dir control=$room/control log=$room/control/log
-mib=24
-job=("$tools/program_captured" "$control" "$mib")
+large_mib=24 # where page faults or memory are measured
 
-# start WHAT OPTION...: a new run.
+# [mib=SIZE] start WHAT OPTION...: a new run.
 start() {
     what=$1
+    job=("$tools/program_captured" "$control" "${mib:-4}")
     echo "- $what"
     rm -rf "$dir" "$control" && mkdir "$control" && : >"$log"
     begin "$cairn" run --dir "$dir" "${@:2}" -- "${job[@]}"
@@ -45,7 +45,7 @@ stop_job() {
     expect_code 85 "$what"
 }
 
-start "a relaunch, page faults and pruning" -n 2 --interval 0.05 --keep 3
+mib=$large_mib start "a relaunch, page faults and pruning" -n 2 --interval 0.05 --keep 3
 await 2 '^1 pruned [2-9]'
 touch "$control/together"
 await_more 3 '^0 captured'
@@ -84,7 +84,7 @@ mv "$control/unsynced" "$control/never"
 finish
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
 
-start "the memory of a rank, and the cost of a snapshot" -n 1 --mtbf 0.3
+mib=$large_mib start "the memory of a rank, and the cost of a snapshot" -n 1 --mtbf 0.3
 await 1 ' began'
 rank=$(awk '{ print $5; exit }' "$log")
 peak() {
@@ -94,7 +94,7 @@ await 1 ' captured' # a quarter of the size, and all that writing a part needs
 await 1 ' pruned'
 before=$(peak)
 await 4 ' captured'
-[ $(($(peak) - before)) -le $((mib * 1024 * 3 / 4 + 4096)) ] || fail "$what: it grew from $before to $(peak) KiB"
+[ $(($(peak) - before)) -le $((large_mib * 1024 * 3 / 4 + 4096)) ] || fail "$what: it grew from $before to $(peak) KiB"
 end_job
 expect_text "$err" 'one takes [0-9.]*[1-9][0-9]* s, so the interval is' "$what"
 

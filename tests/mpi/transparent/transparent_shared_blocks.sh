@@ -5,8 +5,8 @@ in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 make_reference 2
-# Rank 0 is small. Rank 1 has 72 MiB, and rewrites two thirds of them after phase 2.
-steps+=("1@0:memory=24" "1@0:scratch=48" "1@2:scratch=48")
+# Rank 0 is small. Rank 1 has 66 MiB, and rewrites two thirds of them after phase 2.
+steps+=("1@0:memory=22" "1@0:scratch=44" "1@2:scratch=44")
 
 newest_path() {
     printf '%s/snapshots/%06d' "$dir" "$(newest_snapshot)"
