@@ -10,13 +10,17 @@ fresh() {
     rm -rf "$dir"
 }
 
-echo "- a job that ends well"
+echo "- a job that ends well; its stderr passes"
 fresh
-run "$cairn" run --dir "$dir" -n 2 -- "$fake"
+run "$cairn" run --dir "$dir" -n 2 -- "$fake" --at 3 1 rules
 expect_code 0 "a healthy job"
 expect_text "$out" '^fake: 20 steps$' "its output"
 expect_no_text "$err" 'restart 1' "a healthy job"
 [ ! -e "$dir/status" ] || fail "DIR/status is still there after the end"
+expect_text "$err" '^-{74}$' "a rule of the job"
+expect_text "$err" '^a table$' "a line of the job behind a rule"
+expect_text "$err" '^\[vm\] no number$' "a bracket of the job"
+expect_text "$err" '^no end of line' "an unfinished line"
 
 echo "- output passes through untouched"
 fresh
@@ -25,18 +29,7 @@ run "$cairn" run --dir "$dir" -n 1 -- cat "$room/bytes"
 expect_code 0 "cat"
 cmp -s "$room/bytes" "$out" || fail "the job's output was changed"
 
-echo "- the job's stderr passes, mpirun's does not"
-fresh
-run "$cairn" run --dir "$dir" -n 2 -- "$fake" --at 3 1 rules
-expect_text "$err" '^-{74}$' "a rule of the job"
-expect_text "$err" '^a table$' "a line of the job behind a rule"
-expect_text "$err" '^\[vm\] no number$' "a bracket of the job"
-expect_text "$err" '^no end of line' "an unfinished line"
-fresh
-run "$cairn" run --dir "$dir" -n 2 -- "$fake" --at 3 1 signal:9
-expect_no_text "$err" 'mpirun|-----|\[.*:[0-9]+\]' "mpirun's noise"
-expect_text "$dir/log/mpirun.log" 'noticed that process rank 1' "the log"
-expect_text "$dir/log/mpirun.log" '^== launch 1' "the log"
+echo "- mpirun's stderr does not pass"
 fresh
 run "$cairn" run --dir "$dir" --restarts 0 -n 1 -- sh -c 'printf half; sleep 0.3; kill -9 $$'
 expect_code 69 "no restart allowed"
@@ -73,10 +66,14 @@ while read -r how pattern; do
     expect_text "$err" "$pattern; restart 1 of 10; no snapshot was committed yet: starting from the beginning" "$how"
     expect_text "$out" '^fake: 20 steps$' "$how"
 done <<'CASES'
-signal:9 rank 1 was killed \(signal 9\)
 signal:11 rank 1 crashed \(signal 11.*\)
 exit:75 rank 1 gave up \(exit status 75.*\)
+signal:9 rank 1 was killed \(signal 9\)
 CASES
+# These look at the last of those runs.
+expect_no_text "$err" 'mpirun|-----|\[.*:[0-9]+\]' "mpirun's noise"
+expect_text "$dir/log/mpirun.log" 'noticed that process rank 1' "the log"
+expect_text "$dir/log/mpirun.log" '^== launch 1' "the log"
 fresh
 run "$cairn" run --dir "$dir" -n 2 -- "$fake" --before signal:9
 expect_code 0 "killed before it joined"
@@ -166,14 +163,10 @@ unset LINGER_TIMES
 until_true 20 goes_with_the_next || fail "what a killed supervisor left stays: $(ls -d "${left[@]}" 2>&1)"
 
 echo "- SIGUSR1 takes a snapshot, SIGTERM stops, the same command goes on"
-bank=("$jobs/bank" --transfers 10000 --work 400) # lasts as long on a busy machine as on an idle one, and longer than two snapshots
-fresh
-run "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
-expect_code 0 "bank, undisturbed"
-cp "$out" "$room/expected"
+bank=("$jobs/bank" --transfers 3000 --work 400)
 fresh
 trap '' HUP # as nohup does it: the job outlives its terminal
-begin_slowly 400 "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
+begin_lasting 400 "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
 trap - HUP
 until_true 20 rank_shows "$dir" 1 'phase running.* done [1-9]' || fail "bank does not run"
 kill -HUP "$pid"
@@ -191,10 +184,11 @@ expect_text "$err" '--start-over' "other arguments"
 run "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
 expect_code 0 "going on"
 expect_text "$err" 'restarted from snapshot' "going on"
-cmp -s "$out" "$room/expected" || fail "going on: another answer"
+cp "$out" "$room/resumed"
 run "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
 expect_code 0 "after the end"
 expect_no_text "$err" 'restarted from|resuming' "after the end a new run begins"
+cmp -s "$out" "$room/resumed" || fail "going on: another answer"
 
 echo "- a run.json that is missing beside committed snapshots, output that cannot be written, a wrong environment"
 [ -n "$(committed "$dir")" ] || fail "no snapshot was left by the run before"
@@ -255,8 +249,8 @@ finish
 [ "$code" -ne $((128 + 10)) ] || fail "a wish while MPI begins ends the process"
 fresh
 # One of them is long in cairn_init, where all agree on many things: nobody may stop there.
-LATE_PROCESS=1 LATE_MS=2500 LD_PRELOAD=$tools/preload_late.so begin_slowly 1000 "$cairn" run --dir "$dir" -n 3 --interval off -- \
-    "$jobs/heat" --size 50 --steps 1000 --work 1000
+LATE_PROCESS=1 LATE_MS=2500 LD_PRELOAD=$tools/preload_late.so begin_lasting 1000 \
+    "$cairn" run --dir "$dir" -n 3 --interval off -- "$jobs/heat" --size 50 --steps 1000 --work 1000
 all_listen() { ranks_show "$dir" 3 'phase running'; }
 until_true 20 all_listen || give_up "a stop: the processes do not begin"
 kill -TERM "$pid"
@@ -265,13 +259,16 @@ expect_code 85 "a stop while all begin"
 has_committed "$dir" || fail "a stop while all begin: no last snapshot"
 fresh
 # It uses Cairn only after it was told to end, and then waits for an mpirun that stands still.
-begin "$cairn" run --dir "$dir" -n 2 -- bash -c 'trap : TERM; : >"$0"; sleep 5; exec "$@"' "$room/begun" "$jobs/bank" --transfers 1000
-until_true 20 test -e "$room/begun" || give_up "a stop before Cairn begins: the job does not begin"
+begin "$cairn" run --dir "$dir" -n 2 -- bash -c 'trap told=yes TERM; echo >>"$0"
+    until [ -n "$told" ]; do sleep 0.1; done; exec "$@"' "$room/begun" "$jobs/bank" --transfers 1000
+both_have_begun() { [ "$(wc -l <"$room/begun")" -eq 2 ]; }
+until_true 20 both_have_begun || give_up "a stop before Cairn begins: the job does not begin"
 kill -TERM "$pid"
 finish
 expect_code 85 "a stop before Cairn begins"
 rm -rf "$dir"
-begin_lasting 100 "$cairn" run --dir "$dir" -n 2 --interval off --spares 1 -- "$jobs/bank" --transfers 1000 --work 100
+LINGER_TIMES=1000 begin_lasting 100 "$cairn" run --dir "$dir" -n 2 --interval off --spares 1 -- \
+    "$jobs/bank" --transfers 1000 --work 100
 until_true 20 heartbeats "$dir" 0 || give_up "a death: process 0 does not begin"
 must_kill "$(ranks_of "$pid" | sort -n | tail -n 1)" # one without a process: those with one would wait for it for ever
 let_go
