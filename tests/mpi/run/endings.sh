@@ -43,9 +43,11 @@ done
 
 echo "- the job succeeds, and the script around it fails"
 for more in "" "--spares 1" "--survive" "--spares 1 --kill 1@50%"; do
+    steps=5
+    [[ $more != *--kill* ]] || steps=60
     # shellcheck disable=SC2016,SC2086
     CAIRN_KILL_WAITS=1 run "$cairn" run --quiet -n 2 $more --interval 0 --dir "$room/dir" --start-over -- \
-        sh -c '"$0" --size 100 --steps 300 --work 1000 || exit; exit 3' "$jobs/heat"
+        sh -c '"$0" --size 100 --steps "$1" --work 1000 || exit; exit 3' "$jobs/heat" "$steps"
     [ "$code" -eq 3 ] || [[ $code = 1 && -n $more ]] || fail "a script that fails $more: exit status $code"
     expect_no_text "$err" '; restart ' "a script that fails $more"
 done
