@@ -60,9 +60,9 @@ expect_reference() {
     expect_none_left "$what"
 }
 
-# survives WHAT STATUS COMMAND...: a script with four phases is killed, stopped and loses its
-# power, and still does what it does without Cairn.
-survives() {
+# kill_and_stop WHAT STATUS COMMAND...: runs it plainly, and then under Cairn with a kill in phase 2
+# and a stop in phase 3. The resumed run is left running.
+kill_and_stop() {
     what=$1
     run_plainly "${@:3}"
     [ "$reference_code" -eq "$2" ] || fail "$what: exit status $reference_code without Cairn"
@@ -71,6 +71,12 @@ survives() {
     reach 2 && kill_program 0 gate
     reach 3 && stop_script
     begin_script "${@:3}"
+}
+
+# survives WHAT STATUS COMMAND...: a script with four phases is killed, stopped and loses its
+# power, and still does what it does without Cairn.
+survives() {
+    kill_and_stop "$@"
     reach 4 && take_snapshot && kill_job && collect_streams
     begin_script "${@:3}"
     expect_reference

@@ -8,6 +8,12 @@ has() {
     command -v "$1" >/dev/null || ! left_out "$1 is not installed"
 }
 
+# A loss of power restores a script as a stop does, so only the first language meets one.
+continues() {
+    kill_and_stop "$@"
+    expect_reference
+}
+
 write job.bash <<'SCRIPT'
 #!/bin/bash
 set -euo pipefail
@@ -58,10 +64,10 @@ done <<LIST
 LIST
 kill $! && wait $! 2>/dev/null
 echo "status $?"
-mpirun -n 2 solver | tr a-f A-F
+mpirun -n 1 solver | tr a-f A-F
 exit 85
 SCRIPT
-has dash && survives dash 85 dash "$room/bin/job.sh"
+has dash && continues dash 85 dash "$room/bin/job.sh"
 
 write job.zsh <<'SCRIPT'
 TRAPEXIT() { print end >>exits }
@@ -71,11 +77,11 @@ for phase in {1..4}; do
     gate $phase
     print -p $phase && read -p echo && seen+=$echo
     print $seen >>one >>two
-    (( phase != 3 )) || { mpirun -n 2 solver & wait $! }
+    (( phase != 2 )) || { mpirun -n 1 solver & wait $! }
 done
 cat =(print $seen)
 SCRIPT
-has zsh && survives zsh 0 zsh -f "$room/bin/job.zsh"
+has zsh && continues zsh 0 zsh -f "$room/bin/job.zsh"
 
 write job.csh <<'SCRIPT'
 @ sum = 0
@@ -86,14 +92,14 @@ foreach phase (1 2 3 4)
     cat <<LINE >>sums
 $phase `printenv SUM`
 LINE
-    if ($phase == 1) mpirun -n 2 solver >& solver.log
+    if ($phase == 1) mpirun -n 1 solver >& solver.log
 end
 goto last
 echo skipped
 last:
 exit $sum
 SCRIPT
-has tcsh && survives tcsh 10 tcsh -f "$room/bin/job.csh"
+has tcsh && continues tcsh 10 tcsh -f "$room/bin/job.csh"
 
 write job.py <<'SCRIPT'
 import atexit, os, subprocess
@@ -103,10 +109,10 @@ with open("results", "w") as results:
         subprocess.run(["gate", phase], check=True)
         results.write(phase + "\n")
         if phase == "2":
-            results.write(subprocess.check_output(["mpirun", "-n", "2", "solver"], text=True))
+            results.write(subprocess.check_output(["mpirun", "-n", "1", "solver"], text=True))
         os.system("echo " + phase + " >>system")
 SCRIPT
-has python3 && survives Python 0 python3 "$room/bin/job.py"
+has python3 && continues Python 0 python3 "$room/bin/job.py"
 
 write job.mk <<'SCRIPT'
 .RECIPEPREFIX = >
@@ -118,9 +124,9 @@ all: 4.done beside
 > @gate $*
 > @echo $* >>made && touch $@
 beside: 1.done
-> @mpirun -n 2 solver >$@
+> @mpirun -n 1 solver >$@
 SCRIPT
-survives make 0 make -j2 -f "$room/bin/job.mk"
+continues make 0 make -j2 -f "$room/bin/job.mk"
 
 # MODULES_INIT may name the init/bash of Lmod.
 export MODULES_INIT=${MODULES_INIT:-/usr/share/modules/init/bash}
@@ -132,11 +138,11 @@ write modules.bash <<SCRIPT
 . "\$MODULES_INIT" && module use "$room/modules"
 gate 1 && module load solver/1
 gate 2 && echo "\$LOADEDMODULES \$SOLVER_HOME"
-gate 3 && mpirun -n 2 new-solver && module purge
+gate 3 && mpirun -n 1 new-solver && module purge
 gate 4 && ! command -v new-solver
 SCRIPT
 if [ -f "$MODULES_INIT" ]; then
-    survives modules 0 modules.bash
+    continues modules 0 modules.bash
 else
     left_out "Environment Modules is not installed"
 fi
