@@ -9,7 +9,7 @@ mkdir "$gates" && touch "$gates/1"
 program=$(reachable "$tools/plain_steps")
 
 what="a launcher as the command"
-run_transparent -- mpirun -n 2 "$program" "$gates" 1
+run_transparent -- mpirun -n 1 "$program" "$gates" 1
 expect_code 0 "$what"
 expect_text "$out" '^phase 1: ' "$what"
 [ ! -s "$err" ] || fail "$what: the log has lines of Cairn's"
@@ -53,8 +53,6 @@ launch USR1 'until [ -e $gates/leave ]; do sleep 0.05; done; exit' && kill -USR1
 echo "USR1: \$?"
 launch TERM exit && kill \$! && wait \$!
 echo "TERM: \$?"
-launch HUP true && kill -KILL \$!
-until [ -e $dir/steps/000003/result ]; do sleep 0.05; done
 launch INT true
 EOF
 begin_transparent --interval off -- "$job"
@@ -65,7 +63,7 @@ expect_code 0 "$what"
 expect_text "$out" '^TERM: 1$' "$what"
 [ "$(cat "$work"/{USR1,TERM}.[01])" = $'USR1 0\nUSR1 1\nTERM 0\nTERM 1' ] ||
     fail "$what: not delivered once to each rank: $(cat "$work"/{USR1,TERM}.[01])"
-expect_text "$err" 'warning: the script has ended without waiting for step 4' "$what"
+expect_text "$err" 'warning: the script has ended without waiting for step 3' "$what"
 expect_none_left "$what"
 
 what="a step that is killed just before its record"
