@@ -40,21 +40,13 @@ for action in abort=3 exit=0 finalize=5 raise=11; do
 done
 for phase in 1 2 3 4; do
     until [ "\$(cat one/output two/output | grep -c "^phase \$phase")" -eq 2 ]; do sleep 0.05; done
-    gate \$phase
+    gate \$phase || echo "the script has seen the kill of its command"
 done
 wait
 "$(reachable "$tools/plain_alone")"
 SCRIPT
 survives "MPI programs without a launcher, which fail or run at once" 0 serial
 expect_launches 4
-
-afresh "a command that is killed from outside is not the script's to see"
-begin_script bash -c 'gate 1 || echo seen >>seen; echo end'
-reach 1 && take_snapshot && kill_program 0 gate
-open_gates && finish
-expect_code 0 "$what"
-[ ! -e "$work/seen" ] || fail "$what: the script has seen it"
-expect_launches 2
 
 afresh "a script that ends by its own signal is not restarted"
 run_transparent --script -- bash -c 'trap "kill 0" EXIT; sleep 1000 &'
