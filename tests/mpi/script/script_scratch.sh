@@ -48,16 +48,6 @@ begin_transparent "${command[@]}"
 expect_completion
 [ ! -e "$scratch" ] || fail "$what: the trap has not removed the directory"
 
-afresh "not cleaned, and a rank fails after the resume"
-begin_transparent "${command[@]}"
-reach 3 && save_step 2
-reach 4 && lose_job
-begin_transparent "${command[@]}"
-reach 5 && in_step 2 kill_program 1
-await_step 2 3
-expect_completion
-expect_no_text "$err" warning "$what" # the killed step's files are proven to be its own
-
 afresh "beyond the limit"
 export CAIRN_TEMPORARY_SIZE=1
 begin_transparent "${command[@]}"
@@ -68,8 +58,17 @@ mv "$scratch/of.1/large" "$room/state/"
 expect_refusal "$scratch/of.1/large is missing"
 mv "$room/state/large" "$scratch/of.1/"
 begin_transparent "${command[@]}"
-expect_completion
+reach 3 && save_step 2
 unset CAIRN_TEMPORARY_SIZE
+
+what="not cleaned, and a rank fails after the resume"
+echo "- $what"
+reach 4 && lose_job
+begin_transparent "${command[@]}"
+reach 5 && in_step 2 kill_program 1
+await_step 2 3
+expect_completion
+expect_no_text "$err" warning "$what" # the killed step's files are proven to be its own
 
 afresh "a killed step, files from outside, and the site's directory"
 write_job <<'EOF'
