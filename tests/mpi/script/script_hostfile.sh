@@ -9,7 +9,6 @@ as_user=(env -C "$work" "TEST_OWNER=$room" "where=$tools/plain_whereabouts") # o
 write_job <<'JOB'
 printf 'stone slots=2\nmoss slots=2\n' >hosts
 mpirun --hostfile hosts --map-by node -n 3 "$where" --until open | sort || exit
-mpirun --host stone,moss "$where" | sort
 JOB
 touch "$work/open"
 run "${as_user[@]}" "$job"
@@ -18,8 +17,10 @@ expect_text "$room/plain" '^rank 1 of 3 .* on moss ' "the script without Cairn"
 
 echo "- a new process takes the place of a rank"
 fresh
-begin_transparent --spares 0 --interval 2 -- "$job"
+begin_transparent --spares 0 --interval off -- "$job"
 await_step 1
+await_text "$(step_dir 1)/stdout" waiting
+kill -USR1 "$(supervisor_of 1)"
 await "a snapshot" has_committed "$(step_dir 1)"
 in_step 1 kill_program 2 plain_whereabou
 show=$(step_dir 1)/log/mpirun.log
@@ -32,6 +33,9 @@ has_lines "$out" '^rank 2 of 3' 1 || fail "rank 2 is missing"
 
 echo "- a host is lost"
 fresh
+cat >>"$job" <<'JOB'
+mpirun --host stone,moss "$where" | sort
+JOB
 begin_transparent -- "$job"
 await_step 1
 companion=$(in_step 1 companion_of 1)
