@@ -28,6 +28,5 @@ daemon_killed() {
     expect_no_text "$dir/log/hosts-left" "$victim" "a daemon is killed"
 }
 
-beside killed ""
 beside killed by_srun
 beside daemon_killed

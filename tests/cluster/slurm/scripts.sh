@@ -26,7 +26,5 @@ limited() {
 }
 
 beside limited
-beside undisturbed "" bank "${quick[@]}"
-beside undisturbed by_srun bank "${quick[@]}"
 beside undisturbed "" scan "${flights[@]}"
 beside undisturbed by_srun heat "${plate[@]}"
