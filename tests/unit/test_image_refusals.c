@@ -225,6 +225,38 @@ static void the_tree_ends_with_its_owner(void)
     await_end(pid);
 }
 
+/* Waits for ever, as the journal's hook does for a reply from an owner that has died. */
+static int kill_owner(void *context)
+{
+    const pid_t own = getpid();
+
+    (void)cairn_write_all(*(const int *)context, &own, sizeof own);
+    (void)kill(getppid(), SIGKILL);
+    return pause();
+}
+
+static void the_owner_dies_during_the_start(void)
+{
+    int ends[2];
+    pid_t pid = 0;
+
+    bed_prepare();
+    CU_ASSERT_FATAL(pipe2(ends, O_CLOEXEC) == 0);
+    const pid_t owner = cairn_fork(SIGKILL);
+    if (owner == 0) {
+        const cairn_tree_options options = {
+            .tools = bed_directory, .files = "files", .before_exec = kill_owner, .context = &ends[1]};
+
+        (void)cairn_tree_start(&(cairn_tree *){NULL}, &options, SUBJECT("gate"), CAIRN_ARGV("A=1"), NULL);
+        _exit(1);
+    }
+    cairn_close(&ends[1]);
+    CU_ASSERT_FATAL(cairn_read_all(ends[0], &pid, sizeof pid) == sizeof pid);
+    cairn_close(&ends[0]);
+    CU_ASSERT_EQUAL(cairn_child_wait(owner), 128 + SIGKILL);
+    await_end(pid);
+}
+
 static void a_killed_keeper(void)
 {
     tree_bed bed;
@@ -265,5 +297,6 @@ static void signal_filter(void)
 UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
           {"failures", failures}, {"unusable images", unusable_images}, {"a missing data file", a_missing_data_file},
           {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
-          {"the tree ends with its owner", the_tree_ends_with_its_owner}, {"a killed keeper", a_killed_keeper},
+          {"the tree ends with its owner", the_tree_ends_with_its_owner},
+          {"the owner dies during the start", the_owner_dies_during_the_start}, {"a killed keeper", a_killed_keeper},
           {"signal_filter", signal_filter})

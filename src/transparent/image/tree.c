@@ -137,7 +137,8 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
         status = cairn_fail_errno(error, errno, argv[0], "cannot be started");
     } else {
         /* In a group of its own the keeper outlives a signal to the owner's group, or to the
-         * program's. */
+         * program's. Until it runs, the child dies with the owner: before_exec may wait for the
+         * owner, and would keep all its descriptors and locks. */
         const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(keeper, options->tools, CAIRN_KEEPER_NAME)),
                                    .env = CAIRN_ARGV("*"),
                                    .fds = {{STDIN_FILENO, streams[0]},
@@ -149,6 +150,7 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
                                    .close_others = true,
                                    .new_group = true,
                                    .blocked = &all,
+                                   .death_signal = SIGKILL,
                                    .before_exec = options->before_exec,
                                    .context = options->context};
         status = cairn_child_start(&child, &tree->keeper, error);

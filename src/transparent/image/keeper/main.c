@@ -283,6 +283,7 @@ int main(void)
         (void)fputs(CAIRN_KEEPER_NAME ": only `cairn run --transparent` of the same release can start this\n", stderr);
         return CAIRN_EXIT_USAGE;
     }
+    (void)prctl(PR_SET_PDEATHSIG, 0); /* it must outlive its owner, to kill the tree */
     (void)sigfillset(&set);
     (void)sigprocmask(SIG_SETMASK, &set, NULL);
     cairn_introduce(true);
