@@ -15,15 +15,15 @@ begin_storm() {
 }
 
 # With lanes, rank 0's program has mapped its own port, and two parts of each other one.
-way_in_use() {
-    local program
-    program=$(program_of 0)
-    if [ "$(grep -c 'memfd:cairn-disposable' "/proc/$program/maps")" -ge 5 ]; then
-        echo lanes
-    elif grep -q libfabric "/proc/$program/maps"; then
-        echo fabric
+uses_way() {
+    local program maps
+    program=$(program_of 0) && maps=$(<"/proc/$program/maps") || return
+    if [ "$(grep -c 'memfd:cairn-disposable' <<<"$maps")" -ge 5 ]; then
+        [ "$1" = lanes ]
+    elif [[ $maps == *libfabric* ]]; then
+        [ "$1" = fabric ]
     else
-        echo companions
+        [ "$1" = companions ]
     fi
 }
 
@@ -37,8 +37,8 @@ survive() {
         await_recoveries "$i"
     done
     await_rounds
-    [ "$(way_in_use)" = "$1" ] || fail "the messages take the way $(way_in_use) instead of $1"
-    take_snapshot
+    take_snapshot # The rounds may be from before the kill, but this shows that the programs are back.
+    await "messages by way of the $1" uses_way "$1"
     expect_no_text "$err" "$fallback" "$1"
     kill_job
     cp "$out" "$room/shown"
