@@ -205,6 +205,10 @@ older=$(find "$room/base/snapshots" -name snapshot.h5 -printf '%h\n' | sort | ta
 cp -a "$room/base" "$room/one"
 cp -a "$room/base" "$room/two"
 until_stopped "$room/one" "$(next_of "$newest")"
+# Snapshots of the same state that are taken in the same second are equal in every byte.
+second=$(date +%s)
+is_later() { [ "$(date +%s)" -gt "$second" ]; }
+until_true 5 is_later || give_up "the clock stands still"
 until_stopped "$room/two" "$(next_of "$newest")"
 theirs=$(next_of "$newest")
 
