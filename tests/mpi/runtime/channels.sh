@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 300
-# What channels promise, with 1, 2, 3 and 8 processes; and one message of more than 2 GiB, if the machine has the memory.
+# What channels promise, with 1, 2, 3 and 8 processes; and one message of more than 2 GiB, if the
+# machine has the memory.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
