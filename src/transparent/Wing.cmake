@@ -93,6 +93,13 @@ target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_standin cairn-standin)
 
+# It runs within images, so it must need no library that the agent does not need.
+file(GLOB container_files CONFIGURE_DEPENDS transparent/container/*.c)
+add_executable(cairn_container ${container_files})
+target_link_libraries(cairn_container PRIVATE cairn_agent cairn_serial)
+target_link_options(cairn_container PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_container cairn-container)
+
 add_executable(cairn_task transparent/task/main.c)
 target_link_libraries(cairn_task PRIVATE cairn_serial)
 target_link_options(cairn_task PRIVATE LINKER:--as-needed)

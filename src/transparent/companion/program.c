@@ -85,6 +85,7 @@ static cairn_tree_options options_of(companion *c)
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .is_step = c->is_step,
                                 .notes_reads = true,
+                                .starts_containers = true,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,

@@ -186,6 +186,10 @@ typedef struct cairn_tree_control {
     int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
     int32_t notes_reads;                 /* the owner empties the slots that follow */
     cairn_reads reads;
+    struct {
+        uint32_t address_bytes; /* 0: the owner starts none */
+        char address[16];       /* the abstract socket for container/request.h */
+    } containers;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -292,7 +292,8 @@ static cairn_status read_header(cairn_image *image, const cairn_byte_source *sou
         return cairn_format_check("the process image", header.version, CAIRN_IMAGE_VERSION, error);
     }
     if (header.zero != 0 || cairn_image_layout(&header, image->offsets) != bytes ||
-        header.bytes[CAIRN_SECTION_TREE] != sizeof(cairn_image_tree)) {
+        header.bytes[CAIRN_SECTION_TREE] < sizeof(cairn_image_tree) ||
+        (header.bytes[CAIRN_SECTION_TREE] > sizeof(cairn_image_tree)) != (header.version == 4)) {
         return damaged(error, "its size");
     }
     for (size_t i = 0; i < section_count(&header); i++) {
@@ -332,7 +333,7 @@ cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *sour
 
     status = status == CAIRN_OK ? read_sections(&read, source, error) : status;
     if (status == CAIRN_OK) {
-        read.tree = array_of(&read, CAIRN_SECTION_TREE, sizeof *read.tree, &(size_t){0}, &ok);
+        read.tree = array_of(&read, CAIRN_SECTION_TREE, 1, &(size_t){0}, &ok);
         read.processes = array_of(&read, CAIRN_SECTION_PROCESSES, sizeof *read.processes, &read.process_count, &ok);
         read.threads = array_of(&read, CAIRN_SECTION_THREADS, sizeof *read.threads, &read.thread_count, &ok);
         read.mappings = array_of(&read, CAIRN_SECTION_MAPPINGS, sizeof *read.mappings, &read.mapping_count, &ok);

@@ -17,7 +17,7 @@
 
 #include <string.h>
 
-#define CAIRN_IMAGE_VERSION 3
+#define CAIRN_IMAGE_VERSION 4 /* an image without containers is written as version 3 */
 #define CAIRN_IMAGE_MAGIC   "CAIRNIMG"
 #define CAIRN_IMAGE_NONE    UINT32_MAX
 
@@ -65,6 +65,8 @@ typedef struct cairn_image_header {
     uint64_t bytes[CAIRN_SECTIONS];
 } cairn_image_header;
 
+/* In version 4 the containers follow it in its section: for each process a u32, which is the id of
+ * its holder or 0, and then for each holder that id and its recipe as a text (container/request.h). */
 typedef struct cairn_image_tree {
     cairn_digest vdso; /* of the kernel's vDSO and its layout */
     int32_t keeper;    /* its stable id */

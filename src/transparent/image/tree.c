@@ -10,6 +10,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/container/service.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/tree_parts.h"
 
@@ -92,6 +93,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     }
     publish_journal(tree->control, options->journal);
     cairn_ipc_begin(tree->control, options->system_v, cairn_place());
+    tree->containers = options->starts_containers ? cairn_container_service_start(tree, options) : NULL;
     *out = tree;
     return CAIRN_OK;
 }
@@ -472,6 +474,7 @@ void cairn_tree_free(cairn_tree *tree)
             kill_strays(tree);
         }
     }
+    cairn_container_service_stop(tree->containers);
     cairn_close(&tree->socket);
     cairn_close(&tree->control_fd);
     if (tree->control != NULL) {

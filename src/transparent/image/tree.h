@@ -57,6 +57,9 @@ typedef struct cairn_tree_options {
     bool is_step;
     /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
     bool notes_reads;
+    /* Commands in containers become part of the tree (container/service.h). It needs `warn`, which
+     * another thread may then call. */
+    bool starts_containers;
 
     /* These are for a restore. */
     bool translates_ids; /* it gets no PID namespace, even if the host allows one */

@@ -2,6 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/container/paths.h"
 #include "transparent/image/tree_parts.h"
 
 #include <errno.h>
@@ -59,13 +60,13 @@ pid_t cairn_tree_find(const cairn_tree *tree, pid_t known)
 /* What cannot be compared counts as equal: the kernel lacks the kind, or a later step names a
  * process that hides its state. A PID namespace that has no process yet has a link that leads
  * nowhere. */
-static bool differs(const cairn_tree *tree, pid_t thread, const char *link)
+static bool differs(pid_t model, pid_t thread, const char *link)
 {
     char path[CAIRN_PATH_BYTES];
     struct stat given;
     struct stat own;
 
-    if (stat(cairn_proc_path(path, tree->parent, "%s", link), &given) != 0) {
+    if (stat(cairn_proc_path(path, model, "%s", link), &given) != 0) {
         return false;
     }
     if (stat(cairn_proc_path(path, thread, "%s", link), &own) != 0) {
@@ -78,14 +79,16 @@ cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_
 {
     static const struct {
         const char *link, *name;
-    } kinds[] = {{"ns/mnt", "mount namespace"},     {"ns/pid_for_children", "PID namespace"},
-                 {"ns/user", "user namespace"},     {"ns/net", "network namespace"},
-                 {"ns/ipc", "IPC namespace"},       {"ns/uts", "UTS namespace"},
-                 {"ns/cgroup", "cgroup namespace"}, {"ns/time_for_children", "time namespace"},
-                 {"root", "root directory"}};
+        bool is_of_container;
+    } kinds[] = {{"ns/mnt", "mount namespace", true},      {"ns/pid_for_children", "PID namespace", false},
+                 {"ns/user", "user namespace", true},      {"ns/net", "network namespace", false},
+                 {"ns/ipc", "IPC namespace", false},       {"ns/uts", "UTS namespace", false},
+                 {"ns/cgroup", "cgroup namespace", false}, {"ns/time_for_children", "time namespace", false},
+                 {"root", "root directory", true}};
+    const pid_t holder = cairn_container_holder(thread);
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
-        if (differs(tree, thread, kinds[i].link)) {
+        if (differs(holder != 0 && kinds[i].is_of_container ? holder : tree->parent, thread, kinds[i].link)) {
             return cairn_tree_fail(error, CAIRN_E_STATE, pid,
                                    "has a %s of its own, which a restore cannot make again; if that is a container, "
                                    "give its command with --container",

@@ -22,6 +22,7 @@ typedef struct cairn_tree_process {
     /* From its agent, at a capture. */
     char *executable;
     bool is_restored; /* or forked from such a process */
+    pid_t holder;     /* of its container (container/holder.h), or 0; from a capture */
 } cairn_tree_process;
 
 /* Its index is that of its slot in the control block. */
@@ -42,6 +43,7 @@ struct cairn_tree {
     bool is_keeper_lost;
     cairn_tree_control *control;
     int control_fd;
+    struct cairn_container_service *containers; /* may be NULL */
     uint32_t deaths_taken;
     char *files_directory;
     bool has_old_agents;  /* it was restored from an image that has agents of version 1 */
@@ -83,7 +85,8 @@ int cairn_tree_find_external(cairn_tree_externals externals, uint64_t id);
 /* The id of a process or a thread as the tree's kernel calls and the control block have it. */
 pid_t cairn_tree_inner(const cairn_tree *tree, pid_t id);
 bool cairn_tree_has_member(const cairn_tree *tree, pid_t pid);
-/* CAIRN_E_STATE: the process has a namespace or a root directory that its tree was not given. */
+/* CAIRN_E_STATE: the process has a namespace or a root directory that its tree was not given,
+ * other than those of a container with a holder. */
 cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_t thread, cairn_error *error);
 
 /* Makes all waiting threads look at the control block. */

@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/mount_table.h"
 #include "foundation/os/links.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
@@ -103,11 +104,21 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
     return CAIRN_OK;
 }
 
+/* Whether the process is in a container, which shows the file under another path than the host. */
+static bool is_elsewhere(pid_t process, const mapping *seen, char outside[static CAIRN_PATH_BYTES])
+{
+    struct stat about;
+
+    return cairn_mount_find_outside(process, seen->path, outside) && strcmp(outside, seen->path) != 0 &&
+           stat(outside, &about) == 0 && about.st_ino == seen->inode;
+}
+
 cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_error *error)
 {
     char *maps = cairn_proc_read(process, "maps", NULL);
     cairn_status status = CAIRN_OK;
     char path[CAIRN_PATH_BYTES];
+    char outside[CAIRN_PATH_BYTES];
     mapping seen;
 
     for (char *rest = maps; status == CAIRN_OK && next_mapping(&rest, &seen);) {
@@ -119,6 +130,8 @@ cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_er
 
         if (known != NULL) {
             known->offset = jn_min(known->offset, seen.offset);
+        } else if (writes && is_elsewhere(process, &seen, outside)) {
+            status = add_mapped(journal, process, &seen, outside, error);
         } else if (writes && cairn_link_find(seen.path, seen.inode, path)) {
             status = add_mapped(journal, process, &seen, path, error);
         } else if (cairn_link_is_removed(seen.path)) {

@@ -4,20 +4,11 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
-#include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/config.h"
+#include "transparent/image/guards.h"
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
-
-/* A program that has lost the library would start its MPI without a launcher, and each rank would
- * do the whole job alone. With these its MPI_Init fails, and prints what `cairn run` recognises. */
-static const char *const guards[] = {
-    "OMPI_MCA_allocator=" CAIRN_BYPASS_VALUE,
-    "OMPI_MCA_ess_singleton_isolated=1",            /* a daemon would swallow that message */
-    CAIRN_BYPASS_MPICH_NAME "=" CAIRN_BYPASS_VALUE, /* it must be a number */
-    "PMI_FD=2147483647",                            /* MPICH 3 ignores that error, but not this one */
-};
 
 /* Many MPIs are linked with UCX. As soon as that is loaded, a thread waits for its monitoring
  * daemon with a socket and an inotify watch, which no image can hold. */
@@ -115,8 +106,8 @@ static bool is_kept(const char *variable)
             return false;
         }
     }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(guards); i++) {
-        if (strncmp(variable, guards[i], strcspn(guards[i], "=") + 1) == 0) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
+        if (strncmp(variable, cairn_bypass_guards[i], strcspn(cairn_bypass_guards[i], "=") + 1) == 0) {
             return false;
         }
     }
@@ -181,8 +172,8 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
             cairn_pack_u8(&text, 0);
         }
     }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(guards); i++) {
-        cairn_pack_bytes(&text, guards[i], strlen(guards[i]) + 1);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
+        cairn_pack_bytes(&text, cairn_bypass_guards[i], strlen(cairn_bypass_guards[i]) + 1);
     }
     if (find(original, UCX_MONITOR) == NULL) {
         cairn_pack_bytes(&text, UCX_MONITOR "n", sizeof(UCX_MONITOR "n"));

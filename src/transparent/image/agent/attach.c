@@ -1,6 +1,7 @@
 /* Finds the tree that this process belongs to. No variable names it, because a restored shell would
  * pass on an old value: the keeper is an ancestor, and has the control block open. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/container/holder.h"
 #include "transparent/image/introduce.h"
 
 #include <fcntl.h>
@@ -169,6 +170,9 @@ cairn_tree_control *cairn_agent_attach(void)
             keeper = find_keeper();
         }
         cairn_self.control = keeper > 0 ? map_control(keeper) : NULL;
+        if (keeper > 0 && cairn_self.control == NULL) { /* a container's user namespace hides the keeper's files */
+            cairn_self.control = map_control(cairn_holder_at("/proc/self/ns/mnt"));
+        }
         cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     }
     return cairn_self.control;

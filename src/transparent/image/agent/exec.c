@@ -35,6 +35,11 @@ int cairn_exec(long number, const long arguments[6])
     return after_failure(&old);
 }
 
+void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *environment)
+{
+    (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
+}
+
 /* The kernel would answer EFAULT, where adding the libraries would crash. */
 static bool has_bad_pointer(char *const environment[])
 {

@@ -3,11 +3,15 @@
  * started. A wrapper of the same name runs until it reaches the real launcher.
  *
  * In a script, the commands that change a batch system's jobs are replaced too, so that no rollback
- * repeats them (supervisor/steps/command.h). */
+ * repeats them (supervisor/steps/command.h).
+ *
+ * A container's runtime is replaced by cairn-container (transparent/container). So is a launcher or
+ * such a command within a container, which the supervisor could not run. */
 #include "foundation/base/array.h"
 #include "foundation/rundir/steps/guess.h"
 #include "foundation/scheduler/scheduler.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/container/holder.h"
 #include "transparent/image/standin.h"
 
 #include <cairn/status.h>
@@ -16,7 +20,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND } launcher_kind;
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND, RUNTIME } launcher_kind;
 
 /* The first row that matches counts. A site may have renamed a launcher, such as to srun.real, so a
  * name may have an extension if the library confirms it. */
@@ -44,6 +48,9 @@ static const struct launcher {
     {"srun", NULL, LAUNCHER},
     {"srun", "libslurm", LAUNCHER},
     {"sbcast", NULL, COMMAND}, /* standin/broadcast.c */
+    {"apptainer", NULL, RUNTIME},
+    {"singularity", NULL, RUNTIME},
+    {"bwrap", NULL, RUNTIME},
 };
 
 static int has_name(struct dl_phdr_info *object, size_t bytes, void *part)
@@ -112,6 +119,9 @@ static bool changes_jobs(const cairn_scheduler_command *command, char **argv)
 
 static bool is_replaced(launcher_kind kind, const char *path, int argc, char **argv)
 {
+    if (kind == RUNTIME) {
+        return argc > 1;
+    }
     if (kind == LAUNCHER || kind == UNSUPPORTED) {
         return argc > 1 && !starts_nothing(argc, argv);
     }
@@ -154,6 +164,25 @@ static void start_standin(const char *launcher, char **argv)
     free((void *)variables);
 }
 
+/* Returns only after a failure. The program then runs as it is, and cannot be saved. */
+static void start_container_tool(char *executable, int argc, char **argv)
+{
+    static char use[] = "replace";
+    char path[sizeof cairn_self.control->tools + sizeof CAIRN_CONTAINER_TOOL];
+    char **const words = (char **)calloc((size_t)argc + 4, sizeof *words);
+
+    if (words == NULL) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/" CAIRN_CONTAINER_TOOL, cairn_self.control->tools);
+    words[0] = path;
+    words[1] = use;
+    words[2] = executable;
+    memcpy((void *)(words + 3), (const void *)argv, (size_t)argc * sizeof *words);
+    (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)words, (long)environ});
+    free((void *)words);
+}
+
 /* Makes a system call on CAIRN_GUESS_FILE, without flags. Returns whether that has succeeded. */
 static bool call_on_guess(long number)
 {
@@ -184,6 +213,10 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(path) : NO_LAUNCHER;
     if (!is_replaced(kind, path, argc, argv)) {
+        return;
+    }
+    if (kind == RUNTIME || cairn_holder_at("/proc/self/ns/mnt") != 0) {
+        start_container_tool(path, argc, argv);
         return;
     }
     const char *const name = basename(argv[0]);

@@ -39,8 +39,9 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
     for (size_t i = 0; has_memory && i < tree->process_count; i++) {
         if (!tree->processes[i].is_zombie) {
             running.indexes[described.count] = i;
-            processes[described.count++] = (cairn_descriptors_process){
-                tree->processes[i].live, capture->guests[i].descriptors, capture->guests[i].descriptor_count};
+            processes[described.count++] =
+                (cairn_descriptors_process){tree->processes[i].live, capture->guests[i].descriptors,
+                                            capture->guests[i].descriptor_count, tree->processes[i].holder};
         }
     }
     for (size_t i = 0; has_memory && i < tree->process_count; i++) {
@@ -71,6 +72,7 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     for (const cairn_tree_external *given = externals.items; capture->external_count < externals.count; given++) {
         capture->externals[capture->external_count++] = (cairn_capture_external){cairn_inode_of(given->fd), given->id};
     }
+    cairn_capture_find_holders(tree);
     (void)cairn_capture_affinity(capture, tree->keeper);
     cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);
     status =
@@ -90,6 +92,7 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     whole.vdso = vdso.digest;
     memcpy(whole.clocks, tree->control->clocks, sizeof whole.clocks);
     cairn_pack_bytes(&capture->sections[CAIRN_SECTION_TREE], &whole, sizeof whole);
+    status = cairn_capture_containers(capture);
     cairn_mapped_files_pack(capture->files, &capture->sections[CAIRN_SECTION_FILES]);
     for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
         status = cairn_pack_ok(&capture->sections[i]) ? status : no_memory(capture->error);

@@ -5,6 +5,7 @@
 #include "foundation/os/links.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
+#include "transparent/image/container/paths.h"
 #include "transparent/image/host/caches.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/ipc/ipc.h"
@@ -317,6 +318,8 @@ static bool is_left_out(process_capture *from, const cairn_maps_entry *entry)
 static cairn_status add_all(process_capture *from, char *at, cairn_image_process *process)
 {
     cairn_status status = CAIRN_OK;
+    const pid_t holder = from->capture->tree->processes[from->index].holder;
+    char path[CAIRN_PATH_BYTES];
     cairn_maps_entry entry;
 
     while (status == CAIRN_OK && cairn_maps_next(&at, &entry)) {
@@ -328,6 +331,7 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
 
         process->vdso = strcmp(entry.path, "[vdso]") == 0 ? entry.start : process->vdso;
         if (!is_left_out(from, &entry) && !cairn_capture_is_of_guest(from->capture, from->index, &entry)) {
+            entry.path = cairn_container_path(holder, entry.path, entry.inode.number, path);
             status = classify(from, &entry, &mapping);
             cairn_pack_bytes(&from->capture->sections[CAIRN_SECTION_MAPPINGS], &mapping, sizeof mapping);
             process->mapping_count++;

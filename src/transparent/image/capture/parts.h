@@ -81,6 +81,11 @@ void cairn_capture_piece(cairn_image_capture *capture, cairn_image_section secti
 /* Makes an image of the sections, which has no tree yet. NULL: no memory. */
 cairn_tree_image *cairn_capture_image(const cairn_image_capture *capture);
 
+/* Sets the holder of each process. */
+void cairn_capture_find_holders(cairn_tree *tree);
+/* Appends to the section TREE, which must have its cairn_image_tree. */
+cairn_status cairn_capture_containers(cairn_image_capture *capture);
+
 /* Adds a process with its threads and mappings. */
 cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);
 /* Returns the index of a thread's affinity. A thread of which it is unknown gets the keeper's. */

@@ -148,6 +148,7 @@ static cairn_status read_directory(const cairn_image_capture *capture, size_t in
 {
     const cairn_tree_process *member = &capture->tree->processes[index];
     char link[CAIRN_PATH_BYTES];
+    char inside[CAIRN_PATH_BYTES];
     struct stat open_one;
     struct stat named;
 
@@ -158,7 +159,10 @@ static cairn_status read_directory(const cairn_image_capture *capture, size_t in
         return CAIRN_OK; /* as after `srun rm -r "$PWD"` */
     }
     /* A directory that cannot be reached by its name could not be entered again. */
-    if (stat(link, &open_one) != 0 || stat(process->directory, &named) != 0 || named.st_ino != open_one.st_ino) {
+    const char *const name = member->holder != 0 ? cairn_proc_path(inside, member->holder, "root%s", process->directory)
+                                                 : process->directory;
+
+    if (stat(link, &open_one) != 0 || stat(name, &named) != 0 || named.st_ino != open_one.st_ino) {
         return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
                                "has a working directory that was removed or cannot be reached: %s", process->directory);
     }

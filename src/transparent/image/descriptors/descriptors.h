@@ -13,6 +13,7 @@ typedef struct cairn_descriptors_process {
     pid_t pid;
     const int *hidden; /* those of its guest, which are not saved */
     size_t hidden_count;
+    pid_t holder; /* of its container, or 0 */
 } cairn_descriptors_process;
 
 typedef struct cairn_descriptors_tree {

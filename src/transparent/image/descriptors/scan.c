@@ -5,6 +5,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/container/paths.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 
 #include <errno.h>
@@ -149,6 +150,19 @@ static bool read_information(fd_entry *entry)
     return understood;
 }
 
+/* Gives the file of a process in a container the path by which this process can open it. */
+static bool leave_container(const fd_scan *scan, fd_entry *entry)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const pid_t holder = entry->process < scan->tree->count ? scan->tree->processes[entry->process].holder : 0;
+
+    if (cairn_container_path(holder, entry->link, entry->inode, buffer) == buffer) {
+        free(entry->link);
+        entry->link = strdup(buffer);
+    }
+    return entry->link != NULL;
+}
+
 static cairn_status add_entry(fd_scan *scan, fd_entry identity, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -174,7 +188,7 @@ static cairn_status add_entry(fd_scan *scan, fd_entry identity, cairn_error *err
     entry->size = about.stx_size;
     entry->device = makedev(about.stx_dev_major, about.stx_dev_minor);
     entry->special = makedev(about.stx_rdev_major, about.stx_rdev_minor);
-    return CAIRN_OK;
+    return leave_container(scan, entry) ? CAIRN_OK : cairn_fd_no_memory(error);
 }
 
 cairn_status cairn_fd_add_transit(fd_scan *scan, int fd, uint64_t carrier, uint32_t place, cairn_error *error)

@@ -1,4 +1,5 @@
 #include "transparent/image/descriptors/section.h"
+#include "transparent/image/container/paths.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/limits.h"
@@ -102,7 +103,7 @@ static bool read_objects(cairn_descriptors *model, cairn_unpack *in)
         const char *path = take_string(in, CAIRN_PATH_BYTES, &length);
         fd_object *object = cairn_fd_add_object(model, kind, path, length);
 
-        if (object == NULL) {
+        if (object == NULL || !cairn_container_path_renew(&object->path)) {
             return false;
         }
         for (size_t word = 0; word < FD_WORDS; word++) {

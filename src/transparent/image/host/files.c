@@ -11,6 +11,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
+#include "transparent/image/container/paths.h"
 #include "transparent/image/descriptors/model.h"
 #include "transparent/image/host/caches.h"
 #include "transparent/image/host/copies.h"
@@ -44,6 +45,8 @@ struct cairn_tree_files {
     mapped_file *items;
     uint32_t count, capacity;
     cairn_digest id;
+    int *adopted;
+    size_t adopted_count, adopted_capacity;
 };
 
 static const cairn_digest NOT_COPIED = {0, 0};
@@ -90,6 +93,10 @@ void cairn_tree_files_free(cairn_tree_files *files)
         cairn_close(&files->items[i].fd);
         free(files->items[i].path);
     }
+    for (size_t i = 0; i < files->adopted_count; i++) {
+        cairn_close(&files->adopted[i]);
+    }
+    free(files->adopted);
     free(files->items);
     free(files->directory);
     free(files);
@@ -180,6 +187,16 @@ void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index)
 {
     files->items[index].is_written = true;
     cairn_close(&files->items[index].fd);
+}
+
+bool cairn_mapped_files_adopt(cairn_tree_files *files, int fd)
+{
+    if (fd < 0 || !CAIRN_RESERVE(files->adopted, files->adopted_capacity, files->adopted_count + 1)) {
+        cairn_close(&fd);
+        return false;
+    }
+    files->adopted[files->adopted_count++] = fd;
+    return true;
 }
 
 void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack)
@@ -318,7 +335,7 @@ static cairn_status read_section(cairn_tree_files *files, const void *section, s
         if (!in.bad) {
             mapped_file *file = append(files, path, length);
 
-            if (file == NULL) {
+            if (file == NULL || !cairn_container_path_renew(&file->path)) {
                 return no_memory(error);
             }
             memcpy(&file->identity, identity, sizeof file->identity);

@@ -1,5 +1,6 @@
-/* Does for a tree in namespaces what it cannot do there. It can neither see nor inspect the owner
- * and its peers, and in a user namespace it can name no other user and no other group.
+/* Does for a process in namespaces, after a restore or in a container, what it cannot do there. It
+ * cannot inspect the owner and its peers, and in a user namespace it can name no other user and no
+ * other group.
  *
  * A request and its reply are datagrams, each with at most one descriptor. */
 #ifndef CAIRN_IMAGE_KEEPER_BROKER_H

@@ -188,11 +188,13 @@ static void serve(const keeper *self)
            events[0].revents == 0) {
         is_suspended = !is_inside(self) && follow_owner(control, is_suspended);
         (void)!read(self->signals, &signal, sizeof signal);
+        if (events[2].revents != 0) {
+            cairn_broker_serve(self->broker);
+        }
         if (is_outside(self)) {
             if (has_ended(self->first)) {
                 return;
             }
-            cairn_broker_serve(self->broker);
             continue;
         }
         reap(control);
@@ -235,11 +237,8 @@ static void kill_tree(pid_t program, int signals)
 
 static void enter_namespace(keeper *self)
 {
-    cairn_tree_control_namespace *shared = &self->control->namespace;
-
-    self->broker = cairn_broker_open(shared);
-    self->first = self->broker >= 0 ? cairn_namespace_enter(shared) : -1;
-    if (!is_outside(self)) {
+    self->first = self->broker >= 0 ? cairn_namespace_enter(&self->control->namespace) : -1;
+    if (is_inside(self)) {
         cairn_close(&self->broker);
     }
 }
@@ -288,6 +287,7 @@ int main(void)
     (void)sigprocmask(SIG_SETMASK, &set, NULL);
     cairn_introduce(true);
     (void)signal(SIGCHLD, SIG_DFL);
+    self.broker = cairn_broker_open(&control->namespace);
     if (control->namespace.parent_id != 0) {
         enter_namespace(&self);
     }

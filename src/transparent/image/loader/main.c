@@ -1,6 +1,7 @@
 /* cairn-loader: an executable without any library, which the owner turns into a saved process
  * (orders.h). */
 #include "foundation/os/host/passing.h"
+#include "transparent/image/container/holder.h"
 #include "transparent/image/descriptors/receive.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/loader/orders.h"
@@ -123,6 +124,8 @@ static long execute(const cairn_order *order)
         return 0;
     case CAIRN_ORDER_TERMINAL:
         return with[0] < fd_count ? CAIRN_SYSTEM_CALL(SYS_ioctl, fds[with[0]], TIOCSCTTY, 0) : -EBADF;
+    case CAIRN_ORDER_JOIN:
+        return with[0] < fd_count && with[1] < fd_count ? cairn_holder_join(fds[with[0]], fds[with[1]]) : -EBADF;
     case CAIRN_ORDER_DESCRIPTORS:
         receive_descriptors();
         return 0;

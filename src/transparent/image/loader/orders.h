@@ -30,6 +30,7 @@ typedef enum cairn_order_kind {
     CAIRN_ORDER_NEXT_ID,     /* image/next_id.h */
     CAIRN_ORDER_EXECUTABLE,  /* tries PR_SET_MM_MAP: the address of its argument, and an index as for MAP */
     CAIRN_ORDER_TERMINAL,    /* TIOCSCTTY, with an index as for MAP */
+    CAIRN_ORDER_JOIN,        /* container/holder.h, with two indexes as for MAP */
     CAIRN_ORDER_DESCRIPTORS, /* descriptors/receive.h; no reply follows */
     CAIRN_ORDER_ENTER,       /* a function and its two arguments; no reply follows */
     CAIRN_ORDER_POINTER      /* sets the thread pointer */

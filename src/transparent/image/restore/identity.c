@@ -61,7 +61,9 @@ void cairn_restore_request_namespace(cairn_image_restore *restore)
     cairn_tree_control_namespace *request = &restore->tree->control->namespace;
     char text[16] = "";
 
-    if (restore->origin.processes == NULL || restore->options->translates_ids || highest_id(restore) == 0) {
+    /* A process that has joined a container has no right to choose the ids of its threads. */
+    if (restore->origin.processes == NULL || restore->options->translates_ids || restore->container_count > 0 ||
+        highest_id(restore) == 0) {
         return;
     }
     (void)cairn_file_read_start("/proc/sys/kernel/pid_max", text, sizeof text);
@@ -124,7 +126,9 @@ static void warn_of_translation(const cairn_image_restore *restore)
     const cairn_tree_control_namespace *request = &restore->tree->control->namespace;
     char cause[128] = "an earlier resume has translated them";
 
-    if (request->parent_id != 0) {
+    if (restore->container_count > 0) {
+        (void)snprintf(cause, sizeof cause, "it has a container");
+    } else if (request->parent_id != 0) {
         (void)snprintf(cause, sizeof cause, "cannot %.*s: %s", (int)sizeof request->step, request->step,
                        strerror(request->error));
     }

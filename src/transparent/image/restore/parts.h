@@ -1,10 +1,12 @@
 /* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what
  * /proc has shown of them, attributes.c sets limits and affinities, and batch.c talks to the
  * loaders. memory.c rebuilds the memory of a process: mapping.c maps, fill.c moves pages, and
- * inherit.c shares them again. */
+ * inherit.c shares them again. containers.c starts the containers. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 
+#include "transparent/image/container/paths.h"
+#include "transparent/image/container/request.h"
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/format.h"
 #include "transparent/image/host/files.h"
@@ -69,12 +71,21 @@ typedef struct cairn_restored_process {
     cairn_held_pages preloaded; /* what its parent held after its preloads, if it has any */
 } cairn_restored_process;
 
+typedef struct cairn_restored_container {
+    const uint8_t *recipe; /* in the image */
+    size_t recipe_bytes;
+    cairn_container_request request;
+} cairn_restored_container;
+
 typedef struct cairn_image_restore {
     const cairn_tree_options *options;
     cairn_image image;
     cairn_image_reader reader;
     cairn_origin origin;
     size_t running_count; /* the processes but for zombies */
+    cairn_restored_container *containers;
+    cairn_holder_change *holders; /* one for each container */
+    size_t container_count;
     cairn_descriptors *descriptors;
     cairn_mapped_files_opened files;
     cairn_kernel_vdso vdso;
@@ -103,6 +114,13 @@ static inline void cairn_restore_seek(cairn_image_restore *restore, cairn_image_
 
 /* Calls options->warn. */
 void cairn_restore_warn(const cairn_image_restore *restore, const char *format, ...) CAIRN_PRINTF(2, 3);
+
+cairn_status cairn_restore_read_containers(cairn_image_restore *restore, cairn_error *error);
+/* It needs the tree's control block, and precedes the reading of all paths. */
+cairn_status cairn_restore_start_containers(cairn_image_restore *restore, cairn_error *error);
+/* Moves the selected loader into the container of a process, if that has one. */
+void cairn_restore_join_container(cairn_image_restore *restore, size_t index);
+void cairn_restore_release_containers(cairn_image_restore *restore);
 
 /* Asks for a namespace if the image and the options allow one. */
 void cairn_restore_request_namespace(cairn_image_restore *restore);

@@ -39,20 +39,23 @@ void cairn_restore_warn(const cairn_image_restore *restore, const char *format, 
 
 /* ---------------------------------------------------------------- before any process starts */
 
-static cairn_status check(cairn_image_restore *restore, uint64_t bytes, bool with_data, cairn_error *error)
+static cairn_status parse(cairn_image_restore *restore, uint64_t bytes, cairn_error *error)
+{
+    const cairn_status status = cairn_image_parse(&restore->image, restore->reader.source, bytes, error);
+
+    return status == CAIRN_OK ? cairn_restore_read_containers(restore, error) : status;
+}
+
+static cairn_status check(cairn_image_restore *restore, bool with_data, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
-    cairn_status status = cairn_image_parse(&restore->image, restore->reader.source, bytes, error);
 
-    if (status != CAIRN_OK) {
-        return status;
-    }
     for (size_t i = 0; i < image->process_count; i++) {
         restore->running_count += !is_zombie(&image->processes[i]);
     }
-    status = cairn_descriptors_read(&restore->descriptors, image->sections[CAIRN_SECTION_DESCRIPTORS],
-                                    image->bytes[CAIRN_SECTION_DESCRIPTORS], image->bytes[CAIRN_SECTION_UNNAMED],
-                                    restore->running_count, error);
+    cairn_status status = cairn_descriptors_read(&restore->descriptors, image->sections[CAIRN_SECTION_DESCRIPTORS],
+                                                 image->bytes[CAIRN_SECTION_DESCRIPTORS],
+                                                 image->bytes[CAIRN_SECTION_UNNAMED], restore->running_count, error);
     if (status == CAIRN_OK) {
         cairn_descriptors_set_shared(restore->descriptors, restore->options->files);
         status = cairn_ipc_read(restore, error);
@@ -141,6 +144,7 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
     cairn_batch *batch = &restore->batch;
 
     cairn_batch_select(batch, process->socket);
+    cairn_restore_join_container(restore, index);
     enter_directory(batch, saved->directory);
     const uint64_t vdso = cairn_restore_memory(restore, index);
     cairn_restore_executable(restore, index);
@@ -245,6 +249,7 @@ static void release(cairn_image_restore *restore)
     free(restore->processes);
     free(restore->objects);
     free(restore->is_inherited);
+    cairn_restore_release_containers(restore);
     cairn_mapped_files_close(&restore->files);
     cairn_descriptors_free(restore->descriptors);
     cairn_image_release(&restore->image);
@@ -254,8 +259,9 @@ cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byt
                               cairn_error *error)
 {
     cairn_image_restore restore = {.options = options, .reader.source = image};
-    const cairn_status status = check(&restore, bytes, false, error);
+    cairn_status status = parse(&restore, bytes, error);
 
+    status = status == CAIRN_OK ? check(&restore, false, error) : status;
     release(&restore);
     return status;
 }
@@ -267,9 +273,11 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
                                    .reader.source = image,
                                    .batch = {.pipe = {-1, -1}, .error = error},
                                    .first_loader.socket = -1};
-    cairn_status status = check(&restore, bytes, true, error);
+    cairn_status status = parse(&restore, bytes, error);
 
     status = status == CAIRN_OK ? cairn_tree_create(&restore.tree, options, error) : status;
+    status = status == CAIRN_OK ? cairn_restore_start_containers(&restore, error) : status;
+    status = status == CAIRN_OK ? check(&restore, true, error) : status;
     status = status == CAIRN_OK ? prepare(&restore, error) : status;
     if (status == CAIRN_OK) {
         cairn_restore_shape(&restore);

@@ -1,4 +1,4 @@
-/* Requests to the keeper outside the namespaces (keeper/broker.h), and the memfds of the owner. */
+/* Requests to the keeper outside the namespaces (keeper/broker.h), and to the owner. */
 #include "transparent/image/keeper/broker.h"
 #include "foundation/os/host/passing.h"
 #include "transparent/image/agent/parts.h"
@@ -53,15 +53,37 @@ int cairn_agent_open_memfd(pid_t pid, int fd)
 {
     const cairn_tree_control *control = cairn_agent_attach();
     char path[48];
+    const bool is_in_namespace = control != NULL && control->namespace.is_active;
+    long result = -EACCES;
 
-    if (control != NULL && control->namespace.is_active) {
-        return (int)cairn_agent_result(
-            cairn_broker_ask(&(cairn_broker_message){CAIRN_BROKER_OPEN_MEMFD, {pid, fd}}, -1));
-    }
     (void)cairn_agent_proc_path(path, pid, "/fd/");
     *cairn_agent_digits(path + strlen(path), fd) = '\0';
-    return (int)cairn_agent_result(
-        REPEAT(CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)));
+    if (!is_in_namespace) {
+        result = REPEAT(CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+    }
+    if (result == -EACCES && control != NULL) { /* also in the user namespace of a container */
+        result = cairn_broker_ask(&(cairn_broker_message){CAIRN_BROKER_OPEN_MEMFD, {pid, fd}}, -1);
+    }
+    return (int)cairn_agent_result(result);
+}
+
+int cairn_agent_connect_for_container(void)
+{
+    const cairn_tree_control *const control = cairn_agent_attach();
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+    if (control == NULL || control->containers.address_bytes == 0) {
+        return (int)cairn_agent_result(-ENOTCONN);
+    }
+    memcpy(address.sun_path, control->containers.address, sizeof control->containers.address);
+    const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    const size_t bytes = sizeof address.sun_family + control->containers.address_bytes;
+    const long result = socket >= 0 ? REPEAT(CAIRN_SYSTEM_CALL(SYS_connect, socket, &address, bytes)) : socket;
+
+    if (result < 0) {
+        (void)CAIRN_SYSTEM_CALL(SYS_close, socket);
+    }
+    return (int)cairn_agent_result(result < 0 ? result : socket);
 }
 
 int cairn_agent_open_external(uint64_t id)

@@ -1,0 +1,226 @@
+/* The command lines of the runtimes. The tables have the options whose whole effect a command gets
+ * by joining the holder's mounts, with the holder's environment. A call with any other option runs
+ * as it is. The holder checks the rest, since variables and a site's settings can stand for
+ * options. */
+#include "transparent/container/parts.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/os/path.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define RUNSCRIPT  "/.singularity.d/runscript"
+#define VALUES_MAX 2
+
+/* By the number of their values. Each name is between two spaces. */
+typedef struct option_table {
+    const char *names[VALUES_MAX + 1];
+} option_table;
+
+static const option_table global_options = {
+    {" -d -q -s -v --debug --quiet --silent --verbose --nocolor ", " -c --config ", ""}};
+
+static const option_table action_options = {
+    {" -c -e -u -w --contain --cleanenv --userns --writable --writable-tmpfs --no-home --no-eval --no-umask --no-init "
+     "--nv --rocm --no-nv --no-rocm --disable-cache --no-https --unsquash ",
+     " -B -H -S -W -o --bind --home --scratch --workdir --overlay --mount --no-mount --env --env-file --pwd --cwd "
+     "--app --authfile ",
+     ""}};
+
+static const option_table bwrap_options = {
+    {" --unshare-user --unshare-user-try --share-net --clearenv --die-with-parent ",
+     " --chdir --unsetenv --tmpfs --dir --dev --proc --mqueue --remount-ro --perms --size ",
+     " --bind --bind-try --ro-bind --ro-bind-try --dev-bind --dev-bind-try --symlink --setenv --chmod "}};
+
+static bool is_bwrap(const char *executable)
+{
+    return strcmp(cairn_path_base(executable), "bwrap") == 0;
+}
+
+bool call_is_runtime(const char *executable)
+{
+    const char *const name = cairn_path_base(executable);
+
+    return strcmp(name, "apptainer") == 0 || strcmp(name, "singularity") == 0 || is_bwrap(executable);
+}
+
+static bool lists(const char *names, const char *name, size_t length)
+{
+    char wanted[64];
+
+    (void)snprintf(wanted, sizeof wanted, " %.*s ", (int)length, name);
+    return length + 2 < sizeof wanted && strstr(names, wanted) != NULL;
+}
+
+/* Returns the number of an option's values, or -1 if the table lacks it. */
+static int count_values(const option_table *table, const char *name, size_t length)
+{
+    int count = VALUES_MAX;
+
+    while (count >= 0 && !lists(table->names[count], name, length)) {
+        count--;
+    }
+    return count;
+}
+
+/* Returns how many of the following words belong to an option, or -1. Letters may be joined, and a
+ * value may be attached, as in -eB/data and --bind=/data. */
+static int count_following(const option_table *table, const char *word)
+{
+    if (word[1] == '-') {
+        const size_t length = strcspn(word, "=");
+        const int count = count_values(table, word, length);
+
+        return count > 0 && word[length] == '=' ? 0 : count;
+    }
+    for (const char *letter = word + 1; *letter != '\0'; letter++) {
+        const int count = count_values(table, (const char[]){'-', *letter}, 2);
+
+        if (count != 0) {
+            return count > 0 && letter[1] != '\0' ? 0 : count;
+        }
+    }
+    return 0;
+}
+
+/* Moves *at behind the options. Returns false at one that the table lacks. */
+static bool skip_options(const option_table *table, char *const *argv, size_t *at)
+{
+    while (argv[*at] != NULL && argv[*at][0] == '-' && strcmp(argv[*at], "--") != 0) {
+        int count = count_following(table, argv[*at]);
+
+        if (count < 0) {
+            return false;
+        }
+        for (; count >= 0 && argv[*at] != NULL; count--) {
+            ++*at;
+        }
+    }
+    return true;
+}
+
+static void refuse(container_call *call, const char *cause, const char *word)
+{
+    call->verdict = CALL_IS_UNSAVED;
+    (void)snprintf(call->obstacle, sizeof call->obstacle, "%s %.*s", cause, (int)strcspn(word, "="), word);
+}
+
+static void refuse_option(container_call *call, const char *word)
+{
+    if (!lists(" -h --help --version ", word, strlen(word))) {
+        refuse(call, "it has the option", word);
+    }
+}
+
+static size_t skip_hyphens(char *const *argv, size_t at)
+{
+    return at + (argv[at] != NULL && strcmp(argv[at], "--") == 0);
+}
+
+static void parse_bwrap(container_call *call, char *const *argv)
+{
+    call->prefix = 1;
+    if (!skip_options(&bwrap_options, argv, &call->prefix)) {
+        refuse_option(call, argv[call->prefix]);
+        return;
+    }
+    call->command = skip_hyphens(argv, call->prefix);
+    call->verdict = argv[call->command] != NULL ? CALL_IS_HELD : CALL_STARTS_NOTHING;
+}
+
+static void parse_apptainer(container_call *call, char *const *argv)
+{
+    size_t at = 1;
+
+    if (!skip_options(&global_options, argv, &at) || argv[at] == NULL ||
+        !lists(" exec run shell test ", argv[at], strlen(argv[at]))) {
+        return;
+    }
+    const char *const subcommand = argv[at];
+
+    call->subcommand = at++;
+    call->program = strcmp(subcommand, "run") == 0 ? RUNSCRIPT : NULL;
+    if (!skip_options(&action_options, argv, &at)) {
+        refuse_option(call, argv[at]);
+        return;
+    }
+    at = skip_hyphens(argv, at);
+    call->image = argv[at];
+    if (call->image == NULL) {
+        return;
+    }
+    call->prefix = call->command = at + 1;
+    if (call->program == NULL && strcmp(subcommand, "exec") != 0) {
+        refuse(call, "only exec and run are saved, and not", subcommand);
+    } else if (cairn_starts_with(call->image, "instance://")) {
+        refuse(call, "it joins", call->image);
+    } else if (call->program != NULL || argv[call->command] != NULL) {
+        call->verdict = CALL_IS_HELD;
+    }
+}
+
+/* The owner runs the runtime, without the caller's descriptors. */
+static bool names_descriptor(const char *word)
+{
+    return strstr(word, "/dev/fd/") != NULL || strstr(word, "/dev/stdin") != NULL ||
+           strstr(word, "/proc/self/") != NULL;
+}
+
+container_call call_parse(const char *executable, char *const *argv)
+{
+    container_call call = {.verdict = CALL_STARTS_NOTHING};
+
+    if (is_bwrap(executable)) {
+        parse_bwrap(&call, argv);
+    } else {
+        parse_apptainer(&call, argv);
+    }
+    for (size_t i = 1; call.verdict == CALL_IS_HELD && i < call.prefix; i++) {
+        if (names_descriptor(argv[i])) {
+            refuse(&call, "it reads from a descriptor by", argv[i]);
+        }
+    }
+    return call;
+}
+
+/* A set-user-ID Apptainer makes no user namespace unless it is told to. Without one, no process can
+ * join its mounts. And under the journal's filter it would not get its privileges. */
+static void add_subcommand(cairn_strings *words, const char *subcommand)
+{
+    cairn_strings_add(words, "%s", subcommand);
+    if (geteuid() != 0) {
+        cairn_strings_add(words, "--userns");
+    }
+}
+
+void call_with_tools(const char *executable, char *const *prefix, size_t count, const char *tools, cairn_strings *words)
+{
+    const size_t subcommand = is_bwrap(executable) ? 0 : call_parse(executable, prefix).subcommand;
+
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || i != subcommand) {
+            cairn_strings_add(words, "%s", prefix[i]);
+            continue;
+        }
+        add_subcommand(words, "exec");
+        cairn_strings_add(words, "--bind=%s", tools);
+    }
+    if (is_bwrap(executable)) {
+        cairn_strings_add(words, "--ro-bind");
+        cairn_strings_add(words, "%s", tools);
+        cairn_strings_add(words, "%s", tools);
+    }
+}
+
+void call_within_tree(const container_call *call, char *const *argv, cairn_strings *words)
+{
+    for (size_t i = 0; argv[i] != NULL; i++) {
+        if (i > 0 && i == call->subcommand) {
+            add_subcommand(words, argv[i]);
+        } else {
+            cairn_strings_add(words, "%s", argv[i]);
+        }
+    }
+}
