@@ -181,14 +181,45 @@ static void slurm_is_understood(void)
     CU_ASSERT_EQUAL(job_log_find_notice(ended, "77"), strlen(ended));
 }
 
+#define CLOCK(limit, total, signal)                                                                                    \
+    (&(job_clock){.end = (limit), .length = (limit), .total_end = (total), .lead = 120, .signal_seconds = (signal)})
+
 static void short_jobs_have_time_to_compute(void)
 {
-    CU_ASSERT_EQUAL(job_clock_stop(&(job_clock){.end = 60, .lead = 120}), 45);
-    CU_ASSERT_EQUAL(job_clock_stop(&(job_clock){.end = 3600, .lead = 120}), 3480);
-    CU_ASSERT_TRUE(isinf(job_clock_stop(&(job_clock){.end = HUGE_VAL, .lead = 120})));
-    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 3600, .lead = 120, .signal_seconds = 300}), 3300);
-    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 3600, .lead = 120, .signal_seconds = 60}), 3450);
-    CU_ASSERT_EQUAL(job_clock_signal(&(job_clock){.end = 60, .lead = 120, .signal_seconds = 300}), 22.5);
+    CU_ASSERT_EQUAL(job_clock_stop(CLOCK(60, HUGE_VAL, 0)), 45);
+    CU_ASSERT_EQUAL(job_clock_stop(CLOCK(3600, HUGE_VAL, 0)), 3480);
+    CU_ASSERT_TRUE(isinf(job_clock_stop(CLOCK(HUGE_VAL, HUGE_VAL, 0))));
+    CU_ASSERT_EQUAL(job_clock_stop(CLOCK(HUGE_VAL, 60, 0)), 45);
+}
+
+static void all_of_a_grace_time_is_for_the_snapshot(void)
+{
+    job_clock *const preempted = CLOCK(3600, HUGE_VAL, 0);
+
+    preempted->end = 60;
+    CU_ASSERT_TRUE(job_clock_stop(preempted) < 0);
+}
+
+static void only_the_last_start_gets_the_signal(void)
+{
+    CU_ASSERT_TRUE(isinf(job_clock_signal(CLOCK(3600, 7200, 300))));
+    CU_ASSERT_TRUE(isinf(job_clock_signal(CLOCK(HUGE_VAL, HUGE_VAL, 300))));
+    CU_ASSERT_EQUAL(job_clock_signal(CLOCK(3600, 3700, 300)), 3300); /* the rest is not worth a start */
+    CU_ASSERT_EQUAL(job_clock_signal(CLOCK(7200, 3600, 60)), 3450);
+    CU_ASSERT_EQUAL(job_clock_signal(CLOCK(60, 60, 300)), 22.5);
+}
+
+static void total_times_are_unambiguous(void)
+{
+    double seconds = 0;
+
+    CU_ASSERT_TRUE(submission_parse_total_time("1d2h", &seconds) && lround(seconds) == 26 * 3600);
+    CU_ASSERT_TRUE(submission_parse_total_time("2-01:00:30", &seconds) && lround(seconds) == (49 * 3600) + 30);
+    CU_ASSERT_TRUE(submission_parse_total_time("unlimited", &seconds) && isinf(seconds));
+    for (const char *const *text = CAIRN_ARGV("", "60", "12:00", "1-12", "0s", "0:0:0", "1h:2:3"); *text != NULL;
+         text++) {
+        CU_ASSERT_FALSE(submission_parse_total_time(*text, &seconds));
+    }
 }
 
 UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
@@ -199,4 +230,7 @@ UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
           {"fields survive in a script", fields_survive_in_a_script},
           {"the stored sample is read", the_stored_sample_is_read},
           {"dependencies are rewritten", dependencies_are_rewritten}, {"Slurm is understood", slurm_is_understood},
-          {"short jobs have time to compute", short_jobs_have_time_to_compute})
+          {"short jobs have time to compute", short_jobs_have_time_to_compute},
+          {"all of a grace time is for the snapshot", all_of_a_grace_time_is_for_the_snapshot},
+          {"only the last start gets the signal", only_the_last_start_gets_the_signal},
+          {"total times are unambiguous", total_times_are_unambiguous})

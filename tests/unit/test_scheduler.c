@@ -217,7 +217,8 @@ static void a_system_without_a_driver_is_silent(void)
     CU_ASSERT_TRUE(cairn_allocation_read(&allocation, NULL) == CAIRN_OK && allocation.nodes.count == 0);
     CU_ASSERT_EQUAL(cairn_scheduler_requeue(&start, false), FATE_SILENT);
     CU_ASSERT_FALSE(cairn_scheduler_job_runs());
-    cairn_scheduler_set_comment("nobody reads this");
+    CU_ASSERT_FALSE(cairn_scheduler_pause(0));
+    CU_ASSERT_EQUAL(cairn_scheduler_set_comment("nobody reads this"), 0);
 }
 
 UNIT_MAIN("scheduler", {"the job is recognised", the_job_is_recognised},

@@ -117,7 +117,21 @@ static void the_task_is_requeued_unless_slurm_refuses(void)
     leave_job("scontrol show job 7_2\nscontrol requeuehold 7_2\nscontrol show job 7_2\nscontrol requeue 7_2\n");
 }
 
+static void a_task_asks_by_its_own_id(void)
+{
+    cairn_scheduler_job job;
+
+    enter_job();
+    (void)setenv("SLURM_JOB_ID", "9", 1);
+    (void)setenv("TZ", "EST5", 1);
+    mock("scontrol", "[ $TZ = UTC0 ] && echo JobState=RUNNING EndTime=1970-01-02T00:00:05");
+    CU_ASSERT_TRUE(cairn_scheduler_read_job("7_2", &job) && cairn_scheduler_read_job("7_3", &job));
+    CU_ASSERT_EQUAL(lround(job.end_time), 86405);
+    leave_job("scontrol show job 9\nscontrol show job 7_3\n");
+}
+
 UNIT_MAIN("scheduler_slurm", {"the rows are complete", the_rows_are_complete},
           {"the user's defaults hide nothing", the_users_defaults_hide_nothing},
+          {"a task asks by its own id", a_task_asks_by_its_own_id},
           {"a silent Slurm loses no host", a_silent_slurm_loses_no_host},
           {"the task is requeued unless Slurm refuses", the_task_is_requeued_unless_slurm_refuses})

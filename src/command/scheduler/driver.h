@@ -27,7 +27,7 @@ typedef struct cairn_scheduler_driver {
     /* A quicker way than read_job to learn that a start is running. */
     bool (*is_running)(const cairn_scheduler_start *start);
     cairn_requeue_reply (*requeue)(const char *id, bool holds);
-    void (*set_comment)(const char *id, const char *text);
+    pid_t (*set_comment)(const char *id, const char *text);
 } cairn_scheduler_driver;
 
 /* Ends with NULL. */

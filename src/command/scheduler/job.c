@@ -9,8 +9,9 @@
 #include <math.h>
 #include <stdio.h>
 
-#define REQUEUE_TRIES 6
-#define RETRY_SECONDS 5
+#define REQUEUE_TRIES    6
+#define RETRY_SECONDS    5
+#define AWAY_SECONDS_MAX (24 * 3600.0)
 
 static const cairn_scheduler_driver *driver(void)
 {
@@ -71,12 +72,18 @@ void cairn_allocation_free(cairn_allocation *allocation)
     allocation->tasks = NULL;
 }
 
-double cairn_allocation_seconds_left(void)
+bool cairn_allocation_ask_seconds_left(double *seconds)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
+
+    return start.id[0] != '\0' && driver()->read_seconds_left != NULL && driver()->read_seconds_left(start.id, seconds);
+}
+
+double cairn_allocation_seconds_left(void)
+{
     double left = 0;
 
-    if (start.id[0] != '\0' && driver()->read_seconds_left != NULL && driver()->read_seconds_left(start.id, &left)) {
+    if (cairn_allocation_ask_seconds_left(&left)) {
         return left;
     }
     const double end = cairn_config_end_time();
@@ -148,6 +155,16 @@ cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start,
     }
 }
 
+bool cairn_scheduler_pause(double silent_since)
+{
+    if (driver()->read_job == NULL || driver()->requeue == NULL ||
+        cairn_monotonic() - silent_since > AWAY_SECONDS_MAX) {
+        return false;
+    }
+    cairn_sleep(RETRY_SECONDS);
+    return true;
+}
+
 bool cairn_scheduler_job_runs(void)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
@@ -160,13 +177,14 @@ bool cairn_scheduler_job_runs(void)
                                         : cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
 }
 
-void cairn_scheduler_set_comment(const char *text)
+pid_t cairn_scheduler_set_comment(const char *text)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
     const cairn_scheduler_driver *const own = driver();
 
-    if (start.id[0] != '\0' && own->set_comment != NULL) {
-        CAIRN_DEBUG(DEBUG_BATCH, "setting the comment of job %s: %s", start.id, text);
-        own->set_comment(start.id, text);
+    if (start.id[0] == '\0' || own->set_comment == NULL) {
+        return 0;
     }
+    CAIRN_DEBUG(DEBUG_BATCH, "setting the comment of job %s: %s", start.id, text);
+    return own->set_comment(start.id, text);
 }

@@ -8,6 +8,8 @@
 #include "foundation/os/path.h"
 #include "foundation/scheduler/scheduler.h"
 
+#include <sys/types.h>
+
 #define CAIRN_JOB_ID_BYTES   48
 #define CAIRN_JOB_WORD_BYTES 128
 #define CAIRN_JOB_LIST_BYTES 8192
@@ -27,6 +29,8 @@ void cairn_allocation_free(cairn_allocation *allocation);
 /* The seconds until the allocation ends, as the system says now, or else as the environment does.
  * HUGE_VAL: there is no limit, or it is unknown. */
 double cairn_allocation_seconds_left(void);
+/* The same without the environment, which may be outdated. Returns false if the system does not say. */
+bool cairn_allocation_ask_seconds_left(double *seconds);
 
 /* Lists the hosts that the job still has, and as "HOST STATE" those that have failed. Returns false
  * if the system does not respond. The caller frees both lists in either case. */
@@ -59,6 +63,7 @@ typedef struct cairn_scheduler_job {
     char nodes[CAIRN_JOB_LIST_BYTES], excluded[CAIRN_JOB_LIST_BYTES];
     char workdir[CAIRN_PATH_BYTES];
     uint64_t restarts;
+    double end_time;    /* in seconds since 1970, which a preemption may bring forward; 0: unknown */
     bool has_processes; /* it runs, or is suspended */
     bool forbids_requeue, is_held;
     bool is_serial;      /* its array runs one task at a time */
@@ -81,10 +86,13 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
 /* Requeues the job if its fate is FATE_RUNNING or FATE_INTERRUPTED, and returns its new fate. It keeps
  * trying for a while, since the system may be away. With `holds` the job waits to be released. */
 cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
+/* Pauses before another try, after the system has not responded since that value of cairn_monotonic.
+ * Returns false at once if there is no point in trying: Cairn cannot ask it, or it is away for good. */
+bool cairn_scheduler_pause(double silent_since);
 /* Whether the system responds soon, and says that this start is running. */
 bool cairn_scheduler_job_runs(void);
 /* Sets the comment that the queue shows for the job, unless the user has set one. Does not wait for
- * the system: the caller reaps a child later. */
-void cairn_scheduler_set_comment(const char *text);
+ * the system, but returns a child that the caller reaps later, or 0. */
+pid_t cairn_scheduler_set_comment(const char *text);
 
 #endif

@@ -8,11 +8,25 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
+#include <time.h>
 
 /* ---------------------------------------------------------------- commands */
 
-/* The user's defaults for squeue would hide jobs, and it abbreviates the tasks of an array. */
-static const char *const without_defaults[] = {"SQUEUE_*", "SINFO_*", "SLURM_TIME_FORMAT", "SLURM_BITSTR_LEN=0", NULL};
+/* The user's defaults for squeue would hide jobs, and it abbreviates the tasks of an array. Local
+ * times are ambiguous when the clocks change. */
+static const char *const without_defaults[] = {"SQUEUE_*",           "SINFO_*", "SLURM_TIME_FORMAT",
+                                               "SLURM_BITSTR_LEN=0", "TZ=UTC0", NULL};
+
+/* Asked about "ARRAY_TASK", slurmctld packs the records of all tasks. So a task asks about itself by
+ * its own id, unless that is the id of the array. */
+static const char *cheapest_id(const char *id)
+{
+    const char *const own = getenv("SLURM_JOB_ID");
+    const char *const array = getenv("SLURM_ARRAY_JOB_ID");
+    const bool has_own_id = own != NULL && array != NULL && strcmp(own, array) != 0 && slurm_is_id(own);
+
+    return has_own_id && strcmp(id, cairn_scheduler_this_start().id) == 0 ? own : id;
+}
 
 bool slurm_call(const char *const *argv, char **output)
 {
@@ -153,6 +167,7 @@ void slurm_parse_job(const char *text, cairn_scheduler_job *job)
 {
     char word[CAIRN_JOB_WORD_BYTES];
     char started[CAIRN_JOB_WORD_BYTES];
+    struct tm end = {0};
 
     (void)FIELD("JobState", job->state);
     (void)FIELD("Partition", job->partition);
@@ -162,6 +177,7 @@ void slurm_parse_job(const char *text, cairn_scheduler_job *job)
     (void)FIELD("ExcNodeList", job->excluded);
     (void)copy_field(text, "WorkDir", "\n", job->workdir, sizeof job->workdir);
     job->restarts = cairn_leading_u64(FIELD("Restarts", word), 0);
+    job->end_time = strptime(FIELD("EndTime", word), "%Y-%m-%dT%T", &end) != NULL ? (double)timegm(&end) : 0;
     job->has_processes = slurm_job_is(job, "RUNNING") || slurm_job_is(job, "SUSPENDED") || slurm_job_is(job, "STOPPED");
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
     job->is_serial = strcmp(FIELD("ArrayTaskThrottle", word), "1") == 0;
@@ -219,7 +235,7 @@ static cairn_status read_hosts(cairn_allocation *allocation, cairn_error *error)
 /* With --no-kill Slurm removes a failed node from the allocation, and never gives it back. */
 static bool list_allocated(const char *id, cairn_nodelist *allocated)
 {
-    char *const output = query(id, CAIRN_ARGV("squeue", "--noheader", "--jobs", id, "--format=%N"));
+    char *const output = query(id, CAIRN_ARGV("squeue", "--noheader", "--jobs", cheapest_id(id), "--format=%N"));
     bool is_complete = true;
 
     /* A heterogeneous job has a line for each component. */
@@ -259,7 +275,7 @@ static bool list_hosts(const char *id, cairn_nodelist *allocated, cairn_strings 
 
 static bool read_seconds_left(const char *id, double *seconds)
 {
-    char *const output = query(id, CAIRN_ARGV("squeue", "--noheader", "--jobs", id, "--format=%L"));
+    char *const output = query(id, CAIRN_ARGV("squeue", "--noheader", "--jobs", cheapest_id(id), "--format=%L"));
     const bool has_responded = output != NULL && cairn_slurm_parse_time_left(output, seconds);
 
     free(output);
@@ -269,7 +285,8 @@ static bool read_seconds_left(const char *id, double *seconds)
 static bool read_job(const char *id, cairn_scheduler_job *job)
 {
     char *text = NULL;
-    const bool has_succeeded = slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &text) && text != NULL;
+    const bool has_succeeded =
+        slurm_call(CAIRN_ARGV("scontrol", "show", "job", cheapest_id(id)), &text) && text != NULL;
     const bool has_answered = has_succeeded || (text != NULL && strstr(text, "Invalid job id") != NULL);
 
     slurm_parse_job(has_succeeded ? text : "", job);
@@ -279,8 +296,8 @@ static bool read_job(const char *id, cairn_scheduler_job *job)
 
 static bool is_running(const cairn_scheduler_start *start)
 {
-    char *const output =
-        query(start->id, CAIRN_ARGV("squeue", "--noheader", "--jobs", start->id, "--Format=State,RestartCnt"));
+    char *const output = query(
+        start->id, CAIRN_ARGV("squeue", "--noheader", "--jobs", cheapest_id(start->id), "--Format=State,RestartCnt"));
     const char *at = output;
     const bool runs = cairn_take_text(&at, "RUNNING") && cairn_leading_u64(at, UINT64_MAX) == start->restarts;
 
@@ -301,22 +318,23 @@ static cairn_requeue_reply requeue(const char *id, bool holds)
     return is_refused ? REQUEUE_REFUSED : REQUEUE_FAILED;
 }
 
-static void set_comment(const char *id, const char *text)
+static pid_t set_comment(const char *id, const char *text)
 {
     static const char script[] = "old=$(timeout $1 squeue --noheader --jobs=\"$2\" --format=%k) || exit; "
                                  "case $old in '' | '(null)' | 'cairn: '*) "
                                  "exec timeout $1 scontrol update JobId=\"$2\" Comment=\"cairn: $3\" ;; esac";
     char timeout[16];
-    pid_t pid;
+    pid_t pid = 0;
 
     (void)snprintf(timeout, sizeof timeout, "%d", CAIRN_SCHEDULER_QUERY_SECONDS);
     if (slurm_is_id(id)) {
-        const cairn_child shell = {.argv = CAIRN_ARGV("sh", "-c", script, "sh", timeout, id, text),
+        const cairn_child shell = {.argv = CAIRN_ARGV("sh", "-c", script, "sh", timeout, cheapest_id(id), text),
                                    .env = without_defaults,
                                    .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}}};
 
         (void)cairn_child_start(&shell, &pid, NULL);
     }
+    return pid;
 }
 
 /* mpirun and Hydra start their daemons by srun. */

@@ -9,6 +9,7 @@
  *   script.c     the start and the end of a job script
  *   cores.c      a replacement takes the cores of the lost rank
  *   task.c       in a step: what the script's launcher would have given this rank
+ *   effort.c     whether the program computes, or only waits
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
@@ -27,6 +28,7 @@
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/effort.h"
 #include "transparent/companion/inputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
@@ -63,6 +65,7 @@ typedef struct program {
     bool is_script_after_all; /* it is refused for calling a launcher */
     bool is_unfiltered;       /* that process had none in the sample before, either */
     _Atomic size_t memory;    /* bytes of an image, about */
+    effort effort;
 } program;
 
 /* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's

@@ -133,6 +133,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->child_signal = 0;
     own->missed_at = 0;
     own->frozen_samples = 0;
+    own->effort = (effort){0};
     own->born_at = cairn_monotonic() - 1e-3 * (double)c->saved.age_ms;
     own->memory = c->image_bytes;
 
@@ -245,6 +246,9 @@ void program_sample(companion *c)
     }
     if (c->is_script) {
         script_sample(c, pids, count);
+    }
+    if (c->is_script || c->is_step) {
+        effort_sample(&own->effort, c->process->dir, pids, count);
     }
     free(pids);
     own->memory = memory;

@@ -79,21 +79,22 @@ requeued_script() {
 
 # Slurm ends the job within 30 s after its limit, unless it has stopped by itself.
 short_limit() {
-    begin_case "a limit of one minute, with the user's signal"
+    begin_case "a limit of one minute, before which the user's signal is withheld"
     write_gated_script '#SBATCH -N1 -n2 --time=1 --signal=B:USR1@20' 'trap "echo trapped" USR1'
     sed -i 's/^mpirun.*/& \& until wait $!; do :; done/' "$work/job.sh"
     submit_script job.sh
     await 100 "$what" noted 'start 1 on' || return
     noted 'the time limit is near' || fail "$what: it has not stopped by itself"
+    job_field Comment | grep -q '^cairn:' || fail "$what: the queue shows no comment"
     open_gate
     expect_end COMPLETED
-    expect_log before waiting trapped "step done" after
+    expect_log before waiting "step done" after
     took "$what"
 }
 
 signal_to_steps() {
     begin_case "the user's signal for the steps"
-    printf '%s\n' '#!/bin/bash' '#SBATCH -N1 --time=1 --signal=USR1@60' \
+    printf '%s\n' '#!/bin/bash' '#SBATCH -N1 --time=10 --signal=USR1@60' '#CAIRN --total-time 1m' \
         "mpirun -n 1 bash -c 'trap \"echo signalled; exit 0\" USR1; sleep 1000 & wait'" 'echo after' \
         'cairn sbatch -Q -o follower --wrap "echo submitted by the script"' >"$work/job.sh"
     submit_script job.sh

@@ -97,6 +97,7 @@ static void choose_world(void)
     w.restarts = between(0, 4);
     w.requeues_max = between(0, 3) == 0 ? between(0, 4) : UINT64_MAX;
     w.time_limit = between(20, 70);
+    w.total_time = between(0, 3) == 0 ? between(80, 200) : UINT32_MAX;
     w.forbids_requeue = between(0, 1) == 0;
     w.has_guard = between(0, 2) == 0;
     w.dir.state.status = NO_STATUS;

@@ -7,6 +7,7 @@
 
 #define CALL_TICKS    3  /* until a command of Slurm times out */
 #define REQUEUE_TICKS 21 /* a silent batch system has used up all tries to requeue by then */
+#define PAUSES_MAX    3  /* they stand for the day after which a start that is cut off gives up */
 #define LEAD_TICKS    5  /* of the stop before the time limit */
 
 static bool is_silent(const start *s)
@@ -47,6 +48,7 @@ static cairn_scheduler_fate try_requeue(start *s)
         w.seen->lost_replies += !replies;
         requeue(s->job);
     }
+    s->is_unanswered = !replies;
     if (!replies) {
         return FATE_SILENT;
     }
@@ -105,8 +107,10 @@ static void record_start(start *s)
                       .restarts = s->restarts,
                       .status = NO_STATUS,
                       .starts = state->starts + 1,
+                      .began = state->starts == 0 ? w.now : state->began,
                       .idle = state->progress == now ? state->idle + 1 : 0,
                       .progress = now};
+    s->is_out_of_time = w.now - state->began >= w.total_time;
     s->serial = w.dir.author = ++w.serials;
     save(s);
 }
@@ -121,9 +125,13 @@ static void record_end(start *s)
 
     w.seen->limits += is_at_limit && status == CAIRN_EXIT_GAVE_UP;
     w.seen->idle_ends += is_idle;
+    w.seen->total_ends += s->is_out_of_time && status == CAIRN_EXIT_GAVE_UP;
+    require(status != CAIRN_EXIT_AGAIN || !s->is_unanswered || s->pauses == PAUSES_MAX, "excuse",
+            "the run ends because Slurm is away");
     require(is_own || s->has_announced, "excuse", "the run ends in silence");
-    require(is_own || is_at_limit || is_idle || e->cancelled || e->stopped || e->silence || e->error, "excuse",
-            "the run ends without a reason");
+    require(is_own || is_at_limit || is_idle || s->is_out_of_time || e->cancelled || e->stopped || e->silence ||
+                e->error,
+            "excuse", "the run ends without a reason");
     s->state.status = status;
     s->state.continues = false;
     save(s);
@@ -146,6 +154,7 @@ static void check_continuation(const start *s)
         return;
     }
     require(s->state.starts <= w.requeues_max, "order", "the run continues beyond CAIRN_REQUEUES");
+    require(!s->is_out_of_time, "order", "the run continues beyond its total time");
     require(!s->has_seen_stop || w.jobs[s->job].is_interrupted, "order", "the run continues after `cairn stop`");
 }
 
@@ -174,6 +183,7 @@ static int act(start *s)
         record_start(s);
         return 0;
     case JOB_ASK_IF_CHAINED:
+        require(!s->is_out_of_time, "order", "a start runs beyond the total time");
         require(s->state.idle < JOB_IDLE_STARTS_MAX, "order", "starts that save no work go on");
         return call(s, CALL_TICKS) && w.forbids_requeue;
     case JOB_SUBMIT_SUCCESSOR:
@@ -199,6 +209,10 @@ static int act(start *s)
     case JOB_REQUEUE:
         check_continuation(s);
         return (int)try_requeue(s);
+    case JOB_AWAIT_SYSTEM:
+        w.seen->outages++;
+        s->until = w.now + 1;
+        return !s->is_cut_off || ++s->pauses < PAUSES_MAX;
     case JOB_ASK_SUCCESSOR:
         check_continuation(s);
         return call(s, CALL_TICKS) && w.jobs[s->state.next].state == OVER;
@@ -248,6 +262,7 @@ static job_facts facts_of(const start *s)
                        .starts = s->state.starts,
                        .idle_starts = s->state.idle,
                        .requeues_max = w.requeues_max,
+                       .is_out_of_time = s->is_out_of_time,
                        .forbids_requeue = w.forbids_requeue,
                        .run_status = s->run_status};
 }
@@ -338,7 +353,10 @@ static void supervise(start *s)
         s->phase = ENDING;
         tell(s, JOB_ON_RUN_ENDED);
     }
-    s->is_told_to_stop = s->is_told_to_stop || w.now + LEAD_TICKS >= s->limit;
+    if (s->course.action == JOB_NOTHING && w.now - s->state.began >= w.total_time) {
+        s->is_out_of_time = true;
+    }
+    s->is_told_to_stop = s->is_told_to_stop || s->is_out_of_time || w.now + LEAD_TICKS >= s->limit;
 }
 
 void run_start(start *s)

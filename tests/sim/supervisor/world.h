@@ -31,6 +31,7 @@
     X(child_deaths) X(resumed_steps) X(queued_steps) X(replays) X(abandoned_steps) X(unawaited_steps) \
     X(forgotten_steps) X(requeues) X(links) X(lost_replies) X(cut_offs) X(superseded) X(superseded_late) \
     X(takeovers) X(guards) X(refusals) X(cancellations) X(stops) X(limits) X(idle_ends) \
+    X(total_ends) X(outages) \
     X(kills_between_effects) X(resumes)
 // clang-format on
 
@@ -71,6 +72,7 @@ typedef struct record {
     bool continues;
     int status;
     uint64_t starts, idle, progress;
+    unsigned began; /* the first start of the submission */
 } record;
 
 typedef struct directory {
@@ -123,8 +125,8 @@ typedef struct start {
     enum { DEAD, BEGINNING, SUPERVISING, ENDING } phase;
     unsigned job, restarts, serial; /* the last is 0 until it has recorded its beginning */
     bool is_guard, is_first, is_cut_off, has_sigterm, is_told_to_stop;
-    bool has_announced, has_seen_stop, has_acted;
-    unsigned limit;
+    bool has_announced, has_seen_stop, has_acted, is_out_of_time, is_unanswered;
+    unsigned limit, pauses;
     unsigned until; /* it waits for Slurm, with `answer` */
     int answer, run_status;
     record state;
@@ -158,7 +160,7 @@ typedef struct world {
     int script_status;
     uint32_t restarts;
     uint64_t requeues_max;
-    unsigned time_limit;
+    unsigned time_limit, total_time;
     bool forbids_requeue, has_guard;
 
     directory dir;

@@ -11,7 +11,9 @@
  *   next       the successor; continues: this job has ended, and the successor is to run
  *   status     the exit status, once the run has ended or was stopped
  *   input, output, error   the paths of the job's standard streams
- *   starts     their number; idle: of those in a row after which `progress` was the same
+ *   starts     their number; idle: of those in a row that saved no work, which `progress` shows
+ *   used       seconds of the total time, before the start that `began` then and has the `lead` of
+ *              job/clock.h; longest: the longest time limit of all starts
  *
  * RUNDIR_SBATCH_QUEUED has the `token` and the `job` of the newest submission, and `array` if that
  * is one. */

@@ -253,7 +253,15 @@ static int take_own_options(call *c, const char *source, char *const *words)
 
     cairn_strings_add(&argv, "sbatch");
     for (; words != NULL && *words != NULL; words++) {
-        cairn_strings_add(&argv, "%s", *words);
+        const char *value = *words;
+
+        if (cairn_take_text(&value, "--total-time=")) { /* the one option that is not for `cairn run` */
+            fields_set(&c->submission, "total-time", "%s", value);
+        } else if (strcmp(value, "--total-time") == 0) {
+            fields_set(&c->submission, "total-time", "%s", words[1] != NULL ? *++words : "");
+        } else {
+            cairn_strings_add(&argv, "%s", *words);
+        }
     }
     int status = run_read_options(&settings, (int)argv.count, argv.items, NULL);
     if (status == CONTINUE && (size_t)optind < argv.count) {
@@ -310,6 +318,12 @@ static int read_own_options(call *c)
 /* The job would refuse them only after its time in the queue. */
 static int check_own_options(call *c)
 {
+    const char *const total = fields_get(&c->submission, "total-time");
+
+    if (total != NULL && !submission_parse_total_time(total, &(double){0})) {
+        return REFUSE("--cairn-total-time '%s': must be a time with units such as 3d12h, [DAYS-]HH:MM:SS or unlimited",
+                      total);
+    }
     run_settings settings = run_default_settings(&cairn_run_usage);
     cairn_strings argv = {0};
 

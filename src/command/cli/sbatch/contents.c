@@ -3,10 +3,13 @@
 #include "command/cli/sbatch/fields.h"
 #include "command/supervisor/record.h"
 #include "foundation/base/array.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/ending.h"
+#include "foundation/rundir/events.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
@@ -49,6 +52,27 @@ static uint64_t newest_snapshot(const char *dir)
     return record.launches > 0 ? cairn_restart_point_of(dir, record.run).snapshot : 0;
 }
 
+/* The time and the snapshot of the newest event of a kind, or zeros. RUN_EVENT_KINDS stands for any. */
+static cairn_run_event last_event(const char *dir, cairn_run_event_kind kind)
+{
+    cairn_run_events events = {0};
+    cairn_run_event last = {0};
+
+    (void)cairn_run_events_read(dir, summary_of(dir).run, &events, NULL);
+    for (size_t i = 0; i < events.count; i++) {
+        if (kind == RUN_EVENT_KINDS || events.of[i].kind == kind) {
+            last = (cairn_run_event){.time = events.of[i].time, .snapshot = events.of[i].snapshot};
+        }
+    }
+    cairn_run_events_free(&events);
+    return last;
+}
+
+double contents_last_alive(const char *dir)
+{
+    return last_event(dir, RUN_EVENT_KINDS).time;
+}
+
 /* Steps are numbered without gaps. */
 static bool find_step(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number)
 {
@@ -75,6 +99,58 @@ void contents_progress(const char *dir, cairn_pack *text)
     }
     cairn_pack_printf(text, "%" PRIu64 " steps, %s snapshot %" PRIu64, ended, has_live_step ? "their" : "its",
                       has_live_step ? snapshots : newest_snapshot(dir));
+}
+
+static bool take_computed(const char *part)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_path(path, part, RUNDIR_COMPUTED, NULL) == CAIRN_OK && unlink(path) == 0;
+}
+
+/* A script that hangs is saved in each start too, so a new snapshot alone is no work. */
+bool contents_take_idleness(const char *dir, const char *before, const char *now)
+{
+    char step[CAIRN_PATH_BYTES];
+    bool has_computed = take_computed(dir);
+
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        has_computed = take_computed(step) || has_computed;
+    }
+    if (before == NULL || now == NULL || cairn_leading_u64(before, 0) != cairn_leading_u64(now, 0)) {
+        return false;
+    }
+    return strcmp(before, now) == 0 || !has_computed;
+}
+
+void contents_describe_newest(const char *dir, char *text, size_t capacity)
+{
+    char step[CAIRN_PATH_BYTES];
+    char stamp[CAIRN_TIMESTAMP_BYTES];
+    cairn_run_event newest = last_event(dir, RUN_EVENT_SNAPSHOT);
+    uint64_t owner = 0;
+
+    /* A script that waits for a step is saved too, but the step has the work. */
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
+            continue;
+        }
+        const cairn_run_event own = last_event(step, RUN_EVENT_SNAPSHOT);
+
+        if (own.snapshot > 0 && (owner == 0 || own.time > newest.time)) {
+            newest = own;
+            owner = number;
+        }
+    }
+    if (newest.snapshot == 0) {
+        (void)cairn_text_append(text, capacity, "no snapshot yet");
+        return;
+    }
+    (void)cairn_text_append(text, capacity, "snapshot %" PRIu64, newest.snapshot);
+    if (owner > 0) {
+        (void)cairn_text_append(text, capacity, " of step %" PRIu64, owner);
+    }
+    (void)cairn_text_append(text, capacity, " at %s", cairn_timestamp(stamp, (time_t)newest.time));
 }
 
 static void remove_entries(const char *dir, const cairn_rundir_entry *entries, size_t count)

@@ -9,6 +9,13 @@ bool contents_is_finished(const char *dir);
 bool contents_is_own_status(const char *dir, int status);
 /* Writes a text that changes whenever the run has saved more of its work. */
 void contents_progress(const char *dir, cairn_pack *text);
+/* Whether no work was saved between two such texts, of which `before` may be NULL. It removes the signs
+ * of the work, so call it once for each start. */
+bool contents_take_idleness(const char *dir, const char *before, const char *now);
+/* Appends "snapshot 4 of step 2 at TIME", or the like. */
+void contents_describe_newest(const char *dir, char *text, size_t capacity);
+/* When the supervisor was last alive, in seconds since 1970; 0: never. */
+double contents_last_alive(const char *dir);
 /* Removes what Cairn has written for a finished run and `cairn status` does not need, unless a
  * snapshot is to be kept. */
 void contents_remove_bulk(const char *dir);

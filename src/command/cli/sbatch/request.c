@@ -103,7 +103,8 @@ static size_t read_long(batch_request *request, const char *const *words)
 
     if (cairn_take_text(&name, "cairn-") || is_listed(cures, name)) {
         const cairn_usage_row *const row = run_find_option(name);
-        const bool has_next = equals == NULL && row != NULL && row->value != NULL && words[1] != NULL;
+        const bool has_value = row != NULL ? row->value != NULL : strcmp(name, "total-time") == 0;
+        const bool has_next = equals == NULL && has_value && words[1] != NULL;
 
         cairn_strings_add(&request->own, "--%s%s%s", name, has_next ? "=" : "", has_next ? words[1] : "");
         return 1 + has_next;

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <strings.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -27,6 +28,28 @@ double submission_lead(const cairn_strings *submission)
         (void)(cairn_take_text(&option, "grace=") && cairn_take_duration(&option, &grace));
     }
     return grace + REQUEUE_SECONDS;
+}
+
+/* A plain number would be minutes for sbatch and seconds for Cairn, and Slurm's forms with one colon
+ * are as ambiguous. */
+bool submission_parse_total_time(const char *text, double *seconds)
+{
+    if (strcasecmp(text, "unlimited") == 0) {
+        *seconds = HUGE_VAL;
+        return true;
+    }
+    if (strchr(text, ':') != strrchr(text, ':')) {
+        return cairn_slurm_parse_time_left(text, seconds) && *seconds > 0;
+    }
+    return strpbrk(text, "dhms") != NULL && cairn_parse_duration(text, 1, 1e9, seconds);
+}
+
+double submission_total_time(const cairn_strings *submission, double standard)
+{
+    const char *const text = fields_get(submission, "total-time");
+    double seconds = 0;
+
+    return text != NULL && submission_parse_total_time(text, &seconds) ? seconds : standard;
 }
 
 /* The user's own lines and options override the first ones. With -p, bash reads no BASH_ENV, and

@@ -14,7 +14,7 @@
  *   index      the root of the index (index.h)
  *   signal     the user's --signal
  *   guard      seconds between the checks of the batch node, with --no-kill
- *   requeues   their maximum number
+ *   requeues   their maximum number; total-time: the user's --cairn-total-time
  *   open-mode  the user's; own-log: no other job has a log of this name
  *   continues  `dir` holds the run, also in an array
  *   follows    the job before this one in a chain */
@@ -24,12 +24,20 @@
 #include "command/cli/sbatch/control.h"
 #include "command/cli/sbatch/fields.h"
 
-/* Slurm sends it when the time limit is near, which may have been shortened. It harms no
- * process. */
+/* Slurm sends it when the job's end is near, which a preemption or a new limit may have brought
+ * forward. It harms no process. */
 #define SUBMISSION_WAKE_SIGNAL SIGURG
 
 /* The seconds before the time limit at which the last snapshot begins in a long job. */
 double submission_lead(const cairn_strings *submission);
+
+/* Unless the user gives a total time, it is so many time limits. */
+#define SUBMISSION_TOTAL_LIMITS 20
+
+/* Parses a total time: "3d12h", "3-12:00:00" or "unlimited", which is HUGE_VAL. */
+bool submission_parse_total_time(const char *text, double *seconds);
+/* The seconds that all starts of the submission may use, or `standard` if the user has not said. */
+double submission_total_time(const cairn_strings *submission, double standard);
 
 /* Writes the script for Slurm, and reads the submission back from it. */
 void submission_wrap(const cairn_strings *submission, cairn_pack *text);

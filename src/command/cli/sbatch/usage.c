@@ -13,6 +13,10 @@ static const cairn_usage_row rows[] = {
                  "directory for the snapshots, which all nodes must share (default: .cairn/JOBID in the job's working "
                  "directory). Each task of an array has DIR/TASK"),
     USAGE_OPTION("cairn-interval", 0, 'i', "TIME", USAGE_TEXT, "time between snapshots"),
+    USAGE_OPTION(
+        "cairn-total-time", 0, 't', "TIME", USAGE_TEXT,
+        "time for all starts of the job together, such as 10d or unlimited (default: 20 times its time limit). "
+        "The script gets its --signal only before the end of a total time that you have given"),
     USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
     USAGE_FLAG("cairn-verbose", 0, 'v', "write each decision of Cairn and its reason to DIR/log/debug"),
     USAGE_HELP('h'),
@@ -50,7 +54,7 @@ static const cairn_usage_entry files[] = {
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn sbatch job.sh", "Run a job script through any number of time limits:"},
+    {"cairn sbatch job.sh", "Run a job script through its time limits:"},
     {"cairn sbatch -N 4 --cairn-interval=15m job.sh input.dat", "With options of both, and an argument:"},
     {"cairn sbatch --resume 1234", "Continue the run of a job that was cancelled:"},
     {NULL, NULL},

@@ -75,6 +75,9 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
         const char *text;
     } rules[] = {
         {has_gpus, "a program that uses a GPU cannot be saved"},
+        {fields_get(seen, "signal") != NULL && fields_get(submission, "total-time") == NULL,
+         "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
+         "--cairn-total-time"},
         {fields_get(seen, "container") != NULL, "--container: it must have Cairn, Slurm and DIR at the same paths"},
         {is_chain && fields_get(seen, "mail-type") != NULL,
          "--mail-type: with --no-requeue, all jobs of the chain but the last are reported as failed"},

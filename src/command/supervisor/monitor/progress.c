@@ -247,7 +247,7 @@ void cairn_progress_display_update(cairn_progress_display *display, const cairn_
         return;
     }
     if (display->publish != NULL && is_due(&display->published, display->started, now, PUBLISH_SECONDS_MAX)) {
-        display->publish(text);
+        (void)display->publish(text);
     }
     if (!display->console->is_terminal && strcmp(text, display->last_line) != 0 &&
         is_due(&display->printed, display->started, now, PRINT_SECONDS_MAX)) {

@@ -18,7 +18,7 @@ typedef struct cairn_backoff {
 typedef struct cairn_progress_display {
     cairn_console *console;
     bool is_quiet;
-    void (*publish)(const char *text); /* to the batch system; may be NULL */
+    pid_t (*publish)(const char *text); /* to the batch system; may be NULL */
     double started;
 
     bool is_unmodified;     /* the program may never report; the monitor sets it */

@@ -76,3 +76,18 @@ uint64_t cairn_proc_private_bytes(pid_t pid)
     free(text);
     return is_known ? (resident - shared) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
+
+double cairn_proc_processor_seconds(pid_t pid)
+{
+    enum { FIELD_STATE = 3, FIELD_USER_TIME = 14, FIELD_SYSTEM_TIME_OF_CHILDREN = 17 }; /* as in proc(5) */
+    char *text = cairn_proc_read(pid, "stat", NULL);
+    const char *at = text != NULL ? strrchr(text, ')') : NULL;
+    uint64_t ticks = 0;
+
+    for (int field = FIELD_STATE; at != NULL && field <= FIELD_SYSTEM_TIME_OF_CHILDREN; field++) {
+        at = strchr(at + 1, ' ');
+        ticks += at != NULL && field >= FIELD_USER_TIME ? cairn_leading_u64(at + 1, 0) : 0;
+    }
+    free(text);
+    return (double)ticks / (double)sysconf(_SC_CLK_TCK);
+}

@@ -127,7 +127,9 @@ void job_note_start(job *j)
     job_log_remove_notice(fields_get(&j->state, "own-id"));
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
-    const bool is_idle = fields_equal(&j->state, "progress", cairn_pack_string(&progress));
+    job_count_time(j);
+    const bool is_idle =
+        contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress));
     fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);

@@ -7,6 +7,7 @@
 #include "command/cli/sbatch/job/job.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/time.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -41,6 +42,17 @@ static int watch(char *const *words)
     return srun > 0 ? cairn_child_wait(srun) : CAIRN_EXIT_OK;
 }
 
+static cairn_scheduler_fate requeue_when_back(const cairn_scheduler_start *start)
+{
+    const double since = cairn_monotonic();
+    cairn_scheduler_fate fate = cairn_scheduler_requeue(start, false);
+
+    while (fate == FATE_SILENT && cairn_scheduler_pause(since)) {
+        fate = cairn_scheduler_requeue(start, false);
+    }
+    return fate;
+}
+
 /* WHY MOST AGAIN: requeues the job unless Slurm has taken it, or it was restarted MOST times. AGAIN
  * is the command that resumes it. Returns the exit status of the batch script. */
 static int requeue(char *const *words)
@@ -67,7 +79,7 @@ static int requeue(char *const *words)
     }
     slurm_log(NULL, start.id, "%s; requeueing, restart %" PRIu64 " of at most %" PRIu64, words[0], start.restarts + 1,
               most);
-    if (cairn_scheduler_requeue(&start, false) == FATE_REQUEUED) {
+    if (requeue_when_back(&start) == FATE_REQUEUED) {
         return CAIRN_EXIT_OK;
     }
     slurm_log(NULL, start.id, "it could not be requeued: %s resumes it", words[2]);

@@ -53,14 +53,23 @@ static job_action fail_to_write(job_course *course, job_action action, int exit_
     return decide(course, action, exit_status, "DIR cannot be written");
 }
 
+static job_action run_out_of_time(job_course *course)
+{
+    return abandon(course, CAIRN_EXIT_GAVE_UP, "the run has used up its total time (--cairn-total-time)");
+}
+
 static job_action check_progress(job_course *course, const job_facts *facts)
 {
+    if (facts->is_out_of_time) {
+        return run_out_of_time(course);
+    }
     if (facts->idle_starts < JOB_IDLE_STARTS_MAX) {
         return JOB_ASK_IF_CHAINED;
     }
     return abandon(course, CAIRN_EXIT_GAVE_UP,
-                   "the last " USAGE_NUMBER(JOB_IDLE_STARTS_MAX) " starts have saved no work: the job needs a "
-                                                                 "longer --time, or see `cairn status`");
+                   "the last " USAGE_NUMBER(
+                       JOB_IDLE_STARTS_MAX) " starts have saved no work: the script hangs, or the job needs a "
+                                            "longer --time; see `cairn status`");
 }
 
 /* ---------------------------------------------------------------- the end */
@@ -69,6 +78,9 @@ static job_action continue_run(job_course *course, const job_facts *facts, const
 {
     if (facts->starts > facts->requeues_max) {
         return abandon(course, CAIRN_EXIT_GAVE_UP, "not requeued, since the limit of CAIRN_REQUEUES is reached");
+    }
+    if (facts->is_out_of_time) {
+        return run_out_of_time(course);
     }
     course->why = why;
     return facts->has_successor ? JOB_ASK_SUCCESSOR : JOB_REQUEUE;
@@ -106,6 +118,11 @@ static job_action give_way(job_course *course)
     return abandon(course, CAIRN_EXIT_STOPPED, "another `cairn run` has taken over");
 }
 
+static job_action fail_to_continue(job_course *course)
+{
+    return abandon(course, CAIRN_EXIT_AGAIN, "the job could neither be requeued nor followed by another");
+}
+
 /* The state is still that of this start. */
 static job_action follow_reply(job_course *course, const job_facts *facts)
 {
@@ -117,13 +134,19 @@ static job_action follow_reply(job_course *course, const job_facts *facts)
     case JOB_ASK_FATE:
         return follow_fate(course, facts, reply);
     case JOB_REQUEUE:
+        course->is_unanswered = reply == FATE_SILENT;
         return reply == FATE_CANCELLED ? abandon(course, CAIRN_EXIT_STOPPED, "cancelled") : JOB_SUBMIT_SUCCESSOR;
     case JOB_SUBMIT_SUCCESSOR:
         if (course->event == JOB_ON_BEGIN) {
             return reply ? JOB_RECORD_SUCCESSOR : JOB_NOTHING;
         }
-        return reply ? leave_to_successor(course)
-                     : abandon(course, CAIRN_EXIT_AGAIN, "the job could neither be requeued nor followed by another");
+        if (reply) {
+            return leave_to_successor(course);
+        }
+        /* A batch system that is away cannot end the job either, so waiting costs nothing. */
+        return course->is_unanswered ? JOB_AWAIT_SYSTEM : fail_to_continue(course);
+    case JOB_AWAIT_SYSTEM:
+        return reply ? JOB_REQUEUE : fail_to_continue(course);
     case JOB_ASK_SUCCESSOR:
         return reply ? abandon(course, CAIRN_EXIT_STOPPED, "stopped, and the job that was to follow has been cancelled")
                      : leave_to_successor(course);
@@ -163,6 +186,7 @@ static job_action next_of_start(job_course *course, const job_facts *facts, int 
                                        : check_superseded(course, answer);
     case JOB_ASK_IF_CHAINED:
     case JOB_SUBMIT_SUCCESSOR:
+    case JOB_AWAIT_SYSTEM:
     case JOB_ASK_SUCCESSOR:
         return check_superseded(course, answer);
     case JOB_CHECK_SUPERSEDED:

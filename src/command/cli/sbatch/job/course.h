@@ -49,6 +49,7 @@ typedef enum job_event {
     X(READ_STOP, "read the stop request") /* a cairn_stop_kind */                                                      \
     X(CHECK_HELD, "check whether DIR is held")                                                                         \
     X(REQUEUE, "requeue the job") /* a cairn_scheduler_fate */                                                         \
+    X(AWAIT_SYSTEM, "wait for the batch system, if it may come back")                                                  \
     X(ASK_SUCCESSOR, "ask whether the successor is gone")                                                              \
     X(RECORD_CONTINUES, "record that the successor is to run")                                                         \
     X(ANNOUNCE_END, "tell the user why the run ends")                                                                  \
@@ -71,6 +72,7 @@ typedef struct job_facts {
     int status; /* with which the run has ended, or JOB_UNDECIDED */
     uint64_t starts, idle_starts;
     uint64_t requeues_max;
+    bool is_out_of_time;  /* the total time of all starts is used up */
     bool forbids_requeue; /* only the guard knows that in advance */
     int run_status;       /* of `cairn run`, for JOB_ON_RUN_ENDED */
 } job_facts;
@@ -84,6 +86,7 @@ typedef struct job_course {
     job_event event;
     job_action asked; /* the request whose reply waits for JOB_CHECK_SUPERSEDED */
     int reply;
+    bool is_unanswered; /* the last try to requeue was */
 } job_course;
 
 /* These two set `action`. */

@@ -100,6 +100,10 @@ static int ask(job *j)
     case JOB_REQUEUE:
         NOTE("%s; requeueing", j->course.why);
         return (int)cairn_scheduler_requeue(&j->start, false);
+    case JOB_AWAIT_SYSTEM:
+        NOTE("the batch system does not respond");
+        j->silent_since = j->silent_since > 0 ? j->silent_since : cairn_monotonic();
+        return cairn_scheduler_pause(j->silent_since);
     case JOB_SUBMIT_SUCCESSOR:
         return chain_extend(j->dir, &j->submission, &j->state);
     case JOB_HAND_OVER:
@@ -191,6 +195,7 @@ static job_facts facts_of(const job *j)
                        .starts = fields_number(&j->state, "starts"),
                        .idle_starts = fields_number(&j->state, "idle"),
                        .requeues_max = most != NULL ? cairn_leading_u64(most, 0) : UINT64_MAX,
+                       .is_out_of_time = job_is_out_of_time(j),
                        .run_status = j->run_status};
 }
 

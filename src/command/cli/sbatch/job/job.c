@@ -1,108 +1,13 @@
 #include "command/cli/sbatch/job/job.h"
 
 #include "command/cli/run/remember.h"
-#include "command/cli/sbatch/job/clock.h"
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/log.h"
 #include "command/cli/sbatch/job/start.h"
-#include "command/cli/sbatch/request.h"
-#include "command/supervisor/launcher/allocation.h"
-#include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
-#include "foundation/rundir/requests/script_signal.h"
 
-#include <math.h>
-#include <sys/wait.h>
 #include <unistd.h>
-
-#define REREAD_MIN 10.0 /* seconds between two looks at the time limit, which may change */
-#define REREAD_MAX 600.0
-
-/* ---------------------------------------------------------------- while the script runs */
-
-static void stop(job *j, const char *why)
-{
-    if (!j->is_stopping) {
-        NOTE("%s: taking a last snapshot", why);
-        (void)kill(j->supervisor, SIGUSR2); /* a second SIGTERM would kill at once */
-    }
-    j->is_stopping = true;
-}
-
-static void forward(job *j, int number, bool is_for_script)
-{
-    cairn_error error;
-
-    NOTE("sending signal %d to %s", number, is_for_script ? "the script" : "the steps");
-    if (!is_for_script) {
-        (void)sigqueue(j->supervisor, SIGRTMIN, (union sigval){number});
-    } else if (cairn_script_signal_request(j->dir, number, &error) != CAIRN_OK) {
-        NOTE("the signal is lost: %s", error.text);
-    }
-}
-
-/* An end that Slurm has named stays while slurmctld is away. */
-static void read_end(const job *j, job_clock *clock)
-{
-    const double left = cairn_allocation_seconds_left();
-    cairn_scheduler_job said;
-
-    if (isfinite(left) || !isfinite(clock->end) || cairn_scheduler_read_job(j->start.id, &said)) {
-        clock->end = cairn_monotonic() + left;
-    }
-}
-
-/* Acts on the time, and returns when to do so again. */
-static double keep_time(job *j, job_clock *clock, batch_signal *user)
-{
-    if (j->is_stopping) {
-        return HUGE_VAL;
-    }
-    read_end(j, clock);
-    const double now = cairn_monotonic();
-    /* Jobs that were submitted since must not take the loss of this one for the run's end. */
-    if (fields_get(&j->state, "next") != NULL && now - clock->began > REREAD_MIN) {
-        chain_hand_over(j->dir, &j->state);
-    }
-    if (user->number != 0 && now >= job_clock_signal(clock) && isfinite(clock->end)) {
-        forward(j, user->number, user->is_for_script);
-        user->number = 0;
-    }
-    if (now >= job_clock_stop(clock)) {
-        stop(j, "the time limit is near");
-    }
-    const double due = user->number != 0 && isfinite(clock->end) ? job_clock_signal(clock) : job_clock_stop(clock);
-    return fmin(fmax(due, now + 1), now + fmax(REREAD_MIN, fmin((clock->end - now) / 4, REREAD_MAX)));
-}
-
-static int supervise(job *j, job_clock *clock)
-{
-    const char *const given = fields_get(&j->submission, "signal");
-    batch_signal user = {0};
-    double due = 0;
-    int status = 0;
-
-    (void)(given != NULL && request_parse_signal(given, &user));
-    clock->signal_seconds = user.seconds;
-    while (waitpid(j->supervisor, &status, WNOHANG) != j->supervisor) {
-        due = cairn_monotonic() >= due ? keep_time(j, clock, &user) : due;
-        const struct timespec timeout = cairn_timespec(fmin(due - cairn_monotonic(), REREAD_MAX));
-        const int number = sigtimedwait(&j->signals, NULL, &timeout);
-
-        if (number == SIGTERM) {
-            job_drive(j, JOB_ON_SIGTERM);
-            stop(j, "asked to stop");
-        } else if (number == SUBMISSION_WAKE_SIGNAL) {
-            due = 0;
-        } else if (number > 0 && number != SIGCHLD) {
-            forward(j, number, true);
-        }
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
-/* ---------------------------------------------------------------- the launch */
 
 /* As the kernel does it: the interpreter, and all the rest of the line as one argument. */
 static void add_interpreter(const char *line, cairn_strings *argv)
@@ -192,8 +97,6 @@ static void prepare_environment(const cairn_strings *submission)
 
 static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *error)
 {
-    job_clock clock = {.began = cairn_monotonic(), .end = HUGE_VAL};
-
     if (getenv("SLURM_JOB_ID") == NULL) {
         return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a Slurm job", wrapper);
     }
@@ -202,6 +105,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
         return status;
     }
     prepare_environment(&j->submission);
+    job_start_clock(j);
     status = job_enter_dir(j, error);
     job_log_declare(&j->submission);
     if (status != CAIRN_OK) {
@@ -223,9 +127,11 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (period != NULL) {
         (void)guard_start(j->log, j->dir, period);
     }
-    clock.lead = submission_lead(&j->submission);
-    j->run_status = supervise(j, &clock);
+    j->run_status = job_watch(j);
     job_drive(j, JOB_ON_RUN_ENDED);
+    if (j->run_status == CAIRN_EXIT_STOPPED) {
+        job_leave_comment(j);
+    }
     return CAIRN_OK;
 }
 

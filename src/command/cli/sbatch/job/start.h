@@ -1,8 +1,9 @@
-/* One start of a job of `cairn sbatch`, as job.c, begin.c and drive.c share it. */
+/* One start of a job of `cairn sbatch`, as the files of this directory share it. */
 #ifndef CAIRN_CLI_SBATCH_JOB_START_H
 #define CAIRN_CLI_SBATCH_JOB_START_H
 
 #include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/job/clock.h"
 #include "command/cli/sbatch/job/course.h"
 
 #define NOTE(...) slurm_log(j->log, j->start.id, __VA_ARGS__)
@@ -17,6 +18,8 @@ typedef struct job {
     bool is_stopping;
     int run_status; /* of that supervisor */
     job_course course;
+    job_clock clock;
+    double silent_since; /* when a requeue first got no reply; 0: never */
 } job;
 
 /* --- begin.c --- */
@@ -25,6 +28,17 @@ cairn_status job_enter_dir(job *j, cairn_error *error);
 cairn_status job_store_submission(job *j, cairn_error *error);
 /* Adds this start to the state, in memory. */
 void job_note_start(job *j);
+
+/* --- watch.c --- */
+/* Asks when the allocation ends. */
+void job_start_clock(job *j);
+/* Adds the previous start to the time that the run has used, in memory, and sets the clock by that. */
+void job_count_time(job *j);
+bool job_is_out_of_time(const job *j);
+/* Returns the supervisor's exit status when it has ended. */
+int job_watch(job *j);
+/* Shows the last snapshot in the queue, while the job waits there. */
+void job_leave_comment(const job *j);
 
 /* --- drive.c --- */
 /* Gives the event to the job's course, and carries out what that decides. */
