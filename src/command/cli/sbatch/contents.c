@@ -77,6 +77,20 @@ void contents_progress(const char *dir, cairn_pack *text)
                       has_live_step ? snapshots : newest_snapshot(dir));
 }
 
+bool contents_awaits_job(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = cairn_step_count(dir); number > 0 && find_step(step, dir, number); number--) {
+        (void)cairn_rundir_child(path, step, RUNDIR_STEP_JOB, 0, NULL);
+        if (access(path, F_OK) == 0 && cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void remove_entries(const char *dir, const cairn_rundir_entry *entries, size_t count)
 {
     char path[CAIRN_PATH_BYTES];

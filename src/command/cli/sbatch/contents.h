@@ -9,6 +9,9 @@ bool contents_is_finished(const char *dir);
 bool contents_is_own_status(const char *dir, int status);
 /* Writes a text that changes whenever the run has saved more of its work. */
 void contents_progress(const char *dir, cairn_pack *text);
+/* Whether the script is in an `sbatch --wait` whose job has been submitted. It is not idle then,
+ * although it computes nothing. */
+bool contents_awaits_job(const char *dir);
 /* Removes what Cairn has written for a finished run and `cairn status` does not need, unless a
  * snapshot is to be kept. */
 void contents_remove_bulk(const char *dir);

@@ -56,6 +56,7 @@ static const char *signature_of(cairn_rundir_entry entry)
         {RUNDIR_SBATCH_STATE, "format="},
         {RUNDIR_SBATCH_QUEUED, "format="},
         {RUNDIR_SBATCH_GATE, "format="},
+        {RUNDIR_REQUEUED, "cairn-requeued "},
     };
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(signatures); i++) {
