@@ -120,7 +120,7 @@ bool contents_take_idleness(const char *dir, const char *before, const char *now
     if (before == NULL || now == NULL || cairn_leading_u64(before, 0) != cairn_leading_u64(now, 0)) {
         return false;
     }
-    return strcmp(before, now) == 0 || !has_computed;
+    return (strcmp(before, now) == 0 || !has_computed) && !contents_awaits_job(dir);
 }
 
 void contents_describe_newest(const char *dir, char *text, size_t capacity)
@@ -151,6 +151,20 @@ void contents_describe_newest(const char *dir, char *text, size_t capacity)
         (void)cairn_text_append(text, capacity, " of step %" PRIu64, owner);
     }
     (void)cairn_text_append(text, capacity, " at %s", cairn_timestamp(stamp, (time_t)newest.time));
+}
+
+bool contents_awaits_job(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = cairn_step_count(dir); number > 0 && find_step(step, dir, number); number--) {
+        (void)cairn_rundir_child(path, step, RUNDIR_STEP_JOB, 0, NULL);
+        if (access(path, F_OK) == 0 && cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void remove_entries(const char *dir, const cairn_rundir_entry *entries, size_t count)

@@ -16,6 +16,9 @@ bool contents_take_idleness(const char *dir, const char *before, const char *now
 void contents_describe_newest(const char *dir, char *text, size_t capacity);
 /* When the supervisor was last alive, in seconds since 1970; 0: never. */
 double contents_last_alive(const char *dir);
+/* Whether the script is in an `sbatch --wait` whose job has been submitted. It is not idle then,
+ * although it computes nothing. */
+bool contents_awaits_job(const char *dir);
 /* Removes what Cairn has written for a finished run and `cairn status` does not need, unless a
  * snapshot is to be kept. */
 void contents_remove_bulk(const char *dir);
