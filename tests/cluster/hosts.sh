@@ -8,6 +8,11 @@
 # The folder goes away even when this shell is killed: nobody writes into this pipe, and its end is the shell's.
 exec {leash}> >(trap '' INT TERM HUP && cat >/dev/null && rm -rf "$room")
 
+# shellcheck source=tests/cluster/hosts/cgroups.sh
+. "$top/tests/cluster/hosts/cgroups.sh"
+# shellcheck source=tests/cluster/hosts/hardware.sh
+. "$top/tests/cluster/hosts/hardware.sh"
+
 unset TMPDIR # each host has a /tmp of its own
 declare -A host_of # the first process of each host by name, as seen from here
 
@@ -119,6 +124,7 @@ end_hosts() {
     for outer in "${outers[@]}"; do
         until_true 10 is_dead "$outer" || echo "a host outlives the test: $outer"
     done
+    remove_cgroups "${cgroup_of[@]}"
 }
 
 # --- Slurm ---
@@ -126,11 +132,18 @@ end_hosts() {
 # The hosts of most jobs, and those for jobs that lose some of them. Each kind is a partition of its own.
 names=(stone cairn moss)
 rough=(fern reed slate)
+# These hosts have an older processor, and the feature "old" in place of "new". A cluster that has
+# them also has three partitions of these and the hosts in $names: "kinds"; "grace", whose jobs get
+# $grace_time seconds when they are preempted; and "owner", whose jobs preempt all others.
+older=(flint chalk)
+grace_time=30
 
 # cluster HOST...: the hosts, and Slurm's daemons on them. Its commands are then to be used as `on head sbatch ...`.
 cluster() {
     local name number=1
-    mkdir -p "$room/local" "$room/state" "$room/slurm-log"
+    mkdir -p "$room/local" "$room/state" "$room/slurm-log" "$room/dev"
+    make_cgroups
+    echo "Name=gpu File=$room/dev/gpu[0-1]" >"$room/gres.conf"
     {
         echo "127.0.0.1 localhost"
         echo "10.78.1.1 head"
@@ -146,11 +159,11 @@ SlurmUser=root
 AuthType=auth/munge
 # A job that was requeued begins again when its old credentials have expired.
 AuthInfo=socket=$room/local/munge,cred_expire=5
-ProctrackType=proctrack/linuxproc
-TaskPlugin=task/none
-JobAcctGatherType=jobacct_gather/none
+$(configure_cgroups)
 SelectType=select/cons_tres
-SelectTypeParameters=CR_CPU
+SelectTypeParameters=CR_CPU_Memory
+DefMemPerCPU=1024
+GresTypes=gpu
 SchedulerType=sched/builtin
 SchedulerParameters=sched_interval=1,batch_sched_delay=0,sched_min_interval=100000
 ReturnToService=2
@@ -174,7 +187,8 @@ SlurmctldLogFile=$room/slurm-log/slurmctld
 SlurmdLogFile=$room/slurm-log/slurmd-%n
 SlurmctldDebug=info
 SlurmdDebug=info
-NodeName=$(IFS=, && echo "$*") CPUs=12 RealMemory=64 State=UNKNOWN
+NodeName=DEFAULT CPUs=12 RealMemory=16384 Gres=gpu:2 State=UNKNOWN
+$(for name; do echo "NodeName=$name Features=$(kind_of "$name")"; done)
 PreemptType=preempt/partition_prio
 PreemptMode=REQUEUE
 PartitionName=main Nodes=$(IFS=, && echo "${names[*]}") Default=YES PriorityTier=1 MaxTime=INFINITE State=UP
@@ -182,6 +196,7 @@ PartitionName=urgent Nodes=$(IFS=, && echo "${names[*]}") PriorityTier=2 Preempt
 PartitionName=spare Nodes=${names[0]} PriorityTier=1 PreemptMode=CANCEL MaxTime=INFINITE State=UP
 PartitionName=rough Nodes=$(IFS=, && echo "${rough[*]}") PriorityTier=1 MaxTime=INFINITE State=UP
 CONF
+    [[ " $* " != *" ${older[0]} "* ]] || partitions_of_both_kinds >>"$room/slurm.conf"
     export SLURM_CONF=$room/slurm.conf XDG_STATE_HOME=$room/index
     mkdir -m 1777 "$XDG_STATE_HOME"
     add_user
@@ -189,6 +204,9 @@ CONF
     make_host head 1
     for name in "$@"; do
         make_host "$name" $((number += 1))
+        give_cgroups "$name"
+        give_gpus "$name"
+        [ "$(kind_of "$name")" = new ] || give_older_processor "$name"
     done
     for name in head "$@"; do
         start_munge "$name"
@@ -198,6 +216,18 @@ CONF
         start_daemon "$name"
     done
     until_true 30 all_idle || { on head sinfo; fail "the cluster is not ready"; return 1; }
+}
+
+kind_of() {
+    if [[ " ${older[*]} " == *" $1 "* ]]; then echo old; else echo new; fi
+}
+
+partitions_of_both_kinds() {
+    local IFS=,
+    echo "PartitionName=DEFAULT Nodes=${names[*]},${older[*]} PriorityTier=1 MaxTime=INFINITE State=UP"
+    echo "PartitionName=kinds"
+    echo "PartitionName=grace GraceTime=$grace_time"
+    echo "PartitionName=owner PriorityTier=2 PreemptMode=OFF"
 }
 
 # The hosts know the user "ada", who has the ids of nobody, a login shell and the home $room/home.
@@ -269,6 +299,7 @@ power_off() {
 # power_on HOST: it comes back with empty local disks.
 power_on() {
     on "$1" find "$room/local" /dev/shm -mindepth 1 -delete
+    clear_cgroups "$1"
     heal "$1"
     start_munge "$1"
     start_daemon "$1"
@@ -276,7 +307,7 @@ power_on() {
 
 # start_daemon HOST: its slurmd
 start_daemon() {
-    on "$1" slurmd -N "$1" || fail "no slurmd on $1"
+    in_cgroups "$1" slurmd -N "$1" || fail "no slurmd on $1"
 }
 
 # One line a node; every one of them is idle.

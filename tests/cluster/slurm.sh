@@ -2,9 +2,9 @@
 # shellcheck disable=SC2034,SC2154
 # timeout: 900
 # covers: slurm src/command/cli/sbatch src/command/site src/command/supervisor/launcher
-# covers: src/command/supervisor/steps tests/cluster/slurm
+# covers: src/command/supervisor/steps tests/cluster/slurm tests/cluster/hosts
 # main: sbatch
-# The batch scripts of slurm/ on a real Slurm of six hosts: whatever happens to a job, it comes to the same answer, or stops for good when
+# The batch scripts of slurm/ on a real Slurm of eight hosts: whatever happens to a job, it comes to the same answer, or stops for good when
 # it is told to. The cluster is started once; what is tested stands in slurm/NAME.sh. `bash slurm.sh NAME...` runs only those. hosts.sh says
 # what the hosts are; only root can make them.
 . "$(dirname "$0")/../mpi/common.sh"
@@ -32,14 +32,14 @@ answers() {
 began=$SECONDS
 answers &
 answers=$!
-cluster "${names[@]}" "${rough[@]}"
+cluster "${names[@]}" "${rough[@]}" "${older[@]}"
 wait "$answers" || fail "the answers"
 took "the cluster is up"
 export CAIRN_RUN_OPTIONS="--interval 0.5"
 
 topics=("$@")
 # Those that need the cluster for themselves are the last.
-[ $# -gt 0 ] || topics=(life scripts strict sbatch chain set_down array same_dir export check batch
+[ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch
     unchanged commands launchers scratch local killed stopped alone sbatch_lost cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null

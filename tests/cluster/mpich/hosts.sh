@@ -87,7 +87,8 @@ in_slurm() {
     export UCX_TLS=self,tcp # UCX takes the hosts for one, since they have one kernel
     cluster "${names[@]}" "${rough[@]}" || give_up "there is no cluster"
     for host in "${names[@]}"; do # where UCX looks for network devices
-        on "$host" mount -t sysfs sysfs /sys
+        on "$host" sh -ec 'mkdir /tmp/sys; mount -t sysfs sysfs /tmp/sys
+            mount --rbind /sys/fs/cgroup /tmp/sys/fs/cgroup; mount --move /tmp/sys /sys'
     done
 
     for launcher in srun mpirun; do
