@@ -12,6 +12,8 @@ exec {leash}> >(trap '' INT TERM HUP && cat >/dev/null && rm -rf "$room")
 . "$top/tests/cluster/hosts/cgroups.sh"
 # shellcheck source=tests/cluster/hosts/hardware.sh
 . "$top/tests/cluster/hosts/hardware.sh"
+# shellcheck source=tests/cluster/hosts/debian13_slurm.sh
+. "$top/tests/cluster/hosts/debian13_slurm.sh"
 
 unset TMPDIR # each host has a /tmp of its own
 declare -A host_of # the first process of each host by name, as seen from here
@@ -139,6 +141,7 @@ older=(flint chalk)
 grace_time=30
 
 # cluster HOST...: the hosts, and Slurm's daemons on them. Its commands are then to be used as `on head sbatch ...`.
+# It is the installed Slurm, or the one that unpack_debian13_slurm has put into $TEST_SLURM_ROOT.
 cluster() {
     local name number=1
     mkdir -p "$room/local" "$room/state" "$room/slurm-log" "$room/dev"
@@ -209,6 +212,7 @@ CONF
         [ "$(kind_of "$name")" = new ] || give_older_processor "$name"
     done
     for name in head "$@"; do
+        [ -z "${TEST_SLURM_ROOT-}" ] || give_slurm "$name" "$TEST_SLURM_ROOT"
         start_munge "$name"
     done
     start_controller

@@ -34,7 +34,7 @@ answers &
 answers=$!
 cluster "${names[@]}" "${rough[@]}" "${older[@]}"
 wait "$answers" || fail "the answers"
-took "the cluster is up"
+took "the cluster is up, with $(on head sinfo --version)"
 export CAIRN_RUN_OPTIONS="--interval 0.5"
 
 topics=("$@")
