@@ -139,6 +139,9 @@ rough=(fern reed slate)
 # $grace_time seconds when they are preempted; and "owner", whose jobs preempt all others.
 older=(flint chalk)
 grace_time=30
+# A test may choose another epilog, and add lines to slurm.conf.
+epilog=$top/slurm/epilog.sh
+site_settings=()
 
 # cluster HOST...: the hosts, and Slurm's daemons on them. Its commands are then to be used as `on head sbatch ...`.
 # It is the installed Slurm, or the one that unpack_debian13_slurm has put into $TEST_SLURM_ROOT.
@@ -177,7 +180,8 @@ KillWait=30
 MinJobAge=600
 UnkillableStepTimeout=180
 JobRequeue=1
-Epilog=$top/slurm/epilog.sh
+Epilog=$epilog
+$(printf '%s\n' "${site_settings[@]}")
 # More jobs beside each other than there are cores: they mostly wait.
 SlurmdParameters=config_overrides
 MpiDefault=none

@@ -1,0 +1,39 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with ../centres.sh
+# The computing centre at which the scripts of this directory run: six nodes, a $TMPDIR for each job
+# on each node's own disk, a grace time at a preemption, and the user's software.
+
+nodes=("${names[@]}" "${rough[@]}")
+first_job=7654001 # no other number in a job's files looks like its id
+
+# $TMPDIR is made before a task starts, and removed when the job leaves the node.
+write_site_scripts() {
+    cat >"$room/task-prolog" <<'SCRIPT'
+#!/bin/sh
+mkdir -p "/tmp/job.$SLURM_JOB_ID" && echo "export TMPDIR=/tmp/job.$SLURM_JOB_ID"
+SCRIPT
+    cat >"$room/epilog" <<SCRIPT
+#!/bin/sh
+/bin/rm -rf "/tmp/job.\$SLURM_JOB_ID"
+exec '$epilog'
+SCRIPT
+    chmod 755 "$room/task-prolog" "$room/epilog"
+    epilog=$room/epilog
+    site_settings=("TaskProlog=$room/task-prolog" "FirstJobId=$first_job")
+}
+
+install_software() {
+    local bin=$room/home/bin
+    mkdir -p "$bin" "$room/home/modulefiles/solver"
+    gcc -O1 -Wno-unknown-pragmas "$here/solver.c" -o "$bin/solver" &&
+        mpicc -O1 -fopenmp -DWITH_MPI "$here/solver.c" -o "$bin/solver-mpi" || give_up "solver.c does not compile"
+    printf '%s\n' '#%Module' "prepend-path PATH $bin" 'setenv SLURM_MPI_TYPE pmix' >"$room/home/modulefiles/solver/1.0"
+    export PATH=$bin:$PATH OMP_NUM_THREADS=1
+}
+
+open_site() {
+    write_site_scripts
+    install_software
+    cluster "${nodes[@]}" || report
+    on head scontrol update PartitionName=main Nodes=ALL GraceTime="$grace_time" &&
+        on head scontrol update PartitionName=urgent Nodes=ALL || give_up "the partitions cannot be changed"
+}
