@@ -94,6 +94,25 @@ cairn_between_calls() {
     exit
 }
 
+# cairn_watch_limit END: with proctrack/cgroup, Slurm's SIGTERM at the time limit reaches only the
+# script, whose trap waits for the command at hand. So this ends that command once Slurm has ended
+# the job. It asks Slurm nothing before END, in seconds since 1970.
+cairn_watch_limit() {
+    local end=$1
+    while sleep 3 && kill -0 $$; do
+        [ "$(date +%s)" -ge "$end" ] || continue
+        case $(cairn_ask JobState) in
+        RUNNING | SUSPENDED | '') end=$(date -d "$(cairn_ask EndTime)" +%s) || return ;;
+        *)
+            # A call needs no help. Otherwise the trap must be due before the command ends.
+            pgrep -P $$ -x cairn || { kill -TERM $$ && pkill -TERM -P $$; }
+            return
+            ;;
+        esac
+    done
+}
+cairn_is_watched=
+
 # The words of CAIRN_RUN_OPTIONS go to cairn_words: split at blanks but for quoted ones, as a shell does, and nothing else of a shell. In a
 # script of one's own it may be an array.
 cairn_split() {
@@ -259,5 +278,10 @@ cairn_call() {
     [ -z "$cairn_guard_pid" ] || kill "$cairn_guard_pid" 2>/dev/null
     trap - HUP INT
     trap cairn_between_calls TERM USR1
+    end=${SLURM_JOB_END_TIME:-${CAIRN_END_TIME-}}
+    if [ -n "$end" ] && [ -z "$cairn_is_watched" ]; then
+        (cairn_watch_limit "$end" </dev/null &>/dev/null &) # not a child, for which `wait` would wait
+        cairn_is_watched=1
+    fi
     return "$code"
 }
