@@ -22,6 +22,7 @@
 #ifndef CAIRN_COMPANION_COMPANION_H
 #define CAIRN_COMPANION_COMPANION_H
 
+#include "foundation/base/string_list.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/ending.h"
@@ -116,6 +117,7 @@ typedef struct companion {
     bool has_signal_filter;            /* the batch system's signals reach every process of the job */
     bool is_script;                    /* the program is a job script (script.h) */
     char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
+    cairn_strings renewals;            /* and what its commands get anew (rundir/steps/renewal.h) */
     bool is_step;
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */

@@ -8,6 +8,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/renewal.h"
 #include "rank/membership/stacks.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
@@ -162,6 +163,9 @@ static cairn_status open_parts(companion *c, cairn_error *error)
 
     if (status == CAIRN_OK) {
         status = cairn_rundir_path(unclaimed, c->process->dir, RUNDIR_UNCLAIMED, error);
+    }
+    if (status == CAIRN_OK && c->is_script) {
+        status = cairn_renewal_read(c->process->dir, &c->renewals, error);
     }
     if (status == CAIRN_OK && (status = capture_protect(c)) != CAIRN_OK) {
         (void)cairn_fail(error, status, "%s", cairn_error_text(c->process));

@@ -84,6 +84,7 @@ static cairn_tree_options options_of(companion *c)
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .is_step = c->is_step,
+                                .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,
                                 .before_exec = before_exec,
                                 .context = c,

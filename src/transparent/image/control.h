@@ -107,7 +107,8 @@ typedef struct cairn_tree_control_births {
     } items[CAIRN_CONTROL_THREADS];
 } cairn_tree_control_births;
 
-#define CAIRN_CONTROL_EXTERNALS 16
+#define CAIRN_CONTROL_EXTERNALS     16
+#define CAIRN_CONTROL_RENEWAL_BYTES 65536
 
 typedef struct cairn_tree_control {
     uint32_t version;
@@ -186,6 +187,8 @@ typedef struct cairn_tree_control {
     int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
     int32_t notes_reads;                 /* the owner empties the slots that follow */
     cairn_reads reads;
+    char renewals[CAIRN_CONTROL_RENEWAL_BYTES]; /* cairn_tree_options.renewals, each with a NUL; then "" */
+    _Atomic int32_t can_accept_deaths;          /* the program's agent knows cairn_tree_accept_death */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -47,6 +47,17 @@ static void publish_journal(cairn_tree_control *control, const char *directory)
     }
 }
 
+static void publish_renewals(cairn_tree_control *control, const char *const *pairs)
+{
+    char *end = control->renewals;
+
+    for (; pairs != NULL && pairs[0] != NULL; pairs += 2) {
+        if (strlen(pairs[0]) + strlen(pairs[1]) + 2 < sizeof control->renewals - (size_t)(end - control->renewals)) {
+            end = stpcpy(stpcpy(end, pairs[0]) + 1, pairs[1]) + 1;
+        }
+    }
+}
+
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error)
 {
     struct rlimit limit;
@@ -91,6 +102,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
     }
     publish_journal(tree->control, options->journal);
+    publish_renewals(tree->control, options->renewals);
     cairn_ipc_begin(tree->control, options->system_v, cairn_place());
     *out = tree;
     return CAIRN_OK;

@@ -5,7 +5,7 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/allocations.h"
-#include "foundation/scheduler/scheduler.h"
+#include "foundation/rundir/steps/renewal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -139,11 +139,7 @@ cairn_status cairn_layout_record_allocation(const cairn_run_options *options, ca
     for (uint32_t i = 0; i < hosts->count; i++) {
         cairn_task_add(&allocation, TASK_NODE, "%s", hosts->names[i]);
     }
-    for (char **at = environ; *at != NULL; at++) {
-        if (cairn_scheduler_is_of_job(*at)) {
-            cairn_task_add(&allocation, TASK_VARIABLE, "%s", *at);
-        }
-    }
+    cairn_renewal_record(&allocation);
     (void)cairn_rundir_path(path, options->dir, RUNDIR_LOST_HOSTS, NULL);
     (void)unlink(path);
     const cairn_status status = cairn_allocations_add(options->dir, &allocation, error);

@@ -96,9 +96,10 @@ static bool is_for_network(const cairn_translation *t, const char *variable)
  * and its libraries. The libraries and components of another MPI would keep them from starting. */
 static void set_environment(cairn_translation *t, bool is_own_mpi)
 {
-    const cairn_strings *const of_script = &t->request->environment;
+    cairn_strings of_script = {0};
     cairn_strings all = {0};
 
+    cairn_present_environment(&t->present, &t->request->environment, &of_script);
     for (char **at = environ; *at != NULL; at++) {
         cairn_strings_add(&all, "%s", *at);
     }
@@ -107,9 +108,9 @@ static void set_environment(cairn_translation *t, bool is_own_mpi)
     }
     const size_t own_count = all.count;
 
-    for (size_t i = 0; i < of_script->count; i++) {
-        if (!is_supervisors(of_script->items[i])) {
-            cairn_strings_add(&all, "%s", of_script->items[i]);
+    for (size_t i = 0; i < of_script.count; i++) {
+        if (!is_supervisors(of_script.items[i])) {
+            cairn_strings_add(&all, "%s", of_script.items[i]);
         }
     }
     for (size_t i = 0; i < t->call.option_count; i++) {
@@ -134,7 +135,8 @@ static void set_environment(cairn_translation *t, bool is_own_mpi)
         (void)unsetenv("SLURM_MEM_PER_GPU");
         put("SLURM_MEM_PER_NODE=0");
     }
-    t->texts.has_failed |= all.has_failed;
+    t->texts.has_failed |= all.has_failed || of_script.has_failed;
+    cairn_strings_free(&of_script);
     cairn_strings_free(&all);
 }
 

@@ -6,6 +6,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/rundir/steps/renewal.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
@@ -189,6 +190,7 @@ cairn_status cairn_present_open(cairn_present *present, const char *dir, const c
         }
     }
     list_left(present);
+    status = status == CAIRN_OK ? cairn_renewal_read(dir, &present->renewals, error) : status;
     return status == CAIRN_OK ? read_earlier(present, dir, environment, error) : status;
 }
 
@@ -203,6 +205,7 @@ void cairn_present_free(cairn_present *present)
     cairn_strings_free(&present->hosts);
     cairn_strings_free(&present->variables);
     cairn_strings_free(&present->known);
+    cairn_strings_free(&present->renewals);
     *present = (cairn_present){0};
 }
 
@@ -309,4 +312,5 @@ void cairn_present_environment(const cairn_present *present, const cairn_strings
             cairn_strings_add(result, "%s", variable);
         }
     }
+    cairn_renewal_apply(&present->renewals, result);
 }

@@ -13,6 +13,7 @@ typedef struct cairn_present {
     uint32_t slots;            /* of them */
     cairn_strings variables;   /* the job's, as if the allocation had only `hosts` */
     cairn_strings known;       /* the job's variables when the script started */
+    cairn_strings renewals;    /* of other variables (rundir/steps/renewal.h) */
     /* The hosts of all allocations: first the one in which the script started, then the newest. */
     cairn_strings *earlier;
     uint32_t earlier_count;

@@ -1,7 +1,7 @@
 /* The allocations in which a job script has run, oldest first. A restored script remembers the
  * variables and the host names of earlier ones. Each RUNDIR_ALLOCATION is a file of one task
- * (task.h): TASK_NODE for each host in its order, and TASK_VARIABLE for each variable of Slurm. A
- * run on one host outside Slurm has neither.
+ * (task.h): TASK_NODE for each host in its order, TASK_VARIABLE for each variable that the batch
+ * system's row names, and what renewal.h adds. A run on one host outside a batch job has none.
  *
  * `dir` is the script's DIR. */
 #ifndef CAIRN_RUNDIR_STEPS_ALLOCATIONS_H

@@ -5,6 +5,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -88,12 +89,30 @@ void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t c
     free(checksums.data);
 }
 
+static cairn_status replace_privately(const char *path, const cairn_pack *pack, cairn_error *error)
+{
+    char temporary[CAIRN_PATH_BYTES];
+
+    if (cairn_path_format(temporary, error, "%s.tmp", path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    const int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, temporary, "create");
+    }
+    cairn_status status = cairn_write_at(fd, pack->data, pack->bytes, 0, temporary, error);
+
+    status = cairn_publish_file(fd, temporary, path, status, error);
+    return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(temporary, path), error) : status;
+}
+
 cairn_status cairn_tasks_write(const char *path, const cairn_step_task *tasks, uint32_t count, cairn_error *error)
 {
     cairn_pack pack = {0};
 
     cairn_tasks_pack(&pack, tasks, count);
-    const cairn_status status = cairn_pack_ok(&pack) ? cairn_replace_file(path, pack.data, pack.bytes, error)
+    const cairn_status status = cairn_pack_ok(&pack) ? replace_privately(path, &pack, error)
                                                      : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     free(pack.data);
     return status;

@@ -22,6 +22,7 @@ typedef enum cairn_task_field {
     TASK_VARIABLE = 'e', /* repeated */
     TASK_PROGRAM = 'p',  /* its index on the command line */
     TASK_FOUND = 'f',    /* the path of the executable; absent if there is none */
+    TASK_HOLDER = 'H',   /* the socket of a reporter that stays, and starts ranks in its job step */
 
     /* Added by the supervisor. */
     TASK_NODE = 'n',     /* the launcher's name of the host */
@@ -38,7 +39,12 @@ typedef enum cairn_task_field {
     TASK_MERGES = 'm',        /* present if standard error goes to standard output */
     TASK_TIME_LIMIT = 't',    /* "SECONDS STATUS": after so long the step ends with that status */
     TASK_SIGNAL_STATUS = 'x', /* the step's if it dies of a signal; "": the signal's number; absent: 128 more */
-    TASK_ENDS_ALONE = 'k'     /* present if its own failure leaves the other tasks running */
+    TASK_ENDS_ALONE = 'k',    /* present if its own failure leaves the other tasks running */
+    TASK_MEMORY_STATUS = 'M', /* the step's if it is killed for lack of memory; absent: as for SIGKILL */
+
+    /* Only in an allocation (allocations.h). */
+    TASK_OTHER_VARIABLE = 'v', /* repeated */
+    TASK_SUBMISSION = 'S'
 } cairn_task_field;
 
 typedef cairn_strings cairn_step_task;
@@ -53,7 +59,7 @@ const char *cairn_task_getenv(const cairn_step_task *task, const char *name);
 
 /* The contents of a file of tasks. */
 void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t count);
-/* Replaces the file durably. */
+/* Replaces the file durably. Only its owner can read it, since an environment may hold secrets. */
 cairn_status cairn_tasks_write(const char *path, const cairn_step_task *tasks, uint32_t count, cairn_error *error);
 /* Appends the strings of one task. `count`, the number of all tasks, may be NULL.
  * CAIRN_E_NOT_FOUND: there is no such file. */

@@ -179,6 +179,7 @@ static void prepare_environment(const cairn_strings *submission)
     if (fields_get(submission, "path") != NULL) {
         (void)setenv("PATH", fields_get(submission, "path"), 0); /* --export=NAME leaves none */
     }
+    cairn_config_set(CONFIG_SUBMISSION, fields_get(submission, "token"));
     /* sbatch hands its --open-mode down to srun. */
     (void)(mode != NULL ? setenv("SLURM_OPEN_MODE", (char[]){mode[0], '\0'}, 1) : unsetenv("SLURM_OPEN_MODE"));
     /* --export would also hold for each srun with which Cairn launches. */
