@@ -1,6 +1,7 @@
 /* The translation of a launcher's command line, without a launcher: what the survey would be
  * asked. */
 #include "command/supervisor/translation/parts.h"
+#include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -11,6 +12,7 @@
 #include "support/unit.h"
 
 #include <ctype.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char root[CAIRN_PATH_BYTES];
@@ -171,7 +173,8 @@ static void refusals_name_the_option(void)
         {"", "mpirun -n 1 a :", "a program is missing"},
         {"", "mpirun --hostfile /dev/fd/63 p", "--hostfile /dev/fd/63"},
         {"", "srun -lY p", "-Y is no option"},
-        {"", "srun --e p", "--e is no option"},
+        {"", "srun --async p", "--async is not supported"},
+        {"", "srun --container-image=i p", "--container-image is not supported"},
         {"", "srun --label=1 p", "--label takes no value"},
         {"", "srun --pty p", "--pty is not supported"},
         {"", "srun -W 5 p", "-W is not supported"},
@@ -189,6 +192,47 @@ static void refusals_name_the_option(void)
         expect_text(error.text, cases[i][2]);
     }
     end();
+}
+
+/* The script stands for an srun with a plugin. */
+static void unknown_options_reach_srun(void)
+{
+    begin();
+    write_file("srun", "#!/bin/sh\n"
+                       "[ \"$*\" != --mode ] || echo \"srun: option '$1' requires an argument\" >&2\n"
+                       "[ -z \"$AWAY\" ] || echo 'srun: fatal: Could not establish a configuration source' >&2\n"
+                       "exit 1\n");
+    CU_ASSERT_EQUAL(chmod("srun", S_IRWXU), 0);
+    CU_ASSERT_EQUAL(parse("", "./srun --mode fast --flag --other=1 --treewidth 4 --flag p x"), CAIRN_OK);
+    expect_survey(" --mode=fast --flag --other=1 --treewidth=4 --flag TOOL ", NULL);
+    expect_words(&t.call.programs[0], "^p x$");
+    CU_ASSERT_EQUAL(parse("AWAY=1", "./srun --mode fast p"), CAIRN_E_STATE);
+
+    CU_ASSERT_EQUAL(parse("SRUN_OUTPUT=new SLURM_STDOUTMODE=old SRUN_INPUT=in SRUN_ERROR=e", "srun p"), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(cairn_call_value(&t.call, OPTION_OUTPUT, 0), "new");
+    expect_survey(NULL, "^*$");
+    end();
+}
+
+static void refusals_are_found_in_a_script(void)
+{
+    static const char *const cases[][2] = {
+        {"srun -n $N --plugin=1 --pty bash", "--pty is not"},
+        {"if true; then A=1 time /usr/bin/srun -lW 5 p; fi", "-W is not"},
+        {"x=$(srun --jobid=3 p)", "--jobid is not"},
+        {"cd d && mpirun -np 4 --hostfile missing --output-filename o p", "--output-filename is not"},
+        {"srun -W $SECONDS p --pty", NULL},
+        {"echo srun --pty p", NULL},
+        {"true # srun --pty p", NULL},
+        {"mpiexec -ppn 2 p", NULL},
+        {"mpirun --nonsense p", NULL},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(cases); i++) {
+        const bool is_found = cairn_preview_finds_refusal(cases[i][0], &error);
+
+        expect_text(is_found ? error.text : "accepted", cases[i][1] != NULL ? cases[i][1] : "accepted");
+    }
 }
 
 /* Each line of a help text that describes an option begins with its names. Returns their number. */
@@ -398,6 +442,8 @@ static void released_table_is_read(void)
 
 UNIT_MAIN("translation", {"options reach the survey", options_reach_the_survey},
           {"refusals name the option", refusals_name_the_option},
+          {"unknown options reach srun", unknown_options_reach_srun},
+          {"refusals are found in a script", refusals_are_found_in_a_script},
           {"the tables have all options of the installed launchers", tables_have_all_options},
           {"steps use the present allocation", steps_use_the_present_allocation},
           {"lost hosts do not change the number of ranks", lost_hosts_keep_the_count},

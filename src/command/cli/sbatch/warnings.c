@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/warnings.h"
 
 #include "command/cli/sbatch/fields.h"
+#include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/host/filesystem.h"
@@ -41,6 +42,31 @@ static void check_script(const cairn_strings *submission)
         }
         regfree(&pattern);
     }
+}
+
+static void check_launchers(const cairn_strings *submission)
+{
+    cairn_pack joined = {0};
+    cairn_error refusal;
+    size_t number = 0;
+    size_t first = 0;
+
+    FIELDS_EACH(line, submission, "script") {
+        const size_t length = strlen(line);
+        const bool continues = length > 0 && line[length - 1] == '\\';
+
+        number++;
+        first = joined.bytes == 0 ? number : first;
+        cairn_pack_bytes(&joined, line, length - continues);
+        if (continues) {
+            continue;
+        }
+        if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
+            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+        }
+        joined.bytes = 0;
+    }
+    free(joined.data);
 }
 
 static void check_dir(const char *dir)
@@ -90,4 +116,5 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
     check_script(submission);
+    check_launchers(submission);
 }

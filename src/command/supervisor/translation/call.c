@@ -1,5 +1,6 @@
 #include "command/supervisor/translation/call.h"
 
+#include "command/scheduler/call.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -13,6 +14,7 @@
 #define NAME_BYTES     64
 #define FILE_BYTES_MAX (64 << 20)
 #define SPACES         " \t\r"
+#define ASK_SECONDS    120 /* a launcher may first fetch its configuration from a busy server */
 
 /* ---------------------------------------------------------------- queries */
 
@@ -91,6 +93,10 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
     size_t bytes = 0;
     cairn_error cause;
 
+    if (call->step == NULL) { /* a preview */
+        *contents = "";
+        return CAIRN_OK;
+    }
     if (cairn_starts_with(path, "/dev/fd/") || strcmp(path, "/dev/stdin") == 0 || strstr(path, "/self/fd/") != NULL) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s %s: a step cannot read the script's descriptors: write a file",
                           option, path);
@@ -126,8 +132,9 @@ static cairn_status read_named_file(cairn_call *call, cairn_call_option *option,
 
 /* ---------------------------------------------------------------- options */
 
-static cairn_status refuse(const char *name, const char *why, cairn_error *error)
+static cairn_status refuse(cairn_call *call, const char *name, const char *why, cairn_error *error)
 {
+    call->is_unsupported = true;
     return cairn_fail(error, CAIRN_E_INVALID, "%s is not supported in a checkpointed script: %s", name, why);
 }
 
@@ -159,14 +166,14 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     const cairn_option_role role = option.row->role;
 
     if (role == OPTION_REFUSED) {
-        return refuse(option.name, option.row->note, error);
+        return refuse(call, option.name, option.row->note, error);
     }
     if ((option.row->values >= 1 && option.values[0] == NULL) ||
         (count_values(&option) == 2 && option.values[1] == NULL)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: a value is missing", option.name);
     }
-    if (role == OPTION_WAIT && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
-        return refuse(option.name, "a step waits for all its tasks; -K ends them when one fails", error);
+    if (role == OPTION_WAIT && option.values[0][0] != '$' && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
+        return refuse(call, option.name, "a step waits for all its tasks; -K ends them when one fails", error);
     }
     call->informs |= role == OPTION_INFORMS ||
                      (role == OPTION_MPI && option.values[0] != NULL && strcmp(option.values[0], "list") == 0);
@@ -249,6 +256,49 @@ static cairn_status take_letters(cairn_call *call, const char *letters, char *co
     return status;
 }
 
+/* Only the launcher knows whether the word after an unknown option is its value. Given the option
+ * alone, it starts nothing, and getopt_long complains if a value is missing. */
+static cairn_status ask_for_value(const cairn_call *call, const char *name, bool *takes_value, cairn_error *error)
+{
+    const cairn_step_request *const request = call->request;
+    cairn_strings environment = {0};
+    char *output = NULL;
+
+    cairn_strings_add(&environment, "*");
+    for (size_t i = 0; i < request->environment.count; i++) {
+        cairn_strings_add(&environment, "%s", request->environment.items[i]);
+    }
+    cairn_strings_remove(&environment, "LC_ALL");
+    cairn_strings_add(&environment, "LC_ALL=C");
+    const cairn_scheduler_call question = {.child = {.argv = CAIRN_ARGV(request->arguments.items[0], name),
+                                                     .program = request->launcher,
+                                                     .env = (const char *const *)environment.items},
+                                           .timeout = ASK_SECONDS,
+                                           .with_stderr = true};
+    const int result = cairn_scheduler_run(&question, &output, NULL);
+    const bool has_answered = result >= 0 && strstr(output, "configuration source") == NULL;
+
+    *takes_value = has_answered && strstr(output, "requires an argument") != NULL;
+    free(output);
+    cairn_strings_free(&environment);
+    return has_answered
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_STATE, "%s cannot tell whether %s takes a value", request->launcher, name);
+}
+
+static cairn_status take_unknown(cairn_call *call, const char *name, const char *attached, char *const **at,
+                                 cairn_error *error)
+{
+    static const cairn_option_row rows[] = {{OPTION_SURVEYED, VALUE_OPTIONAL, "", NULL},
+                                            {OPTION_SURVEYED, 1, "", NULL}};
+    bool takes_value = false;
+
+    if (attached == NULL && call->step != NULL && ask_for_value(call, name, &takes_value, error) != CAIRN_OK) {
+        return CAIRN_E_STATE;
+    }
+    return take_values(call, (cairn_call_option){.row = &rows[takes_value], .name = name}, attached, at, error);
+}
+
 static cairn_status take_option(cairn_call *call, char *const **at, cairn_error *error)
 {
     const char *const word = *(*at)++;
@@ -264,8 +314,11 @@ static cairn_status take_option(cairn_call *call, char *const **at, cairn_error 
     if (call->dialect->uses_getopt && (row == NULL || strlen(bare) == 1)) {
         row = cairn_dialect_find_abbreviated(call->dialect, bare);
     }
-    return take_values(call, (cairn_call_option){.row = row, .name = name},
-                       word[length] == '=' ? word + length + 1 : NULL, at, error);
+    const char *const attached = word[length] == '=' ? word + length + 1 : NULL;
+
+    return row == NULL && call->dialect->passes_unknown
+               ? take_unknown(call, name, attached, at, error)
+               : take_values(call, (cairn_call_option){.row = row, .name = name}, attached, at, error);
 }
 
 /* Takes the variables with the role `fallback`, or else all that are no fallbacks. */
@@ -402,15 +455,18 @@ static cairn_status complete_programs(cairn_call *call, cairn_error *error)
         return CAIRN_OK;
     }
     return call->program_count > 1
-               ? refuse("--multi-prog with ':'", "use one of them", error)
+               ? refuse(call, "--multi-prog with ':'", "use one of them", error)
                : read_file(call, "--multi-prog", call->programs[0].items[0], &call->configuration, error);
 }
 
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
                               const cairn_workdir *workdir, cairn_error *error)
 {
-    *call = (cairn_call){
-        .dialect = cairn_dialect_of(request), .step = step, .workdir = workdir, .directory = request->workdir};
+    *call = (cairn_call){.dialect = cairn_dialect_of(request),
+                         .request = request,
+                         .step = step,
+                         .workdir = workdir,
+                         .directory = request->workdir};
     cairn_status status = add_program(call, error);
 
     status = status == CAIRN_OK ? take_variables(call, &request->environment, OPTION_SURVEYED, error) : status;
@@ -427,6 +483,17 @@ cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *reques
         status = take_variables(call, &request->environment, OPTION_HOSTFILE, error);
     }
     return status == CAIRN_OK ? complete_programs(call, error) : status;
+}
+
+cairn_status cairn_call_preview(const cairn_dialect *dialect, char *const *words, cairn_error *error)
+{
+    cairn_call call = {.dialect = dialect};
+    cairn_status status = add_program(&call, error);
+
+    status = status == CAIRN_OK ? take_words(&call, words, error) : status;
+    status = status == CAIRN_OK || call.is_unsupported ? status : CAIRN_E_NOT_FOUND;
+    cairn_call_free(&call);
+    return status;
 }
 
 void cairn_call_free(cairn_call *call)

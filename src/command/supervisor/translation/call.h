@@ -23,8 +23,10 @@ typedef struct cairn_call {
     uint32_t program_count, program_capacity;
     const char *configuration; /* of --multi-prog, whose only program is that file; or NULL */
     bool informs;              /* the launcher would start nothing */
+    bool is_unsupported;       /* Cairn has refused an option that it knows */
 
-    const char *step;
+    const cairn_step_request *request;
+    const char *step; /* NULL in a preview */
     const cairn_workdir *workdir;
     const char *directory; /* from which the script has called */
     uint32_t files;        /* that have been read */
@@ -35,6 +37,9 @@ typedef struct cairn_call {
  * step reads those copies. CAIRN_E_INVALID: an option is refused. Free the call in any case. */
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
                               const cairn_workdir *workdir, cairn_error *error);
+/* Parses the words after a launcher's name before there is a step, so it reads no file and asks no
+ * launcher. CAIRN_E_INVALID: an option is refused. CAIRN_E_NOT_FOUND: the dialect has no such call. */
+cairn_status cairn_call_preview(const cairn_dialect *dialect, char *const *words, cairn_error *error);
 /* For a run that was moved: the path under which this process finds what the script means. Returns
  * `path` or `buffer`. */
 const char *cairn_call_outside(const cairn_call *call, const char *path, char buffer[CAIRN_PATH_BYTES]);

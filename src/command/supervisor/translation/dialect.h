@@ -75,7 +75,8 @@ typedef struct cairn_dialect {
     /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or
      * two. */
     bool uses_getopt;
-    bool ignores_case; /* of the names of options */
+    bool passes_unknown; /* the survey gets the long options that the table lacks */
+    bool ignores_case;   /* of the names of options */
     /* The tasks of all its programs are one job step, which waits for resources and holds them. */
     bool starts_job_step;
     /* These select the code for what is peculiar to one launcher: how it counts tasks, reads its files,

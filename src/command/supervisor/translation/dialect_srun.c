@@ -1,9 +1,10 @@
 /* The options of srun. Those for a new allocation are passed on too, since srun knows which of them
- * count within one. */
+ * count within one. So are those that the table lacks, which a newer Slurm or a plugin may have. */
 #include "command/supervisor/translation/dialect.h"
 
 static const char own_job[] = "a step runs in the job's own allocation, as its user";
 static const char not_local[] = "a resumed step would not find the copy: put the program on a shared file system";
+static const char no_container[] = "give the container's command to Cairn, with --container";
 static const char no_terminal[] = "a connection to a terminal or a display cannot be saved";
 
 static const cairn_option_row options[] = {
@@ -23,16 +24,19 @@ static const cairn_option_row options[] = {
      "gpu-bind gpu-freq accel-bind tres-per-task tres-bind cpu-freq export D chdir J job-name comment prolog epilog "
      "task-prolog task-epilog T threads msg-timeout slurmd-debug network acctg-freq profile C constraint prefer "
      "A account b begin bb bbf cluster-constraint deadline delay-boot d dependency L licenses mail-type mail-user "
-     "mcs-label p partition power priority q qos reservation S core-spec thread-spec switches time-min wckey ",
+     "mcs-label p partition power priority q qos reservation S core-spec thread-spec switches time-min wckey "
+     "mem-bind mem_bind treewidth segment extra resources mem-update ",
      NULL},
     {OPTION_SURVEYED, 0,
-     " exact overlap whole s oversubscribe E preserve-env Q quiet v verbose X disable-status quit-on-interrupt "
-     "contiguous H hold reboot spread-job use-min-nodes ",
+     " exact whole s oversubscribe E preserve-env Q quiet v verbose X disable-status quit-on-interrupt "
+     "contiguous H hold reboot spread-job use-min-nodes stepmgr wait-for-children spread-segments "
+     "consolidate-segments ",
      NULL},
-    {OPTION_SURVEYED, VALUE_OPTIONAL, " exclusive I immediate propagate resv-ports nice ", NULL},
+    {OPTION_SURVEYED, VALUE_OPTIONAL, " exclusive overlap I immediate propagate resv-ports nice external-launcher ",
+     NULL},
 
     {OPTION_IMPLIED, 0, " u unbuffered ", NULL},
-    {OPTION_IMPLIED, VALUE_OPTIONAL, " k no-kill ", NULL},
+    {OPTION_IMPLIED, VALUE_OPTIONAL, " k no-kill oom-kill-step ", NULL},
     {OPTION_MULTI, 0, " multi-prog ", NULL},
     {OPTION_INPUT, 1, " i input ", NULL},
     {OPTION_OUTPUT, 1, " o output ", NULL},
@@ -45,12 +49,14 @@ static const cairn_option_row options[] = {
     {OPTION_MPI, 1, " mpi ", NULL},
     {OPTION_INFORMS, 0, " h help usage V version test-only ", NULL},
 
-    {OPTION_REFUSED, 0, " jobid M clusters Z no-allocate het-group pack-group uid gid ", own_job},
+    {OPTION_REFUSED, 0, " jobid M clusters cluster Z no-allocate het-group pack-group uid gid ", own_job},
     {OPTION_REFUSED, 0, " bcast bcast-exclude compress send-libs ", not_local},
     {OPTION_REFUSED, 0, " pty x11 ", no_terminal},
-    {OPTION_REFUSED, 0, " container ", "give the container's command to Cairn, with --container"},
+    {OPTION_REFUSED, 0, " container container-id runtime ", no_container},
+    {OPTION_REFUSED, 0, " container-image container-name singularity-container ", no_container}, /* of plugins */
+    {OPTION_REFUSED, 0, " async parsable ", "a step lasts as long as its srun: start that with &"},
+    {OPTION_REFUSED, 0, " ignore-signals ", "Cairn passes the script's signals on to the step"},
     {OPTION_REFUSED, 0, " signal ", "Cairn stops and resumes the step at the time limit, without a signal"},
-    {OPTION_REFUSED, 0, " mem-bind mem_bind ", "Cairn binds ranks to cores only: start the program with numactl"},
     {0},
 };
 
@@ -59,6 +65,9 @@ static const cairn_option_variable variables[] = {
     {"SLURM_STDINMODE", "input"},
     {"SLURM_STDOUTMODE", "output"},
     {"SLURM_STDERRMODE", "error"},
+    {"SRUN_INPUT", "input"}, /* these override the three above */
+    {"SRUN_OUTPUT", "output"},
+    {"SRUN_ERROR", "error"},
     {"SLURM_OPEN_MODE", "open-mode"},
     {"SLURM_TIMELIMIT", "time"},
     {"SLURM_KILL_BAD_EXIT", "kill-on-bad-exit"},
@@ -69,6 +78,8 @@ static const cairn_option_variable variables[] = {
     {"SLURM_HOSTFILE", "nodelist"},
     {"SLURM_BCAST", "bcast"},
     {"SRUN_CONTAINER", "container"},
+    {"SRUN_CONTAINER_ID", "container-id"},
+    {"SRUN_RUNTIME", "runtime"},
     {0},
 };
 
@@ -88,6 +99,7 @@ const cairn_dialect cairn_dialect_srun = {
     .always = (const char *const[]){"--mpi=none", "--kill-on-bad-exit=1", NULL},
     .relaxed = (const char *const[]){"--overcommit", NULL},
     .uses_getopt = true,
+    .passes_unknown = true,
     .starts_job_step = true,
     .is_srun = true,
 };

@@ -3,6 +3,7 @@
  *   dialect_*.c    the options of each launcher
  *   dialect.c      finds a dialect, and its options
  *   call.c         parses the command line
+ *   preview.c      finds refused options in the text of a script
  *   moved.c        the paths of a script that was moved, outside its view
  *   present.c      the present allocation, and the names of earlier ones
  *   survey.c       runs the script's launcher, with cairn-task for each program

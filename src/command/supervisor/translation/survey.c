@@ -3,6 +3,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
+#include "command/supervisor/translation/dialect.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -21,6 +22,7 @@
 #define TICK_SECONDS    0.2
 #define EXIT_SECONDS    0.002 /* between two looks at a launcher that has closed its streams */
 #define RELEASE_SECONDS 5.0   /* for srun to end its step */
+#define LOOK_SECONDS    2.0   /* between two looks for reports whose notices have not come */
 #define SIGNAL_STATUS   128
 
 /* What launchers print when the cluster has failed, and not the request. */
@@ -200,6 +202,31 @@ static cairn_survey_outcome read_reports(cairn_launcher_survey *survey)
     return SURVEY_DONE;
 }
 
+/* A site's wrapper or plugin may divert or hold back the launcher's output, and with it the notices.
+ * Only files that are listed are opened, since a file system may remember that one was missing. */
+static bool has_all_reports(cairn_launcher_survey *survey, const cairn_dialect *dialect)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *ranks = NULL;
+    size_t count = 0;
+    bool is_complete = cairn_rundir_list(survey->directory, RUNDIR_TASK_REPORT, &ranks, &count, NULL) == CAIRN_OK;
+
+    for (size_t i = 0; is_complete && i < count; i++) {
+        cairn_step_task task = {0};
+
+        (void)cairn_rundir_child(path, survey->directory, RUNDIR_TASK_REPORT, ranks[i], NULL);
+        is_complete = cairn_task_read(path, 0, &task, NULL, NULL) == CAIRN_OK &&
+                      cairn_leading_u64(cairn_task_getenv(&task, dialect->size_variable), 0) == count;
+        cairn_strings_free(&task);
+    }
+    free(ranks);
+    if (!is_complete || count == 0) {
+        return false;
+    }
+    survey->count = (uint32_t)count;
+    return true;
+}
+
 bool cairn_survey_was_cut(const cairn_launcher_survey *survey)
 {
     const int signal = survey->status - SIGNAL_STATUS; /* mpirun has other statuses in that range */
@@ -234,6 +261,7 @@ static cairn_survey_outcome judge_failure(const cairn_launcher_survey *survey)
 cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn_step_request *request,
                                       const cairn_command *command, bool holds)
 {
+    double next_look = cairn_monotonic() + LOOK_SECONDS;
     cairn_error error;
 
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
@@ -243,9 +271,18 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
         if (survey->notices > 0 && survey->notices >= survey->count) {
             return read_reports(survey);
         }
+        if (holds && cairn_monotonic() > next_look) {
+            if (has_all_reports(survey, cairn_dialect_of(request))) {
+                return read_reports(survey);
+            }
+            next_look = cairn_monotonic() + LOOK_SECONDS;
+        }
     }
     if (cairn_survey_stop_status(survey->step) != 0) {
         return SURVEY_STOPPED;
+    }
+    if (survey->status == 0 && survey->notices == 0) {
+        (void)has_all_reports(survey, cairn_dialect_of(request));
     }
     return survey->status != 0 ? judge_failure(survey) : read_reports(survey);
 }

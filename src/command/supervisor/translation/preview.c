@@ -1,0 +1,75 @@
+#include "command/supervisor/translation/preview.h"
+
+#include "command/supervisor/translation/call.h"
+#include "foundation/os/shell.h"
+
+#define OPERATORS ";&|(`"
+
+/* The name does not tell which MPI an mpirun belongs to. So its option is refused if one dialect
+ * refuses it, and none accepts it. */
+static bool is_refused(const char *launcher, char *const *words, cairn_error *refusal)
+{
+    static const cairn_dialect *const of_mpi[] = {&cairn_dialect_mpirun, &cairn_dialect_hydra, &cairn_dialect_intel,
+                                                  NULL};
+    bool is_found = false;
+    cairn_error error;
+
+    if (strcmp(launcher, cairn_dialect_srun.name) == 0) {
+        return cairn_call_preview(&cairn_dialect_srun, words, refusal) == CAIRN_E_INVALID;
+    }
+    if (strcmp(launcher, "mpirun") != 0 && strcmp(launcher, "mpiexec") != 0 && strcmp(launcher, "mpiexec.hydra") != 0) {
+        return false;
+    }
+    for (const cairn_dialect *const *dialect = of_mpi; *dialect != NULL; dialect++) {
+        const cairn_status status = cairn_call_preview(*dialect, words, &error);
+
+        if (status == CAIRN_OK) {
+            return false;
+        }
+        if (status == CAIRN_E_INVALID) {
+            *refusal = error;
+            is_found = true;
+        }
+    }
+    return is_found;
+}
+
+/* Whether a command may follow this word. */
+static bool precedes_command(const char *word)
+{
+    static const char *const keywords[] = {"if", "then", "elif", "else", "while", "until",
+                                           "do", "!",    "{",    "time", "exec"};
+
+    for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++) {
+        if (strcmp(word, keywords[i]) == 0) {
+            return true;
+        }
+    }
+    return word[0] != '-' && strchr(word, '=') != NULL;
+}
+
+/* What follows the last operator in a word, as in "x=$(srun". */
+static const char *after_operators(const char *word)
+{
+    for (const char *found; (found = strpbrk(word, OPERATORS)) != NULL;) {
+        word = found + 1;
+    }
+    return word;
+}
+
+bool cairn_preview_finds_refusal(const char *line, cairn_error *refusal)
+{
+    char **const words = cairn_shell_split(line);
+    bool is_command = true;
+    bool is_found = false;
+
+    for (char **at = words; at != NULL && *at != NULL && **at != '#' && !is_found; at++) {
+        const char *const word = after_operators(*at);
+
+        is_command = is_command || word != *at;
+        is_found = is_command && is_refused(cairn_path_base(word), at + 1, refusal);
+        is_command = is_command && (word[0] == '\0' || precedes_command(word));
+    }
+    free((void *)words);
+    return is_found;
+}
