@@ -264,7 +264,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     }
     cairn_findings_clear(plan->options->dir);
     if (plan->traits->is_local) {
-        cairn_scratch_create(&launch->scratch, plan->run_id);
+        cairn_scratch_create(&launch->scratch, plan->run_id, plan->options->kind.is_part);
     }
     if (plan->options->in_place) {
         write_spawn_command(plan);

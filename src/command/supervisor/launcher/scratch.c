@@ -10,10 +10,14 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #define PREFIX    "cairn-mpi-"
 #define ID_DIGITS 16
 #define ATTEMPTS  10
+
+#define SESSION_BYTES (64 << 20) /* several times what a launch needs */
 
 static void remove_locked(const char *path, int *lock)
 {
@@ -54,12 +58,32 @@ static void create(cairn_scratch_directory *directory, const char *base, const c
     }
 }
 
-void cairn_scratch_create(cairn_scratch *scratch, const char *run_id)
+/* A job script may copy, empty or remove its TMPDIR at any time. If that is /tmp itself, or /tmp is
+ * of no use, the script's listings still omit the directory (image/agent/listings.c). */
+static const char *session_base(bool is_for_script)
 {
     const char *const tmpdir = getenv("TMPDIR");
+    struct statvfs space;
 
-    create(&scratch->session, tmpdir != NULL && tmpdir[0] == '/' ? tmpdir : "/tmp", run_id);
+    if (tmpdir == NULL || tmpdir[0] != '/') {
+        return "/tmp";
+    }
+    const bool avoids_tmpdir = is_for_script && access("/tmp", W_OK) == 0 && statvfs("/tmp", &space) == 0 &&
+                               space.f_bavail * space.f_frsize >= SESSION_BYTES;
+
+    return avoids_tmpdir ? "/tmp" : tmpdir;
+}
+
+void cairn_scratch_create(cairn_scratch *scratch, const char *run_id, bool is_for_script)
+{
+    create(&scratch->session, session_base(is_for_script), run_id);
     create(&scratch->shared_memory, "/dev/shm", run_id);
+}
+
+const char *cairn_scratch_of_user(char path[CAIRN_PATH_BYTES])
+{
+    (void)cairn_path_format(path, NULL, "%s/" PREFIX "user-%u", session_base(true), (unsigned)geteuid());
+    return path;
 }
 
 void cairn_scratch_remove(cairn_scratch *scratch)

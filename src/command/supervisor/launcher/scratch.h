@@ -5,19 +5,27 @@
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_SCRATCH_H
 #define CAIRN_SUPERVISOR_LAUNCHER_SCRATCH_H
 
+#include "foundation/base/limits.h"
+
+#include <stdbool.h>
+
 typedef struct cairn_scratch_directory {
     char path[61]; /* it will contain sockets, whose paths are limited */
     int lock;      /* -1: there is no directory, and the launcher uses its default */
 } cairn_scratch_directory;
 
 typedef struct cairn_scratch {
-    cairn_scratch_directory session;       /* in TMPDIR */
+    cairn_scratch_directory session;       /* in TMPDIR, or for a job script in /tmp */
     cairn_scratch_directory shared_memory; /* in /dev/shm */
 } cairn_scratch;
 
 #define CAIRN_SCRATCH_NONE ((cairn_scratch){.session.lock = -1, .shared_memory.lock = -1})
 
-void cairn_scratch_create(cairn_scratch *scratch, const char *run_id);
+/* `is_for_script`: the launch is that of a job script, or of one of its steps. */
+void cairn_scratch_create(cairn_scratch *scratch, const char *run_id, bool is_for_script);
 void cairn_scratch_remove(cairn_scratch *scratch);
+/* Where a step on several hosts has its session directories. The launcher creates this directory on
+ * each host, and empties it. */
+const char *cairn_scratch_of_user(char path[CAIRN_PATH_BYTES]);
 
 #endif

@@ -1,6 +1,7 @@
 /* Listings of directories. A job script's default DIR lies in its working directory, where the
  * script would not have found it without Cairn: a loop over all subdirectories would enter it, and
- * `cp -a` would put an old copy back. So its listings omit that entry. */
+ * `cp -a` would put an old copy back. So its listings omit that entry. Those of the script and its
+ * steps also omit the directories of Cairn's launchers (command/supervisor/launcher/scratch.h). */
 #include "transparent/image/agent/parts.h"
 
 #include <dirent.h>
@@ -11,6 +12,7 @@
 
 #define JOBS_NAME  ".cairn" /* holds the DIRs of `cairn sbatch`, perhaps with "-USER" */
 #define RUN_PREFIX "cairn-"
+#define MPI_PREFIX "cairn-mpi-"
 
 /* The length of the start of DIR's path that an entry with this name may be, or 0. */
 static size_t length_up_to(const char *dir, const char *name)
@@ -46,10 +48,31 @@ __attribute__((noinline)) static bool is_entry_of(DIR *directory, const char *na
            own.st_dev == found.st_dev && own.st_ino == found.st_ino;
 }
 
+/* A run's id follows the prefix, or "user-" and a number. */
+static bool is_of_launcher(const char *name)
+{
+    if (strncmp(name, MPI_PREFIX, strlen(MPI_PREFIX)) != 0) {
+        return false;
+    }
+    const char *const rest = name + strlen(MPI_PREFIX);
+
+    if (strncmp(rest, "user-", strlen("user-")) == 0) {
+        return strlen(rest) == strlen("user-") + strspn(rest + strlen("user-"), "0123456789");
+    }
+    return strlen(rest) == 16 && strspn(rest, "0123456789abcdef") == 16;
+}
+
 static bool is_omitted(DIR *directory, const struct dirent64 *entry)
 {
     const cairn_tree_control *const control = cairn_self.control;
-    const size_t length = control != NULL ? length_up_to(control->script.dir, entry->d_name) : 0;
+
+    if (control == NULL) {
+        return false;
+    }
+    if (is_of_launcher(entry->d_name) && (control->script.dir[0] != '\0' || control->script.is_step)) {
+        return true;
+    }
+    const size_t length = length_up_to(control->script.dir, entry->d_name);
 
     return length > 0 && length < PATH_MAX && is_entry_of(directory, entry->d_name, control->script.dir, length);
 }
@@ -58,7 +81,7 @@ static struct dirent64 *next_entry(DIR *directory)
 {
     struct dirent64 *entry = CAIRN_NEXT(readdir64)(directory);
 
-    if (entry != NULL && is_omitted(directory, entry)) {
+    while (entry != NULL && is_omitted(directory, entry)) {
         entry = CAIRN_NEXT(readdir64)(directory);
     }
     return cairn_proc_correct_entry(directory, entry);

@@ -329,6 +329,11 @@ static void add_one_host(const builder *b, const cairn_scratch *scratch)
 
 static void add_several_hosts(const builder *b)
 {
+    char session[CAIRN_PATH_BYTES];
+
+    if (b->plan->options->kind.is_part) {
+        add_launcher_parameter(b, b->openmpi->session_directory, cairn_scratch_of_user(session));
+    }
     /* A host that is cut off is noticed after 20 s of silence instead of 480 s. */
     add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
     add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");
