@@ -206,7 +206,7 @@ static void others(void)
     cairn_close(&ring);
     bed_defers(open_terminal, NULL, "whose other end is not open in the program");
     bed_refuses(open_message_queue, "is the POSIX message queue /cairn-test-");
-    bed_refuses(open_inotify, "is an inotify instance that watches files,");
+    bed_refuses(open_inotify, "is an inotify instance that watches a file whose path is unknown,");
     bed_refuses(watch_closed, "watches the closed descriptor 11");
     bed_refuses(open_other_process, "of another program");
     bed_refuses(open_removed_directory, "a directory that is no longer at its path");

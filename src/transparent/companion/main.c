@@ -203,6 +203,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_read = before_read,
         .before_change = before_change,
         .before_append = before_append,
+        .before_watch = cairn_descriptors_note_watch,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,

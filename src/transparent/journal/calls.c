@@ -10,6 +10,7 @@
 #include <linux/aio_abi.h>
 #include <linux/audit.h>
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -367,6 +368,25 @@ static void decode_names(jn_request *request, long number, const uint64_t *a)
     }
 }
 
+static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES];
+    PLACE(place);
+
+    if (journal->options.before_watch == NULL) {
+        return;
+    }
+    if (address == 0) {
+        journal->options.before_watch(NULL, 0);
+    } else if (jn_peek_string(&journal->channel, thread, address, text) == 0 &&
+               jn_resolve(&journal->disk, thread, AT_FDCWD, text, (mask & IN_DONT_FOLLOW) == 0, &place) == 0 &&
+               place.path != NULL) {
+        journal->options.before_watch(place.path, mask);
+    }
+}
+
 /* These calls end no tally, and bring no descriptor that can be written to. */
 static bool decode_read(jn_request *request, long number, const uint64_t *a)
 {
@@ -375,6 +395,8 @@ static bool decode_read(jn_request *request, long number, const uint64_t *a)
         jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
     } else if (number == SYS_execve) {
         jn_read_path(request, AT_FDCWD, a[0]);
+    } else if (number == SYS_inotify_add_watch || number == SYS_inotify_rm_watch) {
+        announce_watch(request, number == SYS_inotify_add_watch ? a[1] : 0, (uint32_t)a[2]);
     } else {
         return false;
     }

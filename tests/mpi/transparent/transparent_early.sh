@@ -13,21 +13,20 @@ is_protected() {
     "$cairn" status --json "$dir" | grep -Eq '"warning": ?null'
 }
 
-# Rank 1 has an inotify watch from file 1 until file 2.
+# Rank 1 has a netlink socket from file 1 until file 2.
 echo '#include <stdlib.h>
-#include <sys/inotify.h>
+#include <sys/socket.h>
 #include <unistd.h>
 static void await(const char *name) { while (access(name, F_OK)) usleep(50000); }
-int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? inotify_init() : -1;
-    inotify_add_watch(fd, ".", IN_MOVE_SELF);
+int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? socket(AF_NETLINK, SOCK_RAW, 0) : -1;
     await("2"); close(fd); await("3"); return 0; }' >"$room/watcher.c"
 gcc "$room/watcher.c" -o "$room/watcher" || give_up "the program"
 
 echo "- an obstacle comes and goes"
 touch "$work/1"
 begin_transparent -n 2 --interval 1h -- "$room/watcher"
-await_text "$err" '^cairn: warning: rank 1 cannot be saved: .*inotify.* starts from the beginning$'
-await "the warning" warns 'rank 1 cannot be saved: .*inotify'
+await_text "$err" '^cairn: warning: rank 1 cannot be saved: .*netlink.* starts from the beginning$'
+await "the warning" warns 'rank 1 cannot be saved: .*netlink'
 is_protected && fail "the JSON has no warning"
 touch "$work/2"
 await "the end of the warning" is_protected

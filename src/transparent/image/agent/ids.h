@@ -32,6 +32,8 @@ void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *
 /* links.c: the number of a regular file's links without those of the journal. `changed` is its
  * ctime. */
 uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed);
+/* tail.c: the size of an open regular file, as the program is to see it. */
+int64_t cairn_tail_correct_size(int fd, uint64_t inode, int64_t size);
 /* paths.c: for syscall(2), by which libuv makes this call. */
 int cairn_paths_statx(const long arguments[6]);
 

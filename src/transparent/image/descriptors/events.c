@@ -1,10 +1,11 @@
-/* Eventfds, timerfds, signalfds, epoll sets and inotify instances, from their lines in
+/* Eventfds, timerfds, signalfds, epoll sets and inotify instances (inotify/), from their lines in
  * /proc/PID/fdinfo. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "transparent/image/descriptors/inotify/inotify.h"
 #include "transparent/image/descriptors/kinds.h"
 
 #include <errno.h>
@@ -104,22 +105,6 @@ static cairn_status refuse(const fd_entry *entry, cairn_error *error)
     return cairn_fd_refuse(entry, error, "the kernel object %s", entry->link);
 }
 
-static cairn_status check_inotify(const fd_scan *scan, const fd_entry *entry, cairn_error *error)
-{
-    if (strstr(entry->info, "\ninotify ") != NULL) {
-        return cairn_fd_refuse(entry, error, "an inotify instance that watches files");
-    }
-    int fd = cairn_fd_borrow(scan, entry);
-    int bytes = 0;
-    const bool known = fd >= 0 && ioctl(fd, FIONREAD, &bytes) == 0;
-
-    cairn_close(&fd);
-    if (!known) {
-        return cairn_fd_fail(entry, "read its state", error);
-    }
-    return bytes == 0 ? CAIRN_OK : cairn_fd_defer(entry, error, "an inotify instance with unread events");
-}
-
 cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
     if (strstr(entry->link, "pidfd") != NULL) {
@@ -143,8 +128,7 @@ cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn
         object->kind = FD_SIGNAL;
         ok = cairn_take_hex(&mask, &object->signal.mask);
     } else if (strcmp(entry->link, "anon_inode:inotify") == 0) {
-        object->kind = FD_INOTIFY;
-        return check_inotify(scan, entry, error);
+        return cairn_fd_describe_inotify(scan, entry, object, error);
     } else if (strcmp(entry->link, "anon_inode:[eventpoll]") != 0) {
         return refuse(entry, error);
     }

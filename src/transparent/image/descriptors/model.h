@@ -5,7 +5,7 @@
  *     describe.c  makes the model of them        section.c  writes and reads it
  *     restore.c   opens it, and sends it         receive.c  runs in the restored process
  *     named.c, directories.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, epoll.c,
- *     pidfds.c, locks.c: describe and open one kind each */
+ *     inotify/, pidfds.c, locks.c: describe and open one kind each */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 #define CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 
@@ -39,6 +39,7 @@ typedef enum fd_kind {
     FD_SLAVE,
     FD_PIDFD,
     FD_INOTIFY, /* without watches */
+    FD_WATCHER, /* an inotify instance with watches */
     FD_KINDS
 } fd_kind;
 
@@ -102,7 +103,7 @@ typedef struct fd_object {
         } signal;
     };
     /* A pipe's bytes, an unnamed file's extents as offset and length, an input or its end
-     * (named.c), or what directories.c, sockets/stored.c and terminals.c describe. */
+     * (named.c), or what directories.c, sockets/stored.c, inotify/ and terminals.c describe. */
     cairn_pack content;
     const uint8_t *stored; /* the bytes of those extents, in a section before version 3; or NULL */
     fd_socket *socket;     /* of FD_SOCKET, and otherwise NULL */

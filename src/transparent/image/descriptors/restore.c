@@ -4,6 +4,7 @@
 #include "foundation/os/host/passing.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/files.h"
+#include "transparent/image/descriptors/inotify/inotify.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/request.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
@@ -84,6 +85,8 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     }
     if (object->kind == FD_NAMED) {
         status = cairn_fd_open_named(model, description, error);
+    } else if (object->kind == FD_WATCHER) {
+        status = cairn_fd_make_watcher(model, object, error);
     } else if (object->fd < 0) {
         status = object->kind == FD_PIPE ? cairn_fd_make_pipe(object, error) : cairn_fd_make_event(object, error);
     }
@@ -169,7 +172,8 @@ static void debug_slot(const fd_slot *slot, const fd_description *description, c
         [FD_UNNAMED] = "unnamed file", [FD_PIPE] = "pipe",     [FD_PAIR] = "socket",
         [FD_EVENT] = "eventfd",        [FD_TIMER] = "timerfd", [FD_SIGNAL] = "signalfd",
         [FD_EPOLL] = "epoll set",      [FD_SOCKET] = "socket", [FD_MASTER] = "terminal",
-        [FD_SLAVE] = "terminal",       [FD_PIDFD] = "pidfd",   [FD_INOTIFY] = "inotify"};
+        [FD_SLAVE] = "terminal",       [FD_PIDFD] = "pidfd",   [FD_INOTIFY] = "inotify",
+        [FD_WATCHER] = "inotify"};
 
     if (object->kind != FD_EXTERNAL) {
         CAIRN_DEBUG(DEBUG_RESTORE, "process %u has the descriptor %u again: %s%s%s, flags %#o, position %" PRIu64,

@@ -17,6 +17,7 @@
     X(CAIRN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                             \
     X(SYS_renameat) X(SYS_renameat2) X(SYS_linkat) X(SYS_symlinkat) X(SYS_mkdirat) X(SYS_mknodat) X(SYS_unlinkat)      \
     X(SYS_fchmod) X(SYS_fchmodat) X(CAIRN_SYS_FCHMODAT2) X(SYS_utimensat) X(SYS_bind)                                  \
+    X(SYS_inotify_add_watch) X(SYS_inotify_rm_watch)                                                                   \
     X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(CAIRN_SYS_SETXATTRAT) CAIRN_ARCH_FILE_CALLS(X)
 
 /* The calls that make a descriptor which can be written to, and that never wait. They are stopped

@@ -2,16 +2,41 @@
  * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
  * takes part, and all check before any touches a file. The undo of a network file system is
  * complete only when every host sees its result. */
+#include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/steps/shortened.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+/* See foundation/rundir/steps/shortened.h. A missing note only makes tail repeat lines. */
+static void note_shortened(const jn_undo *u)
+{
+    const jn_sharing *sharing = u->journal->sharing;
+    char path[CAIRN_PATH_BYTES];
+
+    for (uint32_t i = 1; sharing != NULL && sharing->claimer.part != JN_SCRIPT && i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        char size[24] = "";
+
+        if (!node->survives || !node->has_size || node->state.size <= node->size) {
+            continue;
+        }
+        (void)cairn_path_format(path, NULL, CAIRN_SHORTENED_FORMAT, sharing->dir, sharing->claimer.part,
+                                (unsigned long long)node->state.inode);
+        (void)!readlink(path, size, sizeof size - 1);
+        (void)snprintf(size, sizeof size, "%" PRIu64, jn_max(node->state.size, cairn_leading_u64(size, 0)));
+        (void)unlink(path);
+        (void)!symlink(size, path);
+    }
+}
 
 static cairn_status apply(jn_undo *u)
 {
@@ -31,6 +56,7 @@ static cairn_status apply(jn_undo *u)
         return status;
     }
     jn_debug_plan(u);
+    note_shortened(u);
     const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 

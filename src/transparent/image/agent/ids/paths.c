@@ -227,6 +227,9 @@ static int status_of(int directory, const char *path, struct stat *status, int f
         status->st_nlink =
             (nlink_t)cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
     }
+    if (result == 0 && S_ISREG(status->st_mode) && path == by_descriptor) {
+        status->st_size = cairn_tail_correct_size(directory, status->st_ino, status->st_size);
+    }
     return (int)cairn_agent_result(result);
 }
 
