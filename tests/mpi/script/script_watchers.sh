@@ -49,10 +49,12 @@ fresh
 write_job <<'EOF'
 touch sim.out
 tail -f sim.out >copy & follower=$!
+inotifywait --monitor --event close_write sim.out &>closes & watcher=$!
+until grep -q established closes; do sleep 0.05; done
 mpirun -n 1 bash -c 'exec >>sim.out; n=0
     until [ -L "$0" ]; do echo $((++n)); read -rt 0.001 <> <(:); done; echo end' "$1"
 until cmp -s sim.out copy; do sleep 0.05; done
-kill $follower
+kill $follower $watcher
 EOF
 begin_transparent --interval off -- "$job" "$gate.5"
 await_text "$work/copy" '^100$'
@@ -64,4 +66,5 @@ expect_code 85 "$what"
 ln -s open "$gate.5"
 run_transparent --interval off -- "$job" "$gate.5"
 expect_code 0 "$what"
+expect_text "$err" 'warning: .*watches .*sim.out for the close of a written file' "$what"
 report

@@ -20,6 +20,7 @@ static void check_script(const cairn_strings *submission)
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
         {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
         {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
     };

@@ -75,6 +75,7 @@ enum {
     CAIRN_DESCRIPTORS_DIRECTORY_POSITION,
     CAIRN_DESCRIPTORS_KEPT_INPUT,
     CAIRN_DESCRIPTORS_FORCED_INPUT,
+    CAIRN_DESCRIPTORS_EARLY_CLOSE,
     CAIRN_DESCRIPTORS_WARNINGS
 };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);

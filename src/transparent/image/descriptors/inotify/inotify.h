@@ -19,6 +19,6 @@
 cairn_status cairn_fd_describe_inotify(const fd_scan *scan, const fd_entry *entry, fd_object *object,
                                        cairn_error *error);
 /* For FD_WATCHER. The unnamed files of the model must exist. */
-cairn_status cairn_fd_make_watcher(const cairn_descriptors *model, fd_object *object, cairn_error *error);
+cairn_status cairn_fd_make_watcher(cairn_descriptors *model, fd_object *object, cairn_error *error);
 
 #endif

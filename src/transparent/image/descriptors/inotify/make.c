@@ -5,6 +5,7 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/descriptors/sharing.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -164,7 +165,21 @@ static cairn_status restore(const cairn_descriptors *model, fd_object *object, w
     return status;
 }
 
-cairn_status cairn_fd_make_watcher(const cairn_descriptors *model, fd_object *object, cairn_error *error)
+/* The rollback of another part closes the files that it has open, and goes on writing them. A
+ * watcher that does not ask for writes takes the close for the end of the file. */
+static void warn_of_closes(cairn_descriptors *model, const watch_list *watches)
+{
+    for (const watch *w = watches->items; cairn_sharing_is_on() && w < watches->items + watches->count; w++) {
+        if ((w->mask & (IN_CLOSE_WRITE | IN_MODIFY)) == IN_CLOSE_WRITE) {
+            (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_EARLY_CLOSE], CAIRN_E_MISMATCH,
+                             "a program watches %.300s for the close of a written file (inotify). A resumed step "
+                             "closes its unfinished files too, so results may be wrong",
+                             w->path);
+        }
+    }
+}
+
+cairn_status cairn_fd_make_watcher(cairn_descriptors *model, fd_object *object, cairn_error *error)
 {
     cairn_unpack in = {.data = object->content.data, .bytes = object->content.bytes};
     watch_list watches = {0};
@@ -176,7 +191,10 @@ cairn_status cairn_fd_make_watcher(const cairn_descriptors *model, fd_object *ob
     if (status == CAIRN_OK && (in.bad || watches.count == 0)) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "the image's list of inotify watches is damaged");
     }
-    status = status == CAIRN_OK ? restore(model, object, &watches, &events, error) : status;
+    if (status == CAIRN_OK) {
+        warn_of_closes(model, &watches);
+        status = restore(model, object, &watches, &events, error);
+    }
     watch_list_free(&watches);
     free(events.items);
     return status;
