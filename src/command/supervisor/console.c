@@ -1,5 +1,6 @@
 #include "command/supervisor/console.h"
 
+#include "command/scheduler/job.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/output/neighbours.h"
 #include "foundation/base/array.h"
@@ -9,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/unfit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -161,6 +163,20 @@ static void end_open_line(cairn_console *console)
 
 /* ---------------------------------------------------------------- scripts and steps */
 
+/* Once a host has proved unfit, `cairn sbatch` asks for others, or says itself why it cannot. */
+static bool is_start_void(const cairn_console *console)
+{
+    cairn_strings unfit = {0};
+
+    if (console->copy.dir != NULL) {
+        cairn_unfit_read(console->copy.dir, cairn_scheduler_this_start().id, &unfit);
+    }
+    const bool is_void = unfit.count > 0;
+
+    cairn_strings_free(&unfit);
+    return is_void;
+}
+
 /* The pipe from a step is shared with the others, and takes so much in one piece. */
 static void tell_line(cairn_console *console, const char *line, size_t bytes)
 {
@@ -168,8 +184,10 @@ static void tell_line(cairn_console *console, const char *line, size_t bytes)
     char named[PIPE_BUF];
 
     if (console->diversion.step == 0) {
-        end_open_line(console);
-        write_err(console, line, bytes);
+        if (!is_start_void(console)) {
+            end_open_line(console);
+            write_err(console, line, bytes);
+        }
         return;
     }
     (void)(cairn_take_text(&text, OWN_PREFIX) || cairn_take_text(&text, CAIRN_NOTIFY_PREFIX));

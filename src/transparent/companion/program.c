@@ -3,12 +3,15 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/os/host.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/unfit.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
 
@@ -66,6 +69,19 @@ static void warn(void *context, const char *text)
     obstacles_warn(context, CAIRN_WARNING, text);
 }
 
+/* A relaunch may still place a spare's rank elsewhere. */
+static void note_unfit(void *context, const char *cause)
+{
+    const companion *const c = context;
+    char script_dir[CAIRN_PATH_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+    const bool is_step = cairn_step_locate(c->process->dir, script_dir, &(uint64_t){0});
+
+    if (!c->is_replacement) {
+        cairn_unfit_add(is_step ? script_dir : c->process->dir, task_node(cairn_host_name(host)), cause);
+    }
+}
+
 /* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a
  * rank from the ids that it had after its last restore, and the run's id from those of other runs
  * on its host, such as the tasks of a job array. */
@@ -90,6 +106,7 @@ static cairn_tree_options options_of(companion *c)
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
                                 .id_position = id_position(c),
                                 .ignores_cpu_features = cairn_config_flag(CONFIG_IGNORE_CPU_FEATURES),
+                                .note_unfit = note_unfit,
                                 .warn = warn};
 }
 

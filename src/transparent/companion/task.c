@@ -82,6 +82,14 @@ cairn_status task_adopt(companion *c, cairn_error *error)
     return CAIRN_OK;
 }
 
+const char *task_node(const char *host)
+{
+    const char *const home = cairn_task_get(&task, TASK_HOST);
+    const char *const node = cairn_task_get(&task, TASK_NODE);
+
+    return home != NULL && node != NULL && node[0] != '\0' && strcmp(home, host) == 0 ? node : host;
+}
+
 bool task_is_overdue(const companion *c, cairn_ending *ending)
 {
     const char *at = cairn_task_get(&task, TASK_TIME_LIMIT);

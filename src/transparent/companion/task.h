@@ -15,5 +15,7 @@ int task_status_on_signal(int signal);
 /* Records the program's exit status for the step's result. Returns true if the other tasks are to
  * continue whatever it is. */
 bool task_ends_alone(const companion *c, int exit_status);
+/* The launcher's name of this host, which has the name `host`. */
+const char *task_node(const char *host);
 
 #endif

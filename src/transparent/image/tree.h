@@ -64,6 +64,8 @@ typedef struct cairn_tree_options {
      * because programs name their temporary files by their ids. */
     double id_position;
     bool ignores_cpu_features;
+    /* Precedes a refusal that is due to this host's processor or kernel. May be NULL. */
+    void (*note_unfit)(void *context, const char *cause);
     /* Reports what the restored program may notice, in one line. May be NULL. */
     void (*warn)(void *context, const char *text);
 } cairn_tree_options;

@@ -39,6 +39,22 @@ void cairn_restore_warn(const cairn_image_restore *restore, const char *format, 
 
 /* ---------------------------------------------------------------- before any process starts */
 
+static cairn_status check_host(const cairn_image_restore *restore, cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+    const cairn_tree_options *options = restore->options;
+    cairn_status status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU],
+                                          options->ignores_cpu_features, error);
+
+    if (status == CAIRN_OK && !cairn_tree_is_supported()) {
+        status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
+    }
+    if (status == CAIRN_E_MISMATCH && options->note_unfit != NULL) {
+        options->note_unfit(options->context, error->text);
+    }
+    return status;
+}
+
 static cairn_status check(cairn_image_restore *restore, uint64_t bytes, bool with_data, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
@@ -60,13 +76,7 @@ static cairn_status check(cairn_image_restore *restore, uint64_t bytes, bool wit
     if (status == CAIRN_OK) {
         status = cairn_origin_read(&restore->origin, image, error);
     }
-    if (status == CAIRN_OK) {
-        status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU],
-                                 restore->options->ignores_cpu_features, error);
-    }
-    if (status == CAIRN_OK && !cairn_tree_is_supported()) {
-        status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
-    }
+    status = status == CAIRN_OK ? check_host(restore, error) : status;
     if (status == CAIRN_OK) {
         status = cairn_mapped_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
                                          image->bytes[CAIRN_SECTION_FILES], with_data, error);
