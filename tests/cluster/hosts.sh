@@ -203,7 +203,8 @@ CONF
 # The hosts know the user "ada", who has the ids of nobody, a login shell and the home $room/home.
 add_user() {
     { grep -v '^[^:]*:[^:]*:65534:' /etc/passwd && echo "ada:*:65534:65534::$room/home:/bin/bash"; } >"$room/passwd"
-    chmod 755 "$room" && chmod 644 "$room/passwd" "$room/slurm.conf"
+    chmod 755 "$room" && chmod 644 "$room/passwd"
+    [ ! -f "$room/slurm.conf" ] || chmod 644 "$room/slurm.conf"
     user_directory "$room/home"
     user_cairn=$cairn
     if ! setpriv --reuid=65534 --regid=65534 --clear-groups test -x "$cairn"; then
