@@ -113,6 +113,19 @@ function(cairn_module_table type result)
   file(CONFIGURE OUTPUT ${type}_modules.c CONTENT "${text}${struct} *const cairn_${type}_modules[] = {${rows}0};\n")
 endfunction()
 
+# cairn_scheduler_table(TYPE TABLE FILE...): writes TABLE.c, an array of pointers to TYPE. Each
+# FILE.c defines one, whose name is cairn_FILE and what follows cairn_scheduler in TYPE.
+function(cairn_scheduler_table type table)
+  string(REPLACE cairn_scheduler "" suffix ${type})
+  set(text "struct ${type};\n")
+  set(rows)
+  foreach(name ${ARGN})
+    string(APPEND text "extern const struct ${type} cairn_${name}${suffix};\n")
+    string(APPEND rows "&cairn_${name}${suffix}, ")
+  endforeach()
+  file(CONFIGURE OUTPUT ${table}.c CONTENT "${text}const struct ${type} *const ${table}[] = {${rows}0};\n")
+endfunction()
+
 # cairn_extra(NAME IS_ON COMMANDS name... [NEEDS text]): builds the optional part extras/NAME, or
 # lets its commands say that it was left out.
 macro(cairn_extra name is_on)

@@ -1,5 +1,5 @@
 /* A second batch system needs only a row and a driver. This program has an invented one: it defines
- * the two lists itself, so the linker leaves table.c and drivers.c in the archive. */
+ * the two lists itself, so the linker leaves those of the build in the archive. */
 #include "command/scheduler/driver.h"
 #include "command/supervisor/launcher/allocation.h"
 #include "command/supervisor/translation/present.h"
@@ -11,7 +11,7 @@
 
 /* It is first in the list, and has no driver. */
 static const cairn_scheduler other = {
-    .name = "Other", .variables = {[SCHEDULER_JOB_ID] = "OTHER_JOB"}, .of_job = {"OTHER_"}};
+    .name = "Other", .variables = {[SCHEDULER_JOB_ID] = "OTHER_JOB"}, .signs = {"OTHER_JOB"}, .of_job = {"OTHER_"}};
 
 static const cairn_scheduler heron = {
     .name = "Heron",
@@ -214,9 +214,10 @@ static void a_system_without_a_driver_is_silent(void)
     const cairn_scheduler_start start = cairn_scheduler_this_start();
 
     CU_ASSERT_STRING_EQUAL(start.id, "5");
-    CU_ASSERT_TRUE(cairn_allocation_read(&allocation, NULL) == CAIRN_OK && allocation.nodes.count == 0);
+    CU_ASSERT_TRUE(cairn_allocation_read(&allocation, NULL) == CAIRN_OK && allocation.nodes.count == 1);
+    cairn_allocation_free(&allocation);
     CU_ASSERT_EQUAL(cairn_scheduler_requeue(&start, false), FATE_SILENT);
-    CU_ASSERT_FALSE(cairn_scheduler_job_runs());
+    CU_ASSERT_TRUE(cairn_scheduler_job_runs());
     cairn_scheduler_set_comment("nobody reads this");
 }
 

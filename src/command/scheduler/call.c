@@ -1,5 +1,6 @@
 #include "command/scheduler/call.h"
 
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
@@ -40,4 +41,32 @@ int cairn_scheduler_run(const cairn_scheduler_call *call, char **output, cairn_e
     CAIRN_DEBUG(DEBUG_BATCH, "`%s` took %.2f s, with status %d: %.*s", describe(command, call),
                 cairn_monotonic() - began, status, gist_length(reply), reply);
     return status;
+}
+
+char *cairn_scheduler_query(const char *const *argv)
+{
+    const cairn_scheduler_call call = {.child = {.argv = argv, .env = CAIRN_ARGV("TZ=UTC0", "LC_ALL=C")},
+                                       .timeout = CAIRN_SCHEDULER_QUERY_SECONDS};
+    char *output = NULL;
+
+    if (cairn_scheduler_run(&call, &output, NULL) != 0) {
+        free(output);
+        return NULL;
+    }
+    return output;
+}
+
+bool cairn_scheduler_take_time(const char **at, double *seconds)
+{
+    uint64_t parts[4] = {0}; /* the seconds are the last */
+    size_t count = 0;
+
+    do {
+        memmove(parts, parts + 1, sizeof parts - sizeof *parts);
+        if (++count > sizeof parts / sizeof *parts || !cairn_take_u64(at, &parts[3])) {
+            return false;
+        }
+    } while (cairn_take_text(at, ":"));
+    *seconds = (((((double)parts[0] * 24) + (double)parts[1]) * 60 + (double)parts[2]) * 60) + (double)parts[3];
+    return true;
 }

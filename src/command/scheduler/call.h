@@ -16,5 +16,10 @@ typedef struct cairn_scheduler_call {
 
 /* The result and *output are those of cairn_child_run, but `output` must not be NULL. */
 int cairn_scheduler_run(const cairn_scheduler_call *call, char **output, cairn_error *error);
+/* Asks on behalf of a running job. Returns the output of a command that has succeeded, to be freed, or
+ * NULL. The command prints times in UTC, and in English. */
+char *cairn_scheduler_query(const char *const *argv);
+/* Reads "SECONDS", "MINUTES:SECONDS", "HOURS:MINUTES:SECONDS", or the last with "DAYS:" before it. */
+bool cairn_scheduler_take_time(const char **at, double *seconds);
 
 #endif

@@ -1,5 +1,5 @@
-/* What job.h needs of a batch system beyond its row in foundation/scheduler/table.c. Each system has
- * one file with a driver, which drivers.c lists. */
+/* What job.h needs of a batch system beyond its row in foundation/scheduler/systems. A system may
+ * have a file of the same name here, with cairn_NAME_driver. */
 #ifndef CAIRN_SCHEDULER_DRIVER_H
 #define CAIRN_SCHEDULER_DRIVER_H
 
@@ -18,7 +18,8 @@ typedef struct cairn_scheduler_driver {
     /* "NAME=VALUE" sets a variable of that launcher, and "NAME" removes one. */
     cairn_scheduler_list for_launcher[SCHEDULER_LAUNCHER_COUNT];
 
-    /* Fills `nodes` and `tasks`, in a job. A number of tasks that is unknown may be 0. */
+    /* Fills `nodes` and `tasks`, in a job. A number of tasks that is unknown may be 0. The default
+     * reads SCHEDULER_HOST_FILE (host_file.h). */
     cairn_status (*read_hosts)(cairn_allocation *allocation, cairn_error *error);
     bool (*list_hosts)(const char *id, cairn_nodelist *allocated, cairn_strings *failed);
     bool (*read_seconds_left)(const char *id, double *seconds);
@@ -30,7 +31,7 @@ typedef struct cairn_scheduler_driver {
     void (*set_comment)(const char *id, const char *text);
 } cairn_scheduler_driver;
 
-/* Ends with NULL. */
+/* The build lists them. Ends with NULL. */
 extern const cairn_scheduler_driver *const cairn_scheduler_drivers[];
 
 #endif

@@ -1,6 +1,7 @@
 #include "command/scheduler/job.h"
 
 #include "command/scheduler/driver.h"
+#include "command/scheduler/host_file.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -16,8 +17,10 @@ static const cairn_scheduler_driver *driver(void)
 {
     static const cairn_scheduler_driver none = {0};
     const cairn_scheduler_driver *const *at = cairn_scheduler_drivers;
+    const cairn_scheduler *const current = cairn_scheduler_current();
+    const cairn_scheduler *const system = current->commands_of != NULL ? current->commands_of : current;
 
-    while (*at != NULL && (*at)->system != cairn_scheduler_current()) {
+    while (*at != NULL && (*at)->system != system) {
         at++;
     }
     return *at != NULL ? *at : &none;
@@ -48,10 +51,11 @@ cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *er
     uint64_t total = 0;
 
     *allocation = (cairn_allocation){0};
-    if (!cairn_scheduler_has_job() || driver()->read_hosts == NULL) {
+    if (!cairn_scheduler_has_job()) {
         return CAIRN_OK;
     }
-    const cairn_status status = driver()->read_hosts(allocation, error);
+    const cairn_status status =
+        (driver()->read_hosts != NULL ? driver()->read_hosts : cairn_host_file_read)(allocation, error);
     if (status != CAIRN_OK || allocation->nodes.count == 0) {
         return status;
     }
@@ -156,8 +160,10 @@ bool cairn_scheduler_job_runs(void)
     if (start.id[0] == '\0') {
         return false;
     }
-    return driver()->is_running != NULL ? driver()->is_running(&start)
-                                        : cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
+    if (driver()->is_running != NULL) {
+        return driver()->is_running(&start);
+    }
+    return driver()->read_job == NULL || cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
 }
 
 void cairn_scheduler_set_comment(const char *text)

@@ -8,7 +8,7 @@
 #include "foundation/os/path.h"
 #include "foundation/scheduler/scheduler.h"
 
-#define CAIRN_JOB_ID_BYTES   48
+#define CAIRN_JOB_ID_BYTES   128
 #define CAIRN_JOB_WORD_BYTES 128
 #define CAIRN_JOB_LIST_BYTES 8192
 
@@ -81,7 +81,8 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
 /* Requeues the job if its fate is FATE_RUNNING or FATE_INTERRUPTED, and returns its new fate. It keeps
  * trying for a while, since the system may be away. With `holds` the job waits to be released. */
 cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
-/* Whether the system responds soon, and says that this start is running. */
+/* Whether the system responds soon, and says that this start is running. One that cannot be asked
+ * is taken to say so. */
 bool cairn_scheduler_job_runs(void);
 /* Sets the comment that the queue shows for the job, unless the user has set one. Does not wait for
  * the system: the caller reaps a child later. */

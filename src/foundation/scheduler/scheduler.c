@@ -5,9 +5,29 @@
 
 #include <stdlib.h>
 
+static const char *value_of(const char *name)
+{
+    return name != NULL ? getenv(name) : NULL;
+}
+
 static const char *value_in(const cairn_scheduler *system, cairn_scheduler_variable variable)
 {
-    return system->variables[variable] != NULL ? getenv(system->variables[variable]) : NULL;
+    return value_of(system->variables[variable]);
+}
+
+static bool read_task(const cairn_scheduler *system, uint64_t *task)
+{
+    return cairn_parse_u64(value_in(system, SCHEDULER_ARRAY_TASK), system->first_task, UINT64_MAX, task);
+}
+
+static bool has_sign(const cairn_scheduler *system)
+{
+    const char *const *sign = system->signs;
+
+    while (*sign != NULL && getenv(*sign) == NULL) {
+        sign++;
+    }
+    return *sign != NULL && value_of(system->rival_sign) == NULL;
 }
 
 static bool has_prefix_in(const char *text, const char *const *prefixes)
@@ -21,7 +41,7 @@ static bool has_prefix_in(const char *text, const char *const *prefixes)
 const cairn_scheduler *cairn_scheduler_current(void)
 {
     for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
-        if (value_in(*system, SCHEDULER_JOB_ID) != NULL) {
+        if (value_in(*system, SCHEDULER_JOB_ID) != NULL && has_sign(*system)) {
             return *system;
         }
     }
@@ -37,7 +57,10 @@ const char *cairn_scheduler_variable_name(cairn_scheduler_variable variable)
 
 const char *cairn_scheduler_getenv(cairn_scheduler_variable variable)
 {
-    return value_in(cairn_scheduler_current(), variable);
+    const cairn_scheduler *const system = cairn_scheduler_current();
+    const bool is_of_array = variable == SCHEDULER_ARRAY_ID || variable == SCHEDULER_ARRAY_TASK;
+
+    return is_of_array && !read_task(system, &(uint64_t){0}) ? NULL : value_in(system, variable);
 }
 
 uint64_t cairn_scheduler_number(cairn_scheduler_variable variable)
@@ -53,6 +76,13 @@ bool cairn_scheduler_has_job(void)
 bool cairn_scheduler_was_requeued(void)
 {
     return cairn_scheduler_has_job() && cairn_scheduler_number(SCHEDULER_RESTARTS) > 0;
+}
+
+const char *cairn_scheduler_allocation_name(void)
+{
+    const bool lists_hosts = cairn_scheduler_current()->variables[SCHEDULER_HOSTS] != NULL;
+
+    return cairn_scheduler_getenv(lists_hosts ? SCHEDULER_HOSTS : SCHEDULER_JOB_ID);
 }
 
 bool cairn_scheduler_is_of_job(const char *variable)
@@ -71,10 +101,8 @@ bool cairn_scheduler_lists(const char *const *names, const char *variable)
 bool cairn_in_batch_job(void)
 {
     for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
-        for (const char *const *sign = (*system)->signs; *sign != NULL; sign++) {
-            if (getenv(*sign) != NULL) {
-                return true;
-            }
+        if (has_sign(*system)) {
+            return true;
         }
     }
     return false;
@@ -83,9 +111,7 @@ bool cairn_in_batch_job(void)
 bool cairn_scheduler_array_task(uint64_t *task)
 {
     for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
-        const char *const value = value_in(*system, SCHEDULER_ARRAY_TASK);
-
-        if (value != NULL && cairn_parse_u64(value, (*system)->first_task, UINT64_MAX, task)) {
+        if (read_task(*system, task)) {
             return true;
         }
     }

@@ -1,6 +1,6 @@
 /* What is known of a batch system without asking it: its variables, signals and commands. Each system
- * is a row of table.c, which is only data, so that ranks and the agent can have it too. What needs
- * the system's commands is in command/scheduler/driver.h. */
+ * is a row, in a file of systems/. That is only data, so that ranks and the agent can have it too.
+ * What needs the system's commands is in command/scheduler/driver.h. */
 #ifndef CAIRN_SCHEDULER_SCHEDULER_H
 #define CAIRN_SCHEDULER_SCHEDULER_H
 
@@ -19,6 +19,7 @@ typedef enum cairn_scheduler_variable {
     SCHEDULER_SUBMIT_DIR,
     SCHEDULER_END_TIME,  /* in seconds since 1970 */
     SCHEDULER_HOSTS,     /* in the system's own notation; it changes if the hosts do */
+    SCHEDULER_HOST_FILE, /* a line is "HOST" for one slot, or begins with "HOST SLOTS" */
     SCHEDULER_THIS_HOST, /* the system's name for it */
     SCHEDULER_TASKS,     /* how many the user has asked for */
     SCHEDULER_CPUS_PER_TASK,
@@ -31,7 +32,7 @@ typedef enum cairn_scheduler_variable {
 } cairn_scheduler_variable;
 
 /* A list ends with NULL, and is empty if a row leaves it out. */
-#define CAIRN_SCHEDULER_LIST 8
+#define CAIRN_SCHEDULER_LIST 16
 typedef const char *cairn_scheduler_list[CAIRN_SCHEDULER_LIST];
 
 /* A command that changes jobs. No rollback of a script repeats it (supervisor/steps/command.h). */
@@ -41,6 +42,11 @@ typedef struct cairn_scheduler_command {
      * may be abbreviated, and have any case. */
     const char *const *subcommands;
     const char *query;
+    /* How Cairn learns that it takes the job's script from standard input. Either it prints this
+     * error if it gets none, and does nothing else; */
+    const char *without_input;
+    /* or it has no operand, where these are the letters of its options without a value. */
+    const char *flags;
 } cairn_scheduler_command;
 
 typedef struct cairn_scheduler {
@@ -51,6 +57,8 @@ typedef struct cairn_scheduler {
     const char *task_brackets[2];                    /* with SCHEDULER_ARRAY_ID: around a task in its id */
 
     cairn_scheduler_list signs;       /* any of these variables shows that a process is in a job */
+    const char *rival_sign;           /* this one shows another system with the same signs */
+    cairn_scheduler_list job_files;   /* variables that name a file which is removed with the job */
     cairn_scheduler_list seen_by_mpi; /* prefixes of the variables from which mpirun learns the job's hosts */
     cairn_scheduler_list of_job;      /* prefixes of the variables that a resumed script's steps get anew */
     cairn_scheduler_list ids;         /* those of them that the steps' tasks keep, since paths have them */
@@ -61,30 +69,37 @@ typedef struct cairn_scheduler {
     /* The signals that every process of a job may get before its end, as bits 1 << SIGNAL. Programs are
      * shielded from them, which is possible for SIGTERM, SIGUSR1 and SIGUSR2. */
     uint32_t warning_signals;
-    double kill_wait; /* the usual seconds from the signal at the time limit to SIGKILL */
+    /* The usual seconds from the signal at the time limit to SIGKILL. With 0, a run relies on no
+     * signal, and stops before the limit. */
+    double kill_wait;
 
     cairn_scheduler_list temporary_parents; /* where sites make a directory that is named by the job's id */
     cairn_scheduler_list notices;           /* parts of the lines that it adds to a job's log */
     const char *directive;                  /* begins a line of a script that has options for it */
     cairn_scheduler_command run_once[CAIRN_SCHEDULER_LIST];
+    /* Its launchers that cannot start steps, as "EXECUTABLE" or "EXECUTABLE SUBCOMMAND". */
+    cairn_scheduler_list refused_launchers;
+    const struct cairn_scheduler *commands_of; /* it has that system's commands, and so its driver */
 } cairn_scheduler;
 
 extern const cairn_scheduler cairn_slurm;
-/* Ends with NULL. */
+/* The build lists the row cairn_NAME of each systems/NAME.c, with Slurm first. Ends with NULL. */
 extern const cairn_scheduler *const cairn_schedulers[];
 
-/* The first system whose SCHEDULER_JOB_ID is set. Outside a job it is the first of all, to which runs
- * are submitted. The next functions are about this system. */
+/* The first system whose SCHEDULER_JOB_ID and one of whose signs are set. Outside a job it is the
+ * first of all. The next functions are about this system. */
 const cairn_scheduler *cairn_scheduler_current(void);
 /* The name of a variable, or "", which no environment has. */
 const char *cairn_scheduler_variable_name(cairn_scheduler_variable variable);
-/* Its value, or NULL. */
+/* Its value, or NULL. Those of an array are NULL in a job that is no task of one. */
 const char *cairn_scheduler_getenv(cairn_scheduler_variable variable);
 /* The number with which its value begins, or 0. */
 uint64_t cairn_scheduler_number(cairn_scheduler_variable variable);
 /* Whether this process is in a job whose id Cairn knows. */
 bool cairn_scheduler_has_job(void);
 bool cairn_scheduler_was_requeued(void);
+/* A text that tells the job's allocation from another one, or NULL. */
+const char *cairn_scheduler_allocation_name(void);
 /* Whether "NAME=VALUE" belongs to one job. */
 bool cairn_scheduler_is_of_job(const char *variable);
 /* Whether a list of a row has the name of "NAME=VALUE". */

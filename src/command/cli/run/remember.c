@@ -124,7 +124,7 @@ static bool describe_allocation(cairn_invocation *invocation)
     }
     invocation->slurm_cpus_per_task = cairn_scheduler_number(SCHEDULER_CPUS_PER_TASK);
     return copy_text(&invocation->slurm_job, cairn_scheduler_getenv(SCHEDULER_JOB_ID)) &&
-           copy_text(&invocation->slurm_nodes, cairn_scheduler_getenv(SCHEDULER_HOSTS));
+           copy_text(&invocation->slurm_nodes, cairn_scheduler_allocation_name());
 }
 
 bool run_describe(const run_settings *settings, cairn_invocation *invocation)

@@ -312,7 +312,7 @@ static int refuse_outside_allocation(const resumption *r)
 static int leave_allocation(resumption *r)
 {
     cairn_invocation *const stored = &r->stored;
-    const char *const nodes = r->allocation.nodes.count > 0 ? cairn_scheduler_getenv(SCHEDULER_HOSTS) : NULL;
+    const char *const nodes = r->allocation.nodes.count > 0 ? cairn_scheduler_allocation_name() : NULL;
     const bool was_allocated = r->is_complete ? stored->slurm_nodes != NULL : cairn_rundir_has(r->dir, RUNDIR_HOSTS);
 
     drop_thread_counts(stored);

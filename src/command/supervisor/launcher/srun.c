@@ -22,7 +22,7 @@ static cairn_status check(const cairn_run_options *options, cairn_error *error)
     if (options->hostfile != NULL) {
         return cairn_fail(error, CAIRN_E_INVALID, "--launcher srun takes its hosts from Slurm, not from --hostfile");
     }
-    if (options->allocation.nodes.count == 0) {
+    if (options->allocation.nodes.count == 0 || cairn_scheduler_current() != &cairn_slurm) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--launcher srun: not in a Slurm allocation (SLURM_JOB_ID is not set)");
     }

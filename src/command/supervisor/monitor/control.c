@@ -150,7 +150,8 @@ static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, dou
                                     .grace = options->grace < 0 ? options->base_grace : options->grace,
                                     .is_default = options->grace < 0,
                                     .snapshot_seconds = fmax(measured, control->schedule.cost),
-                                    .is_estimated = measured <= 0 || has_grown};
+                                    .is_estimated = measured <= 0 || has_grown,
+                                    .is_step = options->kind.is_step};
 }
 
 static void request_shutdown(cairn_monitor_control *control, double now)

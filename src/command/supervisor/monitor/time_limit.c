@@ -32,11 +32,19 @@ double cairn_time_limit_advice(double snapshot_seconds)
     return ceil((CAIRN_GRACE_SNAPSHOTS * snapshot_seconds) + CAIRN_GRACE_STEP_SECONDS);
 }
 
-/* Faster snapshots fit after the signal that announces the end, so such a job waits for that. */
+/* Faster snapshots fit after the signal that announces the end, so such a job waits for that. Where
+ * none can be relied on, a step gets the signal from its script's supervisor. */
 static bool is_slow(const cairn_time_limit_facts *facts)
 {
-    return facts->grace > 0 &&
-           STOP_SNAPSHOTS * facts->snapshot_seconds > fmin(facts->grace, cairn_scheduler_current()->kill_wait);
+    const double kill_wait = cairn_scheduler_current()->kill_wait;
+
+    return facts->grace > 0 && STOP_SNAPSHOTS * facts->snapshot_seconds >
+                                   fmin(facts->grace, kill_wait > 0 ? kill_wait : CAIRN_GRACE_STEP_SECONDS);
+}
+
+static bool gets_no_signal(const cairn_time_limit_facts *facts)
+{
+    return facts->grace > 0 && !facts->is_step && cairn_scheduler_current()->kill_wait <= 0;
 }
 
 /* In a short allocation the job computes for half of the time that one snapshot leaves. Otherwise
@@ -84,7 +92,7 @@ cairn_time_limit_action cairn_time_limit_check(cairn_time_limit *limit, const ca
     if (facts->is_estimated && is_time_to_measure(limit, facts)) {
         return CAIRN_TIME_LIMIT_MEASURE;
     }
-    if (!is_slow(facts)) {
+    if (!is_slow(facts) && !gets_no_signal(facts)) {
         return CAIRN_TIME_LIMIT_WAIT;
     }
     if (is_time_to_stop(limit, facts)) {

@@ -19,6 +19,7 @@ typedef struct cairn_time_limit_facts {
     double snapshot_seconds; /* from cairn_snapshot_seconds, or from the ranks if they expect more */
     bool is_estimated;       /* it has not been measured, or comes mostly from the job's memory */
     bool is_periodic;        /* snapshots are not only taken on request */
+    bool is_step;            /* its script's supervisor stops it too */
 } cairn_time_limit_facts;
 
 /* Starts as all zeros, but for the first member. */

@@ -338,7 +338,7 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
 /* Outside an allocation, srun would submit a job of its own. */
 static cairn_status check_allocation(const cairn_translation *t, cairn_error *error)
 {
-    if (!t->call.dialect->starts_job_step || cairn_scheduler_has_job()) {
+    if (!t->call.dialect->starts_job_step || (cairn_scheduler_has_job() && cairn_scheduler_current() == &cairn_slurm)) {
         return CAIRN_OK;
     }
     return cairn_value_in(&t->present.known, cairn_scheduler_variable_name(SCHEDULER_JOB_ID)) != NULL

@@ -1,4 +1,3 @@
-/* The batch systems. CONTRIBUTING.md says how to add one. */
 #include "foundation/scheduler/scheduler.h"
 
 #include <signal.h>
@@ -40,34 +39,3 @@ const cairn_scheduler cairn_slurm = {
     .directive = "#SBATCH",
     .run_once = {{.name = "sbatch"}, {.name = "scancel"}, {"scontrol", scontrol_changes, "show"}},
 };
-
-/* Cairn only recognises the jobs of these systems, and leaves their hosts to mpirun. */
-static const cairn_scheduler pbs = {
-    .name = "PBS",
-    .variables = {[SCHEDULER_ARRAY_TASK] = "PBS_ARRAY_INDEX"},
-    .signs = {"PBS_JOBID"},
-    .seen_by_mpi = {"PBS_"},
-};
-static const cairn_scheduler torque = {
-    .name = "Torque",
-    .variables = {[SCHEDULER_ARRAY_TASK] = "PBS_ARRAYID"},
-    .signs = {"PBS_JOBID"},
-    .seen_by_mpi = {"PBS_"},
-};
-static const cairn_scheduler grid_engine = {
-    .name = "Grid Engine",
-    .variables = {[SCHEDULER_ARRAY_TASK] = "SGE_TASK_ID"},
-    .first_task = 1,
-    .signs = {"PE_HOSTFILE"},
-    .seen_by_mpi = {"PE_HOSTFILE=", "SGE_ROOT="},
-};
-static const cairn_scheduler lsf = {
-    .name = "LSF",
-    .variables = {[SCHEDULER_ARRAY_TASK] = "LSB_JOBINDEX"},
-    .first_task = 1,
-    .signs = {"LSB_JOBID"},
-    .seen_by_mpi = {"LSB_", "LSF_"},
-};
-static const cairn_scheduler flux = {.name = "Flux", .seen_by_mpi = {"FLUX_"}};
-
-const cairn_scheduler *const cairn_schedulers[] = {&cairn_slurm, &pbs, &torque, &grid_engine, &lsf, &flux, NULL};
