@@ -75,16 +75,29 @@ void cairn_allocation_free(cairn_allocation *allocation)
     allocation->tasks = NULL;
 }
 
+/* The end that the system has last reported, by cairn_monotonic, or 0. */
+static double reported_end;
+
+bool cairn_allocation_end_was_reported(void)
+{
+    return reported_end != 0;
+}
+
 double cairn_allocation_seconds_left(void)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
     double left = 0;
 
     if (start.id[0] != '\0' && driver()->read_seconds_left != NULL && driver()->read_seconds_left(start.id, &left)) {
+        reported_end = cairn_monotonic() + left;
         return left;
     }
     const double end = cairn_config_end_time();
-    return end > 0 ? end - cairn_clock_seconds(CLOCK_REALTIME) : HUGE_VAL;
+
+    if (end > 0) {
+        return end - cairn_clock_seconds(CLOCK_REALTIME);
+    }
+    return cairn_allocation_end_was_reported() ? reported_end - cairn_monotonic() : HUGE_VAL;
 }
 
 bool cairn_scheduler_list_hosts(cairn_nodelist *allocated, cairn_strings *failed)

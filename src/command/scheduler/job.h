@@ -24,9 +24,11 @@ typedef struct cairn_allocation {
  * allocation in either case. */
 cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *error);
 void cairn_allocation_free(cairn_allocation *allocation);
-/* The seconds until the allocation ends, as the system says now, or else as the environment does.
- * HUGE_VAL: there is no limit, or it is unknown. */
+/* The seconds until the allocation ends, as the system says now, or else as the environment does,
+ * or else as the system has said before. HUGE_VAL: there is no limit, or it is unknown. */
 double cairn_allocation_seconds_left(void);
+/* Whether the system has ever answered that question of this process. */
+bool cairn_allocation_end_was_reported(void);
 
 /* Lists the hosts that the job still has, and as "HOST STATE" those that have failed. Returns false
  * if the system does not respond. The caller frees both lists in either case. */

@@ -7,6 +7,7 @@
 
 #include "command/supervisor/kind.h"
 #include "command/supervisor/launcher/allocation.h"
+#include "command/supervisor/launcher/job_files.h"
 #include "foundation/rundir/invocation.h"
 #include "foundation/rundir/steps/streams.h"
 
@@ -101,8 +102,9 @@ typedef struct cairn_run_options {
     const char *launcher_arguments; /* quoted as in a shell */
     const char *container;          /* the command that precedes the companion, quoted likewise; or NULL */
     const char *hostfile;
-    cairn_allocation allocation; /* empty outside Slurm, and with a hostfile */
-    uint32_t cores;              /* of this host */
+    cairn_allocation allocation; /* empty outside a batch job, and with a hostfile */
+    cairn_job_files job_files;
+    uint32_t cores; /* of this host */
 
     /* Output. */
     cairn_stream_options streams;

@@ -227,7 +227,9 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     const cairn_run_options *const options = run->options;
     const uint64_t snapshot = cairn_restart_point_of(options->dir, run->record->run).snapshot;
     const char *const requeue =
-        shutdown->by_command && options->allocation.nodes.count > 0 ? "; Slurm will not requeue the job" : "";
+        shutdown->by_command && options->allocation.nodes.count > 0 && cairn_scheduler_current() == &cairn_slurm
+            ? "; Slurm will not requeue the job"
+            : "";
     char loss[512] = "";
     cairn_run_event end = end_event(run, RUN_STOPPED, CAIRN_EXIT_STOPPED, snapshot, cairn_shutdown_cause(shutdown));
     cairn_run_event unsaved = {.kind = RUN_EVENT_FAILURE, .launch = run->record->launches - 1, .snapshot = snapshot};

@@ -189,6 +189,7 @@ static cairn_status prepare_steps(supervisor *s, cairn_error *error)
     }
     cairn_status status = cairn_steps_discard_earlier(&s->run, error);
 
+    status = status == CAIRN_OK ? cairn_job_files_copy(&options->job_files, options->dir, error) : status;
     status = status == CAIRN_OK && options->kind.is_script ? cairn_transparent_note_guess(options, error) : status;
     return status == CAIRN_OK && options->kind.is_script
                ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)

@@ -141,3 +141,37 @@ bool cairn_scheduler_has_directive(const char *script)
     }
     return false;
 }
+
+/* Reads the arguments as getopt does. The operand "-" stands for standard input. */
+static bool has_operand(const char *const *argv, const char *flags)
+{
+    for (argv++; *argv != NULL && (*argv)[0] == '-' && (*argv)[1] != '\0'; argv++) {
+        const char *const valued = *argv + 1 + strspn(*argv + 1, flags);
+
+        if (cairn_starts_with(*argv, "--")) { /* a command follows, or it is no submission */
+            return true;
+        }
+        argv += strlen(valued) == 1 && argv[1] != NULL;
+    }
+    return *argv != NULL && strcmp(*argv, "-") != 0;
+}
+
+static bool needs_input(const cairn_scheduler_command *command, const char *const *argv, const char *errors)
+{
+    if (errors == NULL) {
+        return command->flags != NULL && !has_operand(argv, command->flags);
+    }
+    return command->without_input != NULL && strstr(errors, command->without_input) != NULL;
+}
+
+bool cairn_scheduler_needs_input(const char *name, const char *const *argv, const char *errors)
+{
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        for (const cairn_scheduler_command *command = (*system)->run_once; command->name != NULL; command++) {
+            if (strcmp(command->name, name) == 0 && needs_input(command, argv, errors)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

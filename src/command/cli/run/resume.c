@@ -295,6 +295,14 @@ static int refuse_outside_allocation(const resumption *r)
     char path[CAIRN_PATH_BYTES];
     char script[CAIRN_PATH_BYTES];
 
+    /* Only Slurm names an allocation by its hosts (cairn_scheduler_allocation_name). */
+    if (r->stored.slurm_job != NULL && r->stored.slurm_nodes != NULL &&
+        strcmp(r->stored.slurm_job, r->stored.slurm_nodes) == 0) {
+        return report(CAIRN_EXIT_USAGE,
+                      "the run was in a batch job, and this is none. Give -n to run it here, or submit a job with: %s "
+                      "resume %s",
+                      cairn_program_name(), r->quoted_dir);
+    }
     if (cairn_rundir_has(r->dir, RUNDIR_SBATCH_SUBMISSION)) {
         return report(CAIRN_EXIT_USAGE,
                       "the run was in a Slurm allocation, and this is none. Give -n 1 to run it here, or submit it: "

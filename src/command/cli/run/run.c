@@ -211,7 +211,8 @@ static int choose_ranks(command_line *line)
     options->ranks = origin->ranks > 0 ? origin->ranks : options->cores;
     options->has_rank_per_core = origin->ranks == 0;
     return origin->was_allocated && options->hostfile == NULL && options->ranks > options->cores
-               ? REFUSE("the snapshot has %u ranks from a Slurm allocation, and this is none: give -n", options->ranks)
+               ? REFUSE("the snapshot has %u ranks from a batch job's allocation, and this is none: give -n",
+                        options->ranks)
                : CONTINUE;
 }
 
@@ -429,6 +430,22 @@ static int describe(command_line *line)
     return CONTINUE;
 }
 
+/* This is the last step, since the node file cannot be read until the supervisor has copied it. */
+static int redirect_job_files(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (!options->kind.is_script) {
+        return CONTINUE;
+    }
+    if (!cairn_job_files_redirect(&options->job_files, options->dir, options->job)) {
+        return cairn_cli_fail(line->settings.usage->name,
+                              &(cairn_error){.status = CAIRN_E_NOMEM, .text = "no memory for the command"});
+    }
+    options->job = (const char *const *)options->job_files.job.items;
+    return CONTINUE;
+}
+
 typedef int line_step(command_line *line);
 
 static int take_steps(command_line *line, line_step *const *steps, size_t count)
@@ -444,9 +461,10 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 /* Sets *is_changed if the job is to be started again, in the new *mode. */
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
-    static line_step *const steps[] = {resolve_job,      resolve_dir,      resolve_from,          resolve_kind,
-                                       follow_origin,    resolve_launcher, check_snapshots,       check_transparent,
-                                       check_undo_files, check_others,     leave_failed_launcher, describe};
+    static line_step *const steps[] = {resolve_job,       resolve_dir,      resolve_from,          resolve_kind,
+                                       follow_origin,     resolve_launcher, check_snapshots,       check_transparent,
+                                       check_undo_files,  check_others,     leave_failed_launcher, describe,
+                                       redirect_job_files};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
@@ -459,6 +477,7 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
                       settings->run.ranks <= 1 && (!options.kind.is_script || line.mode == RUN_AS_GUESSED_SCRIPT);
         *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
     }
+    cairn_job_files_release(&line.settings.run.job_files);
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);
     free(line.resume_arguments);

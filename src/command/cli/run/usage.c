@@ -25,7 +25,7 @@ static const cairn_usage_row rows[] = {
 
     /* What a first run needs. These rows end within the first 24 lines of --help. */
     USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
-                   "number of ranks, also -np N (default: the tasks of the Slurm allocation, or the physical cores)"),
+                   "number of ranks, also -np N (default: the slots of the batch job, or the physical cores)"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
     USAGE_BOOL("transparent", 0, run_settings, transparent,
                "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
@@ -150,9 +150,8 @@ static const cairn_usage_row rows[] = {
     STRING("container", container, "COMMAND", USAGE_TEXT,
            "with --transparent: start each rank in a container that has Cairn and DIR at the same paths: "
            "--container 'apptainer exec IMAGE'"),
-    USAGE_PARAGRAPH(
-        "In a Slurm allocation the hosts and the number of ranks are the allocation's, unless --hostfile is "
-        "given."),
+    USAGE_PARAGRAPH("In a batch job the hosts and the number of ranks are the allocation's, unless --hostfile is "
+                    "given."),
 
     USAGE_HEADING("Stopping, and batch scripts"),
     TIME("grace", grace, 0, 1e9,

@@ -23,6 +23,7 @@
 static const char *const launcher_prefixes[] = {
     "mpirun: Forwarding signal", "mpirun: abort is already in progress", "mpirun: killing job", "mpirun noticed that",
     "PRTE: Forwarding signal", "prterun: abort is already in progress", "Abort is in progress...hit ctrl-c",
+    "(null): Forwarding signal", /* from a daemon, which Grid Engine signals too */
     /* From libevent, when Open MPI 5 closes the socket of a failed rank. */
     "[warn] Epoll ",
     /* The second halves of interrupted lines of Open MPI's TCP transport. */

@@ -4,6 +4,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stacks_request.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -269,6 +270,21 @@ static void warn_of_grace(const cairn_monitor_control *control, double snapshot_
                         isfinite(control->time_limit.end) ? ". Before the time limit it will begin early enough" : "");
 }
 
+static void warn_of_unknown_end(cairn_monitor_control *control)
+{
+    const cairn_scheduler *const system = cairn_scheduler_current();
+
+    if (control->has_warned_of_end || control->options->kind.is_step || system->kill_wait > 0 ||
+        !isinf(control->time_limit.end) || cairn_allocation_end_was_reported()) {
+        return;
+    }
+    control->has_warned_of_end = true;
+    cairn_console_print(control->console, CAIRN_WARNING,
+                        "%s does not tell when this job ends, so there may be no last snapshot before its time "
+                        "limit. Set %s to that time",
+                        system->name, cairn_config_name(CONFIG_END_TIME));
+}
+
 bool cairn_monitor_control_check_time(cairn_monitor_control *control, const launch_history *history, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
@@ -281,6 +297,7 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, const laun
     switch (shutdown->phase == CAIRN_SHUTDOWN_NONE ? cairn_time_limit_check(&control->time_limit, &facts)
                                                    : CAIRN_TIME_LIMIT_WAIT) {
     case CAIRN_TIME_LIMIT_WAIT:
+        warn_of_unknown_end(control);
         break;
     case CAIRN_TIME_LIMIT_WARN:
         warn_of_grace(control, facts.snapshot_seconds);

@@ -49,6 +49,7 @@ typedef struct cairn_monitor_control {
     bool snapshot_requested;
     cairn_shutdown shutdown;
     cairn_time_limit time_limit;
+    bool has_warned_of_end;
     beat_schedule schedule; /* as the ranks have last published it */
     cairn_suspension suspension;
 } cairn_monitor_control;

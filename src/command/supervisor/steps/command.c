@@ -11,6 +11,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/stdin/check.h"
 #include "foundation/rundir/stdin/copy.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,9 +24,6 @@
 #define SIGNAL_STATUS 128
 #define ERRORS_MAX    ((size_t)64 << 20)
 #define IN_DOUBT      (-1) /* as a result */
-/* Only sbatch knows whether it will read standard input, which is otherwise left to the script.
- * So it gets none at first, and says this if it needs some. It has done nothing then. */
-#define NEEDS_INPUT "Batch script is empty"
 
 /* Waits a moment, and returns a signal that has arrived, or -1. */
 static int await_signal(int stop_signal)
@@ -112,8 +110,8 @@ static cairn_status run_with_input(const char *step, const cairn_step_request *r
 
     cairn_input_copy_init(&copy, step);
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_BEGUN, 0, NULL);
-    cairn_status status =
-        unlink(path) == 0 ? cairn_sync_directory(step, error) : cairn_fail_errno(error, errno, path, "remove");
+    cairn_status status = unlink(path) == 0 || errno == ENOENT ? cairn_sync_directory(step, error)
+                                                               : cairn_fail_errno(error, errno, path, "remove");
     status = status == CAIRN_OK ? cairn_input_copy_report_taken(&copy, 0, error) : status;
     while (status == CAIRN_OK && !has_file(step, RUNDIR_STEP_INPUT_END)) {
         const int ending = cairn_step_poll_signals(step, 0);
@@ -141,9 +139,17 @@ static void warn_of_doubt(const char *step, const cairn_step_request *request)
 
     cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
                     "%s was interrupted, and may or may not have taken effect. It is not repeated, and "
-                    "fails in the script: check with squeue. Its arguments are in %s",
+                    "fails in the script: check the queue. Its arguments are in %s",
                     name, step);
     (void)dprintf(STDERR_FILENO, "%s: error: interrupted\n", name);
+}
+
+/* Standard input is left to the script, unless the command needs it. Most say so only when they get
+ * none, and have done nothing then. */
+static bool needs_input(const cairn_step_request *request, const char *errors)
+{
+    return cairn_scheduler_needs_input(cairn_path_base(request->launcher),
+                                       (const char *const *)request->arguments.items, errors);
 }
 
 cairn_status cairn_step_execute(const char *step, const cairn_step_request *request, int *result, cairn_error *error)
@@ -154,9 +160,12 @@ cairn_status cairn_step_execute(const char *step, const cairn_step_request *requ
     *result = IN_DOUBT;
     if (!has_file(step, RUNDIR_STEP_BEGUN)) {
         status = cairn_step_request_adopt(request, error);
-        status = status == CAIRN_OK ? run(step, request, CAIRN_CHILD_NULL, result, &errors, error) : status;
+        if (status == CAIRN_OK) {
+            status = needs_input(request, NULL) ? run_with_input(step, request, result, &errors, error)
+                                                : run(step, request, CAIRN_CHILD_NULL, result, &errors, error);
+        }
     }
-    if (*result > 0 && errors != NULL && strstr(errors, NEEDS_INPUT) != NULL) {
+    if (*result > 0 && errors != NULL && needs_input(request, errors)) {
         free(errors);
         errors = NULL;
         status = run_with_input(step, request, result, &errors, error);

@@ -9,6 +9,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #define NAME_BYTES     64
 #define FILE_BYTES_MAX (64 << 20)
@@ -82,6 +83,20 @@ static const char *keep(cairn_call *call, const char *text, size_t length)
     return call->texts.has_failed ? "" : call->texts.items[call->texts.count - 1];
 }
 
+/* A batch system may put a list of hosts into each job's TMPDIR, as Grid Engine's sites do with
+ * `machines`. A resumed script still has the TMPDIR of its first job, but not that file. */
+static const char *find_file(const cairn_call *call, const char *path, char buffer[CAIRN_PATH_BYTES])
+{
+    const char *const found = cairn_call_outside(call, path, buffer);
+    const char *const present = getenv("TMPDIR");
+    const char *rest = path;
+
+    if (present == NULL || call->temporary == NULL || !cairn_take_text(&rest, call->temporary) || *rest != '/') {
+        return found;
+    }
+    return access(found, F_OK) == 0 ? found : cairn_path_join(buffer, present, rest + 1);
+}
+
 static cairn_status read_file(cairn_call *call, const char *option, const char *path, const char **contents,
                               cairn_error *error)
 {
@@ -99,10 +114,9 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
     cairn_status status = cairn_file_read(copy, FILE_BYTES_MAX, &text, &bytes, error);
 
     if (status == CAIRN_E_NOT_FOUND) {
-        status =
-            cairn_file_read(cairn_call_outside(call, path, outside), FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
-                ? cairn_replace_file(copy, text, bytes, error)
-                : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
+        status = cairn_file_read(find_file(call, path, outside), FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
+                     ? cairn_replace_file(copy, text, bytes, error)
+                     : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
     }
     *contents = status == CAIRN_OK ? keep(call, text, bytes) : NULL;
     free(text);
@@ -409,8 +423,11 @@ static cairn_status complete_programs(cairn_call *call, cairn_error *error)
 cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *request, const char *step,
                               const cairn_workdir *workdir, cairn_error *error)
 {
-    *call = (cairn_call){
-        .dialect = cairn_dialect_of(request), .step = step, .workdir = workdir, .directory = request->workdir};
+    *call = (cairn_call){.dialect = cairn_dialect_of(request),
+                         .step = step,
+                         .workdir = workdir,
+                         .directory = request->workdir,
+                         .temporary = cairn_value_in(&request->environment, "TMPDIR")};
     cairn_status status = add_program(call, error);
 
     status = status == CAIRN_OK ? take_variables(call, &request->environment, OPTION_SURVEYED, error) : status;

@@ -27,6 +27,7 @@ typedef struct cairn_call {
     const char *step;
     const cairn_workdir *workdir;
     const char *directory; /* from which the script has called */
+    const char *temporary; /* its TMPDIR, or NULL */
     uint32_t files;        /* that have been read */
     cairn_strings texts;   /* to which all of this points */
 } cairn_call;

@@ -210,7 +210,13 @@ static void list_hosts_left(const cairn_translation *t, uint32_t program, char s
     cairn_strings_free(&named);
 }
 
-/* Outside Slurm, mpirun knows only the hosts that it is told of. */
+/* Without an allocation, mpirun knows only the hosts that it is told of. A node file still has those
+ * that are lost. */
+static bool needs_hosts(const cairn_present *present)
+{
+    return !present->is_allocated || (present->lost.count > 0 && cairn_scheduler_getenv(SCHEDULER_HOST_FILE) != NULL);
+}
+
 static void add_hosts_left(const cairn_translation *t, uint32_t program, cairn_command *command)
 {
     cairn_pack hosts = {0};
@@ -306,7 +312,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
 
     set_environment(t, command);
     cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? dialect->for_root : NULL));
-    if (dialect->is_hydra && !t->present.is_allocated) {
+    if (dialect->is_hydra && needs_hosts(&t->present)) {
         status = add_machines_left(t, command, error);
     }
     for (uint32_t program = 0; program < programs; program++) {
@@ -320,7 +326,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
         add_counts(t, program, command);
         if (dialect->is_srun) {
             add_excluded(t, program, command);
-        } else if (!dialect->is_hydra && !t->present.is_allocated) {
+        } else if (!dialect->is_hydra && needs_hosts(&t->present)) {
             add_hosts_left(t, program, command);
         }
         (program == itself ? add_itself : add_reporter)(t, program, command);

@@ -37,5 +37,7 @@ const cairn_scheduler cairn_slurm = {
     .temporary_parents = {"/tmp", "/scratch", "/scratch/local", "/local", "/local/scratch", "/lscratch"},
     .notices = {"slurmstepd", "error: *** "},
     .directive = "#SBATCH",
-    .run_once = {{.name = "sbatch"}, {.name = "scancel"}, {"scontrol", scontrol_changes, "show"}},
+    .run_once = {{"sbatch", .without_input = "Batch script is empty"},
+                 {.name = "scancel"},
+                 {"scontrol", scontrol_changes, "show"}},
 };

@@ -65,25 +65,49 @@ static bool matches(const struct launcher *row, const char *path)
                                    : dl_iterate_phdr(has_name, (void *)(uintptr_t)row->library) != 0);
 }
 
-static launcher_kind kind_of(const char *path)
+static bool is_refused_by_system(const char *name, const char *subcommand)
+{
+    const size_t length = strlen(name);
+
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        for (const char *const *row = (*system)->refused_launchers; *row != NULL; row++) {
+            if (strcspn(*row, " ") == length && strncmp(*row, name, length) == 0 &&
+                ((*row)[length] == '\0' || strcmp(*row + length + 1, subcommand) == 0)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static launcher_kind kind_of(const char *path, const char *first_argument)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(launchers); i++) {
         if (matches(&launchers[i], path)) {
             return launchers[i].kind;
         }
     }
+    if (is_refused_by_system(basename(path), first_argument)) {
+        return UNSUPPORTED;
+    }
     return cairn_scheduler_find_command(basename(path)) != NULL ? COMMAND : NO_LAUNCHER;
 }
 
+/* For qsub and qrsh, -V exports the environment and -h holds the job. */
+static bool is_ambiguous(launcher_kind kind, const char *option, int argc)
+{
+    return strlen(option) == 2 && (kind == COMMAND || (kind == UNSUPPORTED && argc > 2));
+}
+
 /* Only the options before the first word that may be the program are examined. */
-static bool starts_nothing(int argc, char **argv)
+static bool starts_nothing(launcher_kind kind, int argc, char **argv)
 {
     static const char *const queries[] = {"--version", "-version", "-V",    "--help",     "-help",      "-h",
                                           "--usage",   "--info",   "-info", "--mpi=list", "--test-only"};
 
     for (int i = 1; i < argc && strchr("-0123456789", argv[i][0]) != NULL && strcmp(argv[i], "--") != 0; i++) {
         for (size_t k = 0; k < CAIRN_COUNT_OF(queries); k++) {
-            if (strcmp(argv[i], queries[k]) == 0) {
+            if (strcmp(argv[i], queries[k]) == 0 && !is_ambiguous(kind, argv[i], argc)) {
                 return true;
             }
         }
@@ -113,9 +137,9 @@ static bool changes_jobs(const cairn_scheduler_command *command, char **argv)
 static bool is_replaced(launcher_kind kind, const char *path, int argc, char **argv)
 {
     if (kind == LAUNCHER || kind == UNSUPPORTED) {
-        return argc > 1 && !starts_nothing(argc, argv);
+        return argc > 1 && !starts_nothing(kind, argc, argv);
     }
-    return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(argc, argv) &&
+    return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(kind, argc, argv) &&
            changes_jobs(cairn_scheduler_find_command(basename(path)), argv);
 }
 
@@ -182,13 +206,13 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", path, sizeof path - 1);
 
     path[length > 0 ? length : 0] = '\0';
-    const launcher_kind kind = control != NULL ? kind_of(path) : NO_LAUNCHER;
+    const launcher_kind kind = control != NULL ? kind_of(path, argc > 1 ? argv[1] : "") : NO_LAUNCHER;
     if (!is_replaced(kind, path, argc, argv)) {
         return;
     }
     const char *const name = basename(argv[0]);
     if (kind == UNSUPPORTED) {
-        refuse(CAIRN_EXIT_USAGE, path,
+        refuse(CAIRN_EXIT_USAGE, strcmp(name, basename(path)) == 0 ? path : name, /* qrsh is a link to qsh */
                "cannot start the steps of a job script: use Open MPI's mpirun, Hydra's mpiexec.hydra (MPICH, MVAPICH, "
                "Intel MPI) or Slurm's srun");
     }
