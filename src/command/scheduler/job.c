@@ -1,6 +1,7 @@
 #include "command/scheduler/job.h"
 
 #include "command/scheduler/driver.h"
+#include "command/scheduler/host_file.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -17,8 +18,10 @@ static const cairn_scheduler_driver *driver(void)
 {
     static const cairn_scheduler_driver none = {0};
     const cairn_scheduler_driver *const *at = cairn_scheduler_drivers;
+    const cairn_scheduler *const current = cairn_scheduler_current();
+    const cairn_scheduler *const system = current->commands_of != NULL ? current->commands_of : current;
 
-    while (*at != NULL && (*at)->system != cairn_scheduler_current()) {
+    while (*at != NULL && (*at)->system != system) {
         at++;
     }
     return *at != NULL ? *at : &none;
@@ -49,10 +52,11 @@ cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *er
     uint64_t total = 0;
 
     *allocation = (cairn_allocation){0};
-    if (!cairn_scheduler_has_job() || driver()->read_hosts == NULL) {
+    if (!cairn_scheduler_has_job()) {
         return CAIRN_OK;
     }
-    const cairn_status status = driver()->read_hosts(allocation, error);
+    const cairn_status status =
+        (driver()->read_hosts != NULL ? driver()->read_hosts : cairn_host_file_read)(allocation, error);
     if (status != CAIRN_OK || allocation->nodes.count == 0) {
         return status;
     }
@@ -72,11 +76,23 @@ void cairn_allocation_free(cairn_allocation *allocation)
     allocation->tasks = NULL;
 }
 
+/* The end that the system has last reported, by cairn_monotonic, or 0. */
+static double reported_end;
+
+bool cairn_allocation_end_was_reported(void)
+{
+    return reported_end != 0;
+}
+
 bool cairn_allocation_ask_seconds_left(double *seconds)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
 
-    return start.id[0] != '\0' && driver()->read_seconds_left != NULL && driver()->read_seconds_left(start.id, seconds);
+    if (start.id[0] == '\0' || driver()->read_seconds_left == NULL || !driver()->read_seconds_left(start.id, seconds)) {
+        return false;
+    }
+    reported_end = cairn_monotonic() + *seconds;
+    return true;
 }
 
 double cairn_allocation_seconds_left(void)
@@ -87,7 +103,11 @@ double cairn_allocation_seconds_left(void)
         return left;
     }
     const double end = cairn_config_end_time();
-    return end > 0 ? end - cairn_clock_seconds(CLOCK_REALTIME) : HUGE_VAL;
+
+    if (end > 0) {
+        return end - cairn_clock_seconds(CLOCK_REALTIME);
+    }
+    return cairn_allocation_end_was_reported() ? reported_end - cairn_monotonic() : HUGE_VAL;
 }
 
 bool cairn_scheduler_list_hosts(cairn_nodelist *allocated, cairn_strings *failed)
@@ -173,8 +193,10 @@ bool cairn_scheduler_job_runs(void)
     if (start.id[0] == '\0') {
         return false;
     }
-    return driver()->is_running != NULL ? driver()->is_running(&start)
-                                        : cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
+    if (driver()->is_running != NULL) {
+        return driver()->is_running(&start);
+    }
+    return driver()->read_job == NULL || cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
 }
 
 pid_t cairn_scheduler_set_comment(const char *text)

@@ -10,7 +10,7 @@
 
 #include <sys/types.h>
 
-#define CAIRN_JOB_ID_BYTES   48
+#define CAIRN_JOB_ID_BYTES   128
 #define CAIRN_JOB_WORD_BYTES 128
 #define CAIRN_JOB_LIST_BYTES 8192
 
@@ -26,11 +26,13 @@ typedef struct cairn_allocation {
  * allocation in either case. */
 cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *error);
 void cairn_allocation_free(cairn_allocation *allocation);
-/* The seconds until the allocation ends, as the system says now, or else as the environment does.
- * HUGE_VAL: there is no limit, or it is unknown. */
+/* The seconds until the allocation ends, as the system says now, or else as the environment does,
+ * or else as the system has said before. HUGE_VAL: there is no limit, or it is unknown. */
 double cairn_allocation_seconds_left(void);
-/* The same without the environment, which may be outdated. Returns false if the system does not say. */
+/* Only what the system says now. Returns false if it does not say. */
 bool cairn_allocation_ask_seconds_left(double *seconds);
+/* Whether the system has ever answered that question of this process. */
+bool cairn_allocation_end_was_reported(void);
 
 /* Lists the hosts that the job still has, and as "HOST STATE" those that have failed. Returns false
  * if the system does not respond. The caller frees both lists in either case. */
@@ -89,7 +91,8 @@ cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start,
 /* Pauses before another try, after the system has not responded since that value of cairn_monotonic.
  * Returns false at once if there is no point in trying: Cairn cannot ask it, or it is away for good. */
 bool cairn_scheduler_pause(double silent_since);
-/* Whether the system responds soon, and says that this start is running. */
+/* Whether the system responds soon, and says that this start is running. One that cannot be asked
+ * is taken to say so. */
 bool cairn_scheduler_job_runs(void);
 /* Sets the comment that the queue shows for the job, unless the user has set one. Does not wait for
  * the system, but returns a child that the caller reaps later, or 0. */
