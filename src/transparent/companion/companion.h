@@ -9,6 +9,7 @@
  *   script.c     the start and the end of a job script
  *   cores.c      a replacement takes the cores of the lost rank
  *   task.c       in a step: what the script's launcher would have given this rank
+ *   effort.c     whether the program computes, or only waits
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
@@ -22,11 +23,13 @@
 #ifndef CAIRN_COMPANION_COMPANION_H
 #define CAIRN_COMPANION_COMPANION_H
 
+#include "foundation/base/string_list.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/effort.h"
 #include "transparent/companion/inputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
@@ -63,6 +66,7 @@ typedef struct program {
     bool is_script_after_all; /* it is refused for calling a launcher */
     bool is_unfiltered;       /* that process had none in the sample before, either */
     _Atomic size_t memory;    /* bytes of an image, about */
+    effort effort;
 } program;
 
 /* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's
@@ -116,6 +120,7 @@ typedef struct companion {
     bool has_signal_filter;            /* the batch system's signals reach every process of the job */
     bool is_script;                    /* the program is a job script (script.h) */
     char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
+    cairn_strings renewals;            /* and what its commands get anew (rundir/steps/renewal.h) */
     bool is_step;
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */

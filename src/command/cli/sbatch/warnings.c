@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/warnings.h"
 
 #include "command/cli/sbatch/fields.h"
+#include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/host/filesystem.h"
@@ -20,6 +21,7 @@ static void check_script(const cairn_strings *submission)
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
         {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
         {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
     };
@@ -41,6 +43,31 @@ static void check_script(const cairn_strings *submission)
         }
         regfree(&pattern);
     }
+}
+
+static void check_launchers(const cairn_strings *submission)
+{
+    cairn_pack joined = {0};
+    cairn_error refusal;
+    size_t number = 0;
+    size_t first = 0;
+
+    FIELDS_EACH(line, submission, "script") {
+        const size_t length = strlen(line);
+        const bool continues = length > 0 && line[length - 1] == '\\';
+
+        number++;
+        first = joined.bytes == 0 ? number : first;
+        cairn_pack_bytes(&joined, line, length - continues);
+        if (continues) {
+            continue;
+        }
+        if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
+            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+        }
+        joined.bytes = 0;
+    }
+    free(joined.data);
 }
 
 static void check_dir(const char *dir)
@@ -75,6 +102,9 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
         const char *text;
     } rules[] = {
         {has_gpus, "a program that uses a GPU cannot be saved"},
+        {fields_get(seen, "signal") != NULL && fields_get(submission, "total-time") == NULL,
+         "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
+         "--cairn-total-time"},
         {fields_get(seen, "container") != NULL, "--container: it must have Cairn, Slurm and DIR at the same paths"},
         {is_chain && fields_get(seen, "mail-type") != NULL,
          "--mail-type: with --no-requeue, all jobs of the chain but the last are reported as failed"},
@@ -90,4 +120,5 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
     check_script(submission);
+    check_launchers(submission);
 }
