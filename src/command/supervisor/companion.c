@@ -3,6 +3,7 @@
 #include "command/supervisor/launcher/inspect.h"
 #include "foundation/arch/core.h"
 #include "foundation/base/array.h"
+#include "foundation/os/rank/container_runtime.h"
 
 #include <unistd.h>
 
@@ -79,18 +80,6 @@ static cairn_status check_front(const char *executable, const cairn_inspection *
                           found->mpi_name, family, file);
     }
     return CAIRN_OK;
-}
-
-bool cairn_is_container_runtime(const char *name)
-{
-    static const char *const runtimes[] = {"apptainer", "singularity", "bwrap",  "ch-run",
-                                           "enroot",    "shifter",     "podman", "docker"};
-    bool found = false;
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(runtimes); i++) {
-        found = found || strcmp(name, runtimes[i]) == 0;
-    }
-    return found;
 }
 
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,

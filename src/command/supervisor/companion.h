@@ -15,8 +15,6 @@ cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error);
 /* For the end of a message about a program without snapshots: names the option, or is "" if it is
  * missing. */
 const char *cairn_companion_hint(const cairn_run_options *options);
-/* Whether a command of this name, without a directory, starts a container. */
-bool cairn_is_container_runtime(const char *name);
 
 /* Inspects the program, and makes it CAIRN_PROGRAM_TRANSPARENT unless it can only run without
  * snapshots, which is printed. program->companion is set. CAIRN_E_INVALID: it cannot run this

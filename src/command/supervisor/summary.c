@@ -7,6 +7,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"

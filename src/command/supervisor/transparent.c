@@ -10,6 +10,7 @@
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/guess.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/session.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -288,8 +289,9 @@ void cairn_transparent_finish(const cairn_run *run)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (cairn_store_has_kept(run->options->dir, run->record->run)) {
-        return; /* the run may yet go back to that snapshot */
+    if (cairn_store_has_kept(run->options->dir, run->record->run) ||
+        cairn_provisional_attempt(run->options->dir) != 0) {
+        return; /* the run may yet go back to that snapshot, or be revoked */
     }
     remove_journal(run);
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));

@@ -4,6 +4,7 @@
 #include "transparent/companion/companion.h"
 
 #include "foundation/base/pack.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
 
@@ -243,9 +244,14 @@ static cairn_status sync_files(void *context, cairn_error *error)
     return status == CAIRN_OK ? keep_files(c, error) : status;
 }
 
+/* A provisional step may have to roll back to its start. */
 static void pruned(void *context, uint64_t oldest_snapshot)
 {
-    cairn_journal_prune(((companion *)context)->journal, oldest_snapshot);
+    const companion *const c = context;
+
+    if (!c->is_step || cairn_provisional_attempt(c->process->dir) == 0) {
+        cairn_journal_prune(c->journal, oldest_snapshot);
+    }
 }
 
 static void load_image(void *context, const cairn_byte_source *source, size_t bytes)

@@ -17,6 +17,7 @@
  *   begin.c      the collective part of a start or rollback
  *   stacks.c     the reply to `cairn status --stacks`
  *   look.c       looking for obstacles between snapshots
+ *   pause.c      snapshots of a script before and after a command that cannot be saved
  *   serve.c      the event loop, and the notes that companions exchange
  *   main.c */
 #ifndef CAIRN_COMPANION_COMPANION_H

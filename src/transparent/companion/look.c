@@ -47,7 +47,7 @@ static uint64_t fingerprint_of(const cairn_tree *tree)
     return sum;
 }
 
-static cairn_status examine(companion *c, cairn_error *error)
+cairn_status look_for_obstacle(companion *c, cairn_error *error)
 {
     cairn_status status = cairn_tree_stop(c->program.tree, error);
 
@@ -62,7 +62,7 @@ static void look_now(look *l, companion *c)
 {
     const double start = cairn_monotonic();
     cairn_error error;
-    const cairn_status status = examine(c, &error);
+    const cairn_status status = look_for_obstacle(c, &error);
     const double now = cairn_monotonic();
 
     l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (now - start));

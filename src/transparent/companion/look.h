@@ -18,6 +18,8 @@ typedef struct look {
     double latest;   /* if it has not */
 } look;
 
+/* Looks at once. The program must run. */
+cairn_status look_for_obstacle(companion *c, cairn_error *error);
 /* Call it a few times a second. Returns whether l->obstacle has come or gone. */
 bool look_review(look *l, companion *c);
 

@@ -59,10 +59,38 @@ void obstacles_review(companion *c)
     cairn_exit_call(c->process);
 }
 
-static void report(const cairn_refusal *found)
+/* The user of a job script needs to know that all the rest of the job is safe. */
+static void report_for_part(const companion *c, const cairn_refusal *found)
+{
+    char then[64] = "begins again";
+
+    if (found->newest > 0) {
+        (void)snprintf(then, sizeof then, "returns to its snapshot %" PRIu64, found->newest);
+    }
+    if (c->is_script) {
+        cairn_notify(CAIRN_WARNING,
+                     "a command of the script cannot be saved: %s. If the job is interrupted while such a command "
+                     "runs, the script and its files return to the last snapshot before it, and it runs again",
+                     found->cause.text);
+    } else {
+        cairn_notify(CAIRN_WARNING,
+                     "rank %u cannot be saved: %s. If the job is interrupted while that lasts, this step %s, with its "
+                     "files as they were then. The work before it is kept",
+                     found->rank, found->cause.text, then);
+    }
+}
+
+static void report(const companion *c, const cairn_refusal *found)
 {
     char then[64] = "starts from the beginning";
 
+    if (c->is_script && c->obstacles.was_ever_reported) {
+        return;
+    }
+    if (c->is_script || c->is_step) {
+        report_for_part(c, found);
+        return;
+    }
     if (found->newest > 0) {
         (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, found->newest);
     }
@@ -92,7 +120,7 @@ void obstacles_add(void *context, const cairn_refusal *found)
         return;
     }
     if ((is_lasting && (!log->was_ever_reported || found->is_last)) || now - log->since > TEMPORARY_SECONDS) {
-        report(found);
+        report(c, found);
         log->is_reported = true;
         log->is_reported_as_lasting = is_lasting;
         log->was_ever_reported = log->was_ever_reported || is_lasting;
@@ -111,7 +139,7 @@ void obstacles_add_found(companion *c, uint32_t rank, const char *cause)
     log->attempt = log->attempt > found.newest ? log->attempt : found.newest;
     publish(c, rank, cause);
     if (!log->is_reported_as_lasting) {
-        report(&found);
+        report(c, &found);
         log->is_reported = log->is_reported_as_lasting = log->was_ever_reported = true;
     }
     cairn_exit_call(c->process);

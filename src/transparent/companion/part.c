@@ -1,7 +1,7 @@
 #include "transparent/companion/part.h"
 
 #include "foundation/base/array.h"
-#include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
 #include "rank/membership/membership.h"
 #include "rank/runtime/idle.h"
@@ -21,7 +21,7 @@ cairn_status part_check_floor(const companion *c, cairn_error *error)
     char which[48] = "its start";
     uint64_t floor = 0;
     const cairn_status status =
-        c->is_script || c->is_step ? cairn_floor_read(c->process->dir, &floor, error) : CAIRN_OK;
+        c->is_script || c->is_step ? cairn_provisional_floor(c->process->dir, &floor, error) : CAIRN_OK;
 
     if (status != CAIRN_OK || c->snapshot >= floor) {
         return status;

@@ -12,6 +12,7 @@
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
+#include "transparent/companion/pause.h"
 #include "transparent/companion/script.h"
 
 #include <errno.h>
@@ -60,6 +61,7 @@ typedef struct loop {
     double leave_at; /* the run is ending, and the others are told; 0: it is not */
     bool is_finished;
     look look;
+    pauses pauses;
     step_signals signals;
     cairn_look for_signals;
 
@@ -307,6 +309,7 @@ static cairn_status tick(loop *l)
     stacks_serve(c);
     if (c->is_script) {
         script_serve(c, &l->for_signals);
+        pauses_review(&l->pauses, &l->look, c);
     }
     cairn_status status = tell_warning(c);
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;

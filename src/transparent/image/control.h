@@ -7,6 +7,7 @@
 #define CAIRN_IMAGE_CONTROL_H
 
 #include "transparent/image/ipc/table.h"
+#include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
 
 #include <signal.h>
@@ -186,6 +187,7 @@ typedef struct cairn_tree_control {
     int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
     int32_t notes_reads;                 /* the owner empties the slots that follow */
     cairn_reads reads;
+    cairn_pauses pauses;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -36,14 +36,16 @@ static bool read_head(const char *path, head *start)
     return bytes > 0;
 }
 
-/* Whether the dynamic loader will run, and so start an agent that lowers the shield. */
-static bool is_dynamic(const char *path)
+/* Only the dynamic loader starts an agent, which lowers the shield. */
+typedef enum linking { UNKNOWN, STATIC, DYNAMIC } linking;
+
+static linking linking_of(const char *path)
 {
     head start;
     Elf64_Phdr segment = {0};
 
     if (!read_head(path, &start)) {
-        return false;
+        return UNKNOWN;
     }
     if (strncmp(start.text, "#!", 2) == 0) {
         char interpreter[HEAD_BYTES] = "";
@@ -51,41 +53,49 @@ static bool is_dynamic(const char *path)
 
         memcpy(interpreter, name, strcspn(name, " \t\n"));
         if (!read_head(interpreter, &start)) {
-            return false;
+            return UNKNOWN;
         }
     }
     if (memcmp(start.text, ELFMAG, SELFMAG) != 0 || start.elf.e_machine != CAIRN_ARCH_ELF_MACHINE) {
-        return false;
+        return UNKNOWN;
     }
     for (uint64_t i = 0, at = start.elf.e_phoff;
          i < start.elf.e_phnum && at < sizeof start - sizeof segment && segment.p_type != PT_INTERP;
          i++, at += sizeof segment) {
         memcpy(&segment, start.text + at, sizeof segment);
     }
-    return segment.p_type == PT_INTERP;
+    return segment.p_type == PT_INTERP ? DYNAMIC : STATIC;
 }
 
-static bool is_dynamic_in_path(const char *name)
+static linking find_linking(const char *name, bool searches)
 {
     char path[PATH_MAX];
 
+    if (!searches || strchr(name, '/') != NULL) {
+        return linking_of(name);
+    }
     for (const char *at = getenv("PATH"); at != NULL && *at != '\0';) {
         const size_t length = strcspn(at, ":");
 
         if (length + strlen(name) + 2 <= sizeof path) {
             (void)stpcpy(stpcpy(mempcpy(path, at, length), length > 0 ? "/" : ""), name);
             if (CAIRN_SYSTEM_CALL(SYS_faccessat, AT_FDCWD, path, X_OK) == 0) {
-                return is_dynamic(path);
+                return linking_of(path);
             }
         }
         at += length + (at[length] == ':');
     }
-    return false;
+    return UNKNOWN;
+}
+
+bool cairn_is_static(const char *path, bool searches)
+{
+    return find_linking(path, searches) == STATIC;
 }
 
 bool cairn_shield_applies(const cairn_tree_control *control, const char *path, bool searches)
 {
     /* A container may lack the agent's directory. */
     return control->has_signal_filter && CAIRN_SYSTEM_CALL(SYS_faccessat, AT_FDCWD, control->tools, X_OK) == 0 &&
-           (searches && strchr(path, '/') == NULL ? is_dynamic_in_path(path) : is_dynamic(path));
+           find_linking(path, searches) == DYNAMIC;
 }

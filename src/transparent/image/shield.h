@@ -14,5 +14,7 @@
 /* Whether the tree has a signal filter, and this program will have an agent that lowers the shield.
  * With `searches`, a name without a slash is looked up in PATH. */
 bool cairn_shield_applies(const cairn_tree_control *control, const char *path, bool searches);
+/* Whether this is a program for this processor that runs without the dynamic loader. */
+bool cairn_is_static(const char *path, bool searches);
 
 #endif

@@ -85,6 +85,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     (void)snprintf(tree->control->script.dir, sizeof tree->control->script.dir, "%s",
                    options->script_dir != NULL ? options->script_dir : "");
     tree->control->notes_reads = options->notes_reads;
+    tree->control->pauses.offered = options->script_dir != NULL ? CAIRN_PAUSE_BEFORE_OBSTACLE : 0;
     tree->control->script.is_step = options->is_step;
     for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
         tree->control->externals[i].id = options->externals.items[i].id;
@@ -291,6 +292,11 @@ cairn_status cairn_tree_fail(cairn_error *error, cairn_status status, pid_t pid,
 cairn_reads *cairn_tree_reads(cairn_tree *tree)
 {
     return &tree->control->reads;
+}
+
+cairn_pauses *cairn_tree_pauses(cairn_tree *tree)
+{
+    return &tree->control->pauses;
 }
 
 int cairn_tree_descriptor(const cairn_tree *tree)

@@ -159,6 +159,19 @@ cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error);
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
 
+/* Moves the journal of a revoked step into that of its script, whose next undo to a snapshot before
+ * `attempt` rolls back the step's files too. Neither of them runs, and the script has not been
+ * launched since the step began. If the step has an `obstacle` to that, or its journal shows one,
+ * the undo is refused with its text. An interrupted call can be repeated. */
+typedef struct cairn_adoption {
+    const char *script_journal, *step_journal;
+    uint32_t step;
+    uint64_t attempt;
+    const char *obstacle; /* or NULL */
+} cairn_adoption;
+
+cairn_status cairn_journal_adopt(const cairn_adoption *adoption, cairn_error *error);
+
 /* Reads the entries and removed files that an undo to this position needs, of all ranks. It changes
  * nothing, and the job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read.
  * CAIRN_E_MISMATCH: the journal does not reach back to the position. */

@@ -49,6 +49,23 @@ static int give_up(cairn_journal *journal, const char *reason)
 
 typedef enum verdict { ALLOW, KILL, HALT } verdict;
 
+static void explain_failure(const jn_request *request, cairn_error *reason)
+{
+    const char *const subject = request->subject[0] != '\0' ? request->subject : "an open file";
+    char program[CAIRN_PATH_BYTES] = "a program";
+
+    if (request->failure != EXDEV) {
+        (void)cairn_fail(reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s", subject,
+                         strerror(request->failure));
+        return;
+    }
+    (void)cairn_proc_program(request->call->thread, program);
+    (void)cairn_fail(reason, CAIRN_E_IO,
+                     "the change of %s cannot be recorded: %.40s reaches it through a file system that only its "
+                     "container has; bind a directory of the host there",
+                     subject, cairn_path_base(program));
+}
+
 /* A change without a record would cost all snapshots. That is accepted only for a call that could
  * never be recorded; a journal that cannot be written now may be writable after a resume. */
 static verdict commit(cairn_journal *journal, const jn_request *request)
@@ -61,8 +78,7 @@ static verdict commit(cairn_journal *journal, const jn_request *request)
         return KILL;
     }
     if (cannot_record || (written == 0 && request->failure != 0)) {
-        (void)cairn_fail(&reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s",
-                         request->subject[0] != '\0' ? request->subject : "an open file", strerror(request->failure));
+        explain_failure(request, &reason);
         written = give_up(journal, cannot_record ? journal->cannot_record.text : reason.text);
     }
     if (written != 0 && !atomic_load(&journal->is_halted)) {

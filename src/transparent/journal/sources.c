@@ -1,4 +1,5 @@
 /* Chooses the files of the journal that an undo needs, reads them, and removes them. */
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
@@ -11,11 +12,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
-jn_name jn_name_of(const jn_source *source)
+const char *jn_source_directory(const jn_sources *sources, size_t index)
 {
-    return (jn_name){source->is_undo ? "undo" : "segment", source->generation, source->attempt, source->rank};
+    return sources->origins[index].directory != NULL ? sources->origins[index].directory : sources->directory;
 }
 
 static jn_source source_of(jn_name name)
@@ -24,15 +26,30 @@ static jn_source source_of(jn_name name)
         .generation = name.generation, .attempt = name.attempt, .rank = name.rank, .is_undo = jn_is(name, "undo")};
 }
 
+static cairn_status make_room(jn_sources *sources, size_t more, cairn_error *error)
+{
+    const size_t capacity = sources->capacity + more;
+
+    if (!CAIRN_RESIZE(sources->items, capacity) || !CAIRN_RESIZE(sources->headers, capacity) ||
+        !CAIRN_RESIZE(sources->uses, capacity) || !CAIRN_RESIZE(sources->origins, capacity)) {
+        return cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+    }
+    memset(sources->origins + sources->capacity, 0, more * sizeof *sources->origins);
+    sources->capacity = capacity;
+    return CAIRN_OK;
+}
+
 static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t *boots, size_t boot_count,
                                cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     jn_source *source = &sources->items[sources->count];
     jn_header *header = &sources->headers[sources->count];
+    const char *const directory = jn_source_directory(sources, sources->count);
 
     *source = source_of(name);
-    const cairn_status status = jn_read_header(sources->directory, name, header, &source->mtime, error);
+    sources->origins[sources->count].name = name;
+    const cairn_status status = jn_read_header(directory, name, header, &source->mtime, error);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -44,9 +61,39 @@ static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t
         source->is_distant &= boots[i] != header->boot;
     }
     name.kind = "kept";
-    source->kept = jn_copy(jn_path(path, sources->directory, name));
+    source->kept = jn_copy(jn_path(path, directory, name));
     sources->count++;
     return source->kept != NULL ? CAIRN_OK : cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+}
+
+/* The steps that a script has begun after its snapshot are undone together with it, as if their
+ * ranks were its own. Their entries are ordered by the hosts' clocks. */
+static cairn_status add_step(jn_sources *sources, jn_name step, const uint64_t *boots, size_t boot_count,
+                             cairn_error *error)
+{
+    char directory[CAIRN_PATH_BYTES];
+    const uint32_t first_rank = sources->last_rank + 1;
+    jn_listing listing;
+    cairn_status status = jn_list(jn_path(directory, sources->directory, step), &listing, error);
+
+    status = status == CAIRN_OK ? make_room(sources, listing.count, error) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        const size_t index = sources->count;
+
+        if (!jn_is(listing.names[i], "segment")) {
+            continue;
+        }
+        sources->origins[index].directory = jn_copy(directory);
+        status = sources->origins[index].directory != NULL
+                     ? add_source(sources, listing.names[i], boots, boot_count, error)
+                     : cairn_fail_errno(error, ENOMEM, directory, "read");
+        sources->items[index].generation = step.generation;
+        sources->items[index].attempt = step.attempt;
+        sources->items[index].rank += first_rank;
+        sources->last_rank = (uint32_t)jn_max(sources->last_rank, sources->items[index].rank);
+    }
+    free(listing.names);
+    return status;
 }
 
 static cairn_status read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
@@ -137,16 +184,7 @@ cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t 
     cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
 
     status = status == CAIRN_OK ? jn_list(sources->directory, &listing, error) : status;
-    const size_t most = listing.count + 1;
-
-    sources->items = calloc(most, sizeof *sources->items);
-    sources->headers = calloc(most, sizeof *sources->headers);
-    sources->uses = calloc(most, sizeof *sources->uses);
-    if (sources->items == NULL || sources->headers == NULL || sources->uses == NULL) {
-        free(index.names);
-        free(listing.names);
-        return cairn_fail_errno(error, ENOMEM, sources->directory, "read");
-    }
+    status = status == CAIRN_OK ? make_room(sources, listing.count + 1, error) : status;
     for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
         if (jn_is(listing.names[i], "undo") && listing.names[i].generation < sources->generation) {
             status = add_source(sources, listing.names[i], boots, boot_count, error);
@@ -157,9 +195,14 @@ cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t 
     for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
         const jn_source source = source_of(listing.names[i]);
 
-        if (jn_is(listing.names[i], "segment") && source.generation < sources->generation &&
-            jn_use_of(&source, sources->position.attempt, sources->items, undos) != JN_USE_NOTHING) {
+        if (source.generation >= sources->generation ||
+            jn_use_of(&source, sources->position.attempt, sources->items, undos) == JN_USE_NOTHING) {
+            continue;
+        }
+        if (jn_is(listing.names[i], "segment")) {
             status = add_source(sources, listing.names[i], boots, boot_count, error);
+        } else if (jn_is(listing.names[i], "step")) {
+            status = add_step(sources, listing.names[i], boots, boot_count, error);
         }
     }
     for (size_t i = 0; i < sources->count; i++) {
@@ -178,8 +221,9 @@ cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each eac
 
     return sources->uses[index] == JN_USE_NOTHING
                ? CAIRN_OK
-               : jn_read_tallied(sources->directory, jn_name_of(source), &sources->headers[index],
-                                 source->is_distant && !source->is_ended, each, context, error);
+               : jn_read_tallied(jn_source_directory(sources, index), sources->origins[index].name,
+                                 &sources->headers[index], source->is_distant && !source->is_ended, each, context,
+                                 error);
 }
 
 void jn_free_sources(jn_sources *sources)
@@ -187,6 +231,10 @@ void jn_free_sources(jn_sources *sources)
     for (size_t i = 0; i < sources->count; i++) {
         free(sources->items[i].kept);
     }
+    for (size_t i = 0; i < sources->capacity; i++) {
+        free(sources->origins[i].directory);
+    }
+    free(sources->origins);
     free(sources->items);
     free(sources->headers);
     free(sources->uses);

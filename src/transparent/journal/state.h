@@ -15,6 +15,7 @@
  *   sources.c   chooses and reads the files of the journal for an undo
  *   writers.c   ends the processes that may still write to them
  *   audit.c     checks them for `cairn verify`
+ *   adopt.c     takes over the journal of a step that is revoked
  *   journal.c   opens, watches, cuts
  *
  * core/ decides, store/ has the files, intercept/ stops the calls, temporary/ copies what another
@@ -301,7 +302,12 @@ void jn_decode(jn_request *request);
 /* serve.c */
 void *jn_serve(void *journal);
 
-/* sources.c: the files that an undo to `position` reads. */
+/* sources.c: the files that an undo to `position` reads, and where each of them is. */
+typedef struct jn_origin {
+    char *directory; /* NULL: the journal's own */
+    jn_name name;
+} jn_origin;
+
 typedef struct jn_sources {
     const char *directory;
     cairn_journal_position position;
@@ -309,13 +315,15 @@ typedef struct jn_sources {
     jn_source *items;
     jn_header *headers;
     jn_use *uses;
-    size_t count;
+    jn_origin *origins;
+    size_t count, capacity;
+    uint32_t last_rank; /* of those that the ranks of revoked steps get; 0: there are none */
 } jn_sources;
 
 /* `boots` has the cairn_place_host of hosts that are running. CAIRN_E_MISMATCH: the
  * journal does not reach back to the position. */
 cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error);
-jn_name jn_name_of(const jn_source *source);
+const char *jn_source_directory(const jn_sources *sources, size_t index);
 cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
 void jn_free_sources(jn_sources *sources);
 /* Removes the segments, or the logs, of these attempts in generations before `generation`. */

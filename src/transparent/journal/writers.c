@@ -45,7 +45,7 @@ cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_err
             continue;
         }
         if (sources->headers[i].boot == boot) { /* the undo must not rest on entries that may yet be lost */
-            (void)jn_sync_path(jn_path(path, sources->directory, jn_name_of(&sources->items[i])));
+            (void)jn_sync_path(jn_path(path, jn_source_directory(sources, i), sources->origins[i].name));
         }
         must_wait |= sources->headers[i].place != here;
         if (sources->headers[i].place == here &&

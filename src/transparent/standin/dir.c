@@ -4,8 +4,10 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "transparent/image/agent/agent.h"
 
 #include <errno.h>
@@ -124,20 +126,47 @@ static bool has_effect(uint64_t number, cairn_rundir_entry effect, uint64_t inde
 
 bool save_script(uint64_t number)
 {
-    const bool is_saved = request_snapshot(number).result == CAIRN_REPLY_COMMITTED;
+    const cairn_snapshot_reply reply = request_snapshot(number);
+    const bool is_saved = reply.result == CAIRN_REPLY_COMMITTED;
     section s;
 
     if (is_saved) {
         section_begin(&s, number);
         (void)note_saved(&s, true);
+        (void)cairn_floor_raise(s.dir, reply.snapshot, &s.error); /* which confirms the provisional steps */
+        (void)cairn_news_ring(s.dir);
         section_end(&s);
     }
     return is_saved;
 }
 
+/* A step that stays must not run beside one that may be revoked, since it could use that one's
+ * files. Each stand-in looks for the other kind after it has shown its own, so one of two sees the
+ * other. */
+static bool becomes_provisional(section *s, uint64_t attempt)
+{
+    return cairn_provisional_mark(s->dir, s->step, attempt, &s->error) == CAIRN_OK &&
+           !cairn_provisional_has_firm_rival(s->dir);
+}
+
+void confirm_rivals(section *s)
+{
+    uint64_t highest = 0;
+    uint64_t firm = 0;
+
+    if (s->error.status != CAIRN_OK || !cairn_rundir_has(s->dir, RUNDIR_PROVISIONAL_FLOOR)) {
+        return;
+    }
+    (void)cairn_provisional_floor(s->dir, &highest, &s->error);
+    (void)cairn_floor_read(s->dir, &firm, &s->error);
+    if (s->error.status == CAIRN_OK && highest > firm) {
+        (void)cairn_floor_raise(s->dir, highest, &s->error);
+    }
+}
+
 /* An attempt that meets an obstacle has a number too. Every later snapshot has a higher one, so
  * that number as the floor excludes just those that lack this call. */
-bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
+bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index, bool is_revocable)
 {
     const double began = cairn_monotonic();
     cairn_snapshot_reply reply = request_snapshot(number);
@@ -154,6 +183,9 @@ bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index)
     section_begin(&s, number);
     if (reply.result == CAIRN_REPLY_FAILED || reply.snapshot == 0) { /* a full disk can be cured */
         (void)cairn_fail(&s.error, CAIRN_E_FULL, "the script cannot be saved: %s", reply.text);
+    } else if (reply.result == CAIRN_REPLY_REFUSED && is_revocable && becomes_provisional(&s, reply.snapshot)) {
+        section_end(&s);
+        return false;
     } else {
         (void)cairn_floor_raise(s.dir, reply.snapshot, &s.error);
     }

@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/standin.h"
 
@@ -41,9 +42,9 @@ typedef struct standin {
     bool is_told;      /* the step's supervisor has found this process, and so tells it of changes */
 } standin;
 
-static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t index)
+static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t index, bool is_revocable)
 {
-    self->unsaved_at = make_permanent(self->number, effect, index) ? 0 : cairn_monotonic();
+    self->unsaved_at = make_permanent(self->number, effect, index, is_revocable) ? 0 : cairn_monotonic();
     self->next_save = self->unsaved_at + 1;
 }
 
@@ -117,7 +118,7 @@ static void deliver_signals(standin *self)
     if (received == signals.delivered) {
         return;
     }
-    prepare_effect(self, RUNDIR_STEP_SIGNAL, received);
+    prepare_effect(self, RUNDIR_STEP_SIGNAL, received, false);
     section_begin(&s, self->number);
     for (; signals.delivered != received && s.error.status == CAIRN_OK; signals.delivered++) {
         (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
@@ -151,6 +152,27 @@ static void create_step(standin *self)
     section_end(&s);
 }
 
+/* Another stand-in's snapshot may have this one from just before its step became provisional. */
+static bool is_revoked(const standin *self)
+{
+    section s;
+
+    section_begin(&s, self->number);
+    const bool is = cairn_provisional_is_revoked(s.step);
+    section_end(&s);
+    return is;
+}
+
+static void prepare_step(standin *self, const cairn_step_request *request)
+{
+    self->mark = -1;
+    do {
+        cairn_close(&self->mark);
+        create_step(self);
+        prepare_effect(self, RUNDIR_STEP_REQUEST, 0, !cairn_step_request_is_command(request));
+    } while (is_revoked(self));
+}
+
 /* The request may be there from before a rollback, and the step may even have ended. */
 static void publish(standin *self, cairn_step_request *request)
 {
@@ -173,6 +195,9 @@ static void publish(standin *self, cairn_step_request *request)
     }
     if (is_new && s.error.status == CAIRN_OK) {
         (void)cairn_step_request_write(s.step, request, &s.error);
+    }
+    if (self->unsaved_at <= 0) {
+        confirm_rivals(&s);
     }
     (void)cairn_news_ring(s.dir);
     section_end(&s);
@@ -203,6 +228,14 @@ static void check_request(section *s)
     }
 }
 
+/* The supervisor has revoked the step for an older snapshot than the one that was then restored. */
+static void check_result(section *s)
+{
+    if (s->error.status == CAIRN_OK && cairn_provisional_is_revoked(s->step)) {
+        (void)cairn_fail(&s->error, CAIRN_E_CORRUPT, "%.300s has been undone. Use --start-over", s->step);
+    }
+}
+
 /* The result is read first, so that the sizes which follow it are final. */
 static void review(standin *self)
 {
@@ -212,6 +245,7 @@ static void review(standin *self)
     cairn_close(&self->outputs[0].file); /* a review goes by the names, and so notices a lost file */
     if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
         self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
+        check_result(&s);
     } else if (!self->has_result) {
         check_request(&s);
     }
@@ -381,8 +415,7 @@ int main(int argc, char **argv)
         cairn_step_request_free(&request);
         return CAIRN_EXIT_FAILURE;
     }
-    create_step(&self);
-    prepare_effect(&self, RUNDIR_STEP_REQUEST, 0);
+    prepare_step(&self, &request);
     publish(&self, &request);
     cairn_step_request_free(&request);
     return await_step(&self);

@@ -37,9 +37,12 @@ int64_t section_size(section *s, cairn_rundir_entry entry);
 void section_end(section *s);
 
 /* Returns when the script can no longer be rolled back to before this call. `effect` and `index`
- * name the step's file that is written next. Returns false if the script could not be saved: it
- * then cannot be restored at all, until it is saved. */
-bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index);
+ * name the step's file that is written next. Returns false if the script could not be saved. A step
+ * that `is_revocable` is then provisional (rundir/steps/provisional.h). After any other effect the
+ * script cannot be restored at all, until it is saved. */
+bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index, bool is_revocable);
+/* After the request of a step that is not provisional. */
+void confirm_rivals(section *s);
 /* Tries that again, and returns whether it has succeeded. */
 bool save_script(uint64_t number);
 /* The pause between two looks at DIR, when nothing has happened since then (cairn_monotonic). */

@@ -8,6 +8,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -60,12 +61,16 @@ void contents_progress(const char *dir, cairn_pack *text)
 {
     char step[CAIRN_PATH_BYTES];
     char request[CAIRN_PATH_BYTES];
+    const uint64_t saved = newest_snapshot(dir);
     uint64_t ended = 0;
     uint64_t snapshots = 0;
     bool has_live_step = false;
 
     for (uint64_t number = 1; find_step(step, dir, number); number++) {
         (void)cairn_rundir_child(request, step, RUNDIR_STEP_REQUEST, 0, NULL);
+        if (cairn_provisional_is_revoked(step) || cairn_provisional_attempt(step) > saved) {
+            continue; /* the script will start it anew */
+        }
         if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
             ended++;
         } else if (access(request, F_OK) == 0) {
@@ -74,7 +79,7 @@ void contents_progress(const char *dir, cairn_pack *text)
         }
     }
     cairn_pack_printf(text, "%" PRIu64 " steps, %s snapshot %" PRIu64, ended, has_live_step ? "their" : "its",
-                      has_live_step ? snapshots : newest_snapshot(dir));
+                      has_live_step ? snapshots : saved);
 }
 
 static void remove_entries(const char *dir, const cairn_rundir_entry *entries, size_t count)

@@ -38,7 +38,9 @@ static cairn_step_action on_news(cairn_step_set *set, cairn_step_life *life, con
     if (event->answer) {
         life->state = CAIRN_STEP_WAITING;
         set->is_restored = true;
-        set->newest_request = life->number > set->newest_request ? life->number : set->newest_request;
+    }
+    if (event->answer == CAIRN_STEP_REQUESTED && life->number > set->newest_request) {
+        set->newest_request = life->number;
     }
     return CAIRN_STEP_DO_NOTHING;
 }
@@ -115,9 +117,9 @@ static cairn_step_action on_child_ended(cairn_step_set *set, cairn_step_life *li
     return CAIRN_STEP_DO_REPORT_DEATH;
 }
 
-/* A step is requested only when the floor is a snapshot from after its creation. So the request of
- * a step that was created after another's stand-in had ended shows that the latter never
- * returns. */
+/* Unless it is provisional, a step is requested only when the floor is a snapshot from after its
+ * creation. So the request of a step that was created after another's stand-in had ended shows that
+ * the latter never returns. */
 static cairn_step_action on_tidy(const cairn_step_set *set, cairn_step_life *life, const cairn_step_event *event)
 {
     if (event->action == CAIRN_STEP_DO_HAS_STANDIN) {

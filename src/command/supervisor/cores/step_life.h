@@ -23,6 +23,12 @@ typedef enum cairn_step_state {
     CAIRN_STEP_FORGOTTEN
 } cairn_step_state;
 
+typedef enum cairn_step_request_kind {
+    CAIRN_STEP_NO_REQUEST,
+    CAIRN_STEP_REQUESTED,
+    CAIRN_STEP_PROVISIONAL /* the script may still return to before it (rundir/steps/provisional.h) */
+} cairn_step_request_kind;
+
 /* It starts with its number, and zeros. */
 typedef struct cairn_step_life {
     uint64_t number;
@@ -40,7 +46,7 @@ typedef struct cairn_step_life {
 typedef struct cairn_step_set {
     uint32_t restarts;
     bool is_restored;        /* the script is known to have run in this launch */
-    uint64_t newest_request; /* the highest step that it has requested in this launch */
+    uint64_t newest_request; /* the highest step of this launch that is not provisional */
     bool is_stopping;
 
     /* These two describe the current tick. */
@@ -67,7 +73,7 @@ typedef struct cairn_step_set {
 /* The answer is yes or no, or whether the action has succeeded. Those up to NEXT_NUMBER only look. */
 #define CAIRN_STEP_ACTIONS(X)                                                                                          \
     X(NOTHING, "")                                                                                                     \
-    X(HAS_REQUEST, "")                                                                                                 \
+    X(HAS_REQUEST, "") /* the answer is a cairn_step_request_kind */                                                   \
     X(HAS_BEGUN, "")                                                                                                   \
     X(HAS_LOCK, "") /* its child has, and so has its processors */                                                     \
     X(HAS_RESULT, "")                                                                                                  \

@@ -6,6 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
@@ -59,10 +60,14 @@ void cairn_step_discard_state(const char *step)
         RUNDIR_TRANSPARENT, RUNDIR_SNAPSHOTS, RUNDIR_ASIDE, RUNDIR_CONSENSUS, RUNDIR_STATUS, RUNDIR_LAST_NUMBER,
         RUNDIR_OUTPUT_COPY, RUNDIR_SITE,      RUNDIR_FLOOR, RUNDIR_SIGNALS,   RUNDIR_TASKS,
     };
+    const bool may_be_revoked = cairn_provisional_attempt(step) != 0;
     char path[CAIRN_PATH_BYTES];
 
     prune_pool(step);
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
+        if (may_be_revoked && (entries[i] == RUNDIR_TRANSPARENT || entries[i] == RUNDIR_TASKS)) {
+            continue;
+        }
         (void)cairn_rundir_path(path, step, entries[i], NULL);
         (void)cairn_rundir_remove(path, entries[i], NULL);
     }

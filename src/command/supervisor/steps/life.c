@@ -10,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -47,7 +48,7 @@ static void find_directories(cairn_steps *steps)
         if (!CAIRN_RESERVE(steps->of, steps->capacity, steps->count + 1)) {
             return;
         }
-        steps->of[steps->count++] = (step){.life.number = steps->next};
+        steps->of[steps->count++] = (step){.life.number = steps->next, .provisional = cairn_provisional_attempt(path)};
         cairn_steps_tell(steps, steps->count - 1,
                          (cairn_step_event){.kind = CAIRN_STEP_ON_FOUND, .has_result = has_ended});
     }
@@ -99,6 +100,15 @@ static bool tell_to_end(const cairn_steps *steps, uint64_t number, const char *p
     return cairn_part_signals_append(path, (cairn_part_signal){CAIRN_SIGNAL_ENDS, SIGKILL}, NULL) == CAIRN_OK;
 }
 
+static cairn_step_request_kind find_request(const cairn_steps *steps, step *s, const char *path)
+{
+    if (!cairn_steps_has_file(steps, s->life.number, RUNDIR_STEP_REQUEST)) {
+        return CAIRN_STEP_NO_REQUEST;
+    }
+    s->provisional = cairn_provisional_attempt(path);
+    return s->provisional != 0 ? CAIRN_STEP_PROVISIONAL : CAIRN_STEP_REQUESTED;
+}
+
 static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
 {
     const uint64_t number = s->life.number;
@@ -108,7 +118,7 @@ static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
     (void)cairn_steps_path(path, steps, number);
     switch (event->action) {
     case CAIRN_STEP_DO_HAS_REQUEST:
-        return cairn_steps_has_file(steps, number, RUNDIR_STEP_REQUEST);
+        return find_request(steps, s, path);
     case CAIRN_STEP_DO_HAS_BEGUN:
         return cairn_rundir_has(path, RUNDIR_RECORD);
     case CAIRN_STEP_DO_HAS_LOCK:

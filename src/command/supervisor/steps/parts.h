@@ -10,6 +10,7 @@
 typedef struct step {
     cairn_step_life life;
     pid_t child;
+    uint64_t provisional; /* its mark, until it is confirmed and has ended; 0: none */
     double started;
     cairn_pid_handle standin; /* in the current launch of the script */
 } step;
@@ -43,6 +44,10 @@ void cairn_steps_find_requests(cairn_steps *steps);
 /* These give an event to the step with this index, or to each, and may move the list. */
 void cairn_steps_tell(cairn_steps *steps, size_t index, cairn_step_event event);
 void cairn_steps_tell_each(cairn_steps *steps, cairn_step_event_kind kind);
+
+/* --- revoke.c --- */
+/* Confirms the provisional steps that this snapshot or the script's floor knows. */
+void cairn_steps_confirm(cairn_steps *steps, uint64_t snapshot);
 
 /* --- children.c --- */
 void cairn_steps_pass_notices(const cairn_steps *steps);

@@ -77,6 +77,7 @@ void cairn_steps_serve(cairn_steps *steps, bool has_news)
     }
     if (has_news) {
         cairn_steps_find_requests(steps);
+        cairn_steps_confirm(steps, 0);
     }
     if (steps->reply[0] != '\0') {
         take_reply(steps);
@@ -163,7 +164,7 @@ cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *option
 }
 
 /* A finished run may go back only to a snapshot that the user keeps. */
-static void discard_streams_if_finished(const cairn_steps *steps)
+static void discard_streams_if_finished(cairn_steps *steps)
 {
     const char *const dir = steps->options->dir;
     char path[CAIRN_PATH_BYTES];
@@ -171,6 +172,7 @@ static void discard_streams_if_finished(const cairn_steps *steps)
 
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->finished &&
         !cairn_store_has_kept(dir, record->run)) {
+        cairn_steps_confirm(steps, UINT64_MAX);
         cairn_steps_discard_shared(dir);
         for (size_t i = 0; i < steps->count; i++) {
             cairn_step_discard_streams(cairn_steps_path(path, steps, steps->of[i].life.number));

@@ -3,6 +3,7 @@
  *
  *   set.c      the events of a tick, and the snapshots of the script that they need
  *   life.c     finds the steps, and carries out what ../cores/step_life.h decides
+ *   revoke.c   confirms or revokes the steps that began while the script could not be saved
  *   children.c signals to the children, and their end
  *   child.c    a child's command line
  *   standin.c  whether the script still waits for a step
@@ -23,6 +24,7 @@
 #define CAIRN_STEPS_LOSS_BYTES 512
 
 typedef struct cairn_steps cairn_steps;
+struct cairn_run_record;
 
 /* What the steps mean for the end of the run. */
 typedef struct cairn_steps_outcome {
@@ -37,6 +39,9 @@ cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *option
                               cairn_console *console, cairn_error *error);
 void cairn_steps_close(cairn_steps *steps);
 
+/* Before each launch of the script: ends the steps that its snapshot does not know, and leaves
+ * their files to its rollback. */
+cairn_status cairn_steps_revoke(cairn_steps *steps, const struct cairn_run_record *record, cairn_error *error);
 /* The script was launched by this process, or with 0, is gone. */
 void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);
 /* Becomes readable when a step has a message for the user. */

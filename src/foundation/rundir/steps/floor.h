@@ -10,5 +10,8 @@
 cairn_status cairn_floor_raise(const char *dir, uint64_t snapshot, cairn_error *error);
 /* 0: the run may roll back to its start. */
 cairn_status cairn_floor_read(const char *dir, uint64_t *snapshot, cairn_error *error);
+/* The same for another file that holds a snapshot's number in this way. */
+cairn_status cairn_floor_file_raise(const char *path, uint64_t snapshot, cairn_error *error);
+cairn_status cairn_floor_file_read(const char *path, uint64_t *snapshot, cairn_error *error);
 
 #endif

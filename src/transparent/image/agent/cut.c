@@ -5,6 +5,7 @@
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/system_v.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/vdso.h"
@@ -304,5 +305,6 @@ __attribute__((constructor)) static void start(void)
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }
     cairn_shield_lower();
+    cairn_pause_at_start();
     errno = error_number;
 }

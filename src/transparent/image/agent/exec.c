@@ -2,6 +2,7 @@
  * signal is ignored from just before, until the new program's agent is ready, or for good if it has
  * none. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/introduce.h"
 
@@ -57,6 +58,7 @@ static int execute(const char *path, char *const argv[], char *const environment
     char buffer[CAIRN_PROC_PATH_BYTES];
     uint64_t mask = 0;
 
+    cairn_pause_before_exec(path, searches);
     path = cairn_paths_translate(path, buffer);
     cairn_reads_note_code(path); /* a static program has no agent to do so */
     environment = WITH_LIBRARIES(environment);

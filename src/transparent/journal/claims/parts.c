@@ -8,6 +8,7 @@
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "transparent/journal/claims/sharing.h"
 
 #include <errno.h>
@@ -138,7 +139,7 @@ int jn_read_standing(void *context, uint32_t number, jn_standing *standing)
         }
         known->committed = committed;
         /* A floor that seems too low only makes this part wait, or raise it again. */
-        (void)cairn_floor_read(dir_of(path, sharing, number), &known->floor, NULL);
+        (void)cairn_provisional_floor(dir_of(path, sharing, number), &known->floor, NULL);
         known->has_ended = jn_part_has_ended(sharing, number);
         part->read_in = sharing->round;
     }

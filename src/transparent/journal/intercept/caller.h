@@ -48,7 +48,7 @@ typedef struct jn_place {
 } jn_place;
 
 /* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
- * it sees other files under the path than this process. Other errors of a path fail its call
+ * it leads into a lasting file system that this process lacks. Other errors of a path fail its call
  * too. */
 int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */

@@ -1,10 +1,12 @@
 /* Resolves the paths of another process. It goes one component at a time, because /proc/self, and
  * so /dev/stdout and /dev/fd, would otherwise lead to this process. */
+#include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/intercept/caller.h"
+#include "transparent/journal/intercept/mounts.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -89,7 +91,7 @@ static int use_present_name(const jn_disk *disk, char **path)
     return *path == NULL ? ENOMEM : 0;
 }
 
-int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
+static int resolve_link(const jn_files *files, pid_t thread, const char *link, jn_place *place)
 {
     int failure = jn_look_through(link, false, &place->state);
 
@@ -109,7 +111,15 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
          * back. */
         place->state.links = cairn_fs_type_at(link) == CAIRN_FS_PROC ? 0 : place->state.links;
     }
+    if (failure == 0 && place->state.links > 0) {
+        jn_find_across_mounts(files, thread, link, place);
+    }
     return failure;
+}
+
+int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
+{
+    return resolve_link(files, (pid_t)cairn_leading_u64(link + strlen(JN_PROC "/"), 0), link, place);
 }
 
 typedef struct walk {
@@ -144,9 +154,12 @@ static int enter(walk *w, const char *name)
 {
     const int next = openat(w->fd, name, O_PATH | O_CLOEXEC);
 
+    if (next < 0) {
+        return errno;
+    }
     cairn_close(&w->fd);
     w->fd = next;
-    return next < 0 ? errno : 0;
+    return 0;
 }
 
 /* In the /proc of the caller's PID namespace these links lead nowhere for this process. */
@@ -206,33 +219,49 @@ static size_t directory_length(const char *text)
     return slash == NULL ? 0 : (size_t)(slash - text) + 1;
 }
 
+/* Examines what the first `length` bytes of a path lead to for the caller. */
+static bool look_as_caller(pid_t thread, int directory, const char *text, size_t length, jn_state *state)
+{
+    char start[JN_LINK_BYTES];
+    char link[CAIRN_PATH_BYTES];
+
+    if (text[0] == '/') {
+        (void)snprintf(start, sizeof start, JN_PROC "/%d/root", thread);
+    } else {
+        (void)jn_link_of(start, thread, directory);
+    }
+    return (size_t)snprintf(link, sizeof link, "%s/%.*s", start, (int)length, text) < sizeof link &&
+           jn_look_through(link, false, state) == 0;
+}
+
 /* Finds the directory of `text` without a walk: if that has led to it before and still does, and if
  * it is still at its path. */
 static const jn_directory *reach_again(jn_disk *disk, pid_t thread, int directory, const char *text)
 {
     const size_t length = directory_length(text);
     const jn_directory *known = jn_directory_called(disk, text, length, NULL);
-    char start[JN_LINK_BYTES];
-    char link[CAIRN_PATH_BYTES];
     jn_state reached;
     jn_state named;
 
     if (known == NULL || (known == disk->reached && directory == disk->reached_from)) {
         return known;
     }
-    if (text[0] == '/') {
-        (void)snprintf(start, sizeof start, JN_PROC "/%d/root", thread);
-    } else {
-        (void)jn_link_of(start, thread, directory);
-    }
-    if ((size_t)snprintf(link, sizeof link, "%s/%.*s", start, (int)length, text) >= sizeof link ||
-        jn_look_through(link, false, &reached) != 0) {
+    if (!look_as_caller(thread, directory, text, length, &reached)) {
         return NULL;
     }
     known = jn_directory_called(disk, text, length, &reached);
     disk->reached = known != NULL && jn_look(known->path, &named) == 0 && is_same_node(&named, &reached) ? known : NULL;
     disk->reached_from = directory;
     return disk->reached;
+}
+
+/* A container may have mounted another file on the name of this one. */
+static bool is_same_for_caller(pid_t thread, int directory, const char *text, const jn_state *state)
+{
+    jn_state reached;
+
+    return !S_ISREG(state->mode) ||
+           (look_as_caller(thread, directory, text, strlen(text), &reached) && is_same_node(&reached, state));
 }
 
 static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
@@ -242,7 +271,8 @@ static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char
     const jn_directory *known = is_name ? reach_again(disk, thread, directory, text) : NULL;
 
     if (known != NULL && (place->path = jn_join(known->path, name)) != NULL &&
-        disk->files.look(disk, place->path, true, &place->state) == 0 && !(follows && S_ISLNK(place->state.mode))) {
+        disk->files.look(disk, place->path, true, &place->state) == 0 &&
+        (!follows || (!S_ISLNK(place->state.mode) && is_same_for_caller(thread, directory, text, &place->state)))) {
         place->directory = known->state;
         return true;
     }
@@ -250,9 +280,59 @@ static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char
     return false;
 }
 
-static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+/* Describes the end of a walk: `name` in the directory w->fd, or with NULL w->fd itself. */
+static int arrive(jn_disk *disk, walk *w, const char *text, const char *name, jn_place *place)
 {
     const jn_files *files = &disk->files;
+    char link[JN_LINK_BYTES];
+    int failure = resolve_link(files, w->thread, own_link(link, w->fd), place);
+
+    if (failure != 0) {
+        return failure;
+    }
+    if (name == NULL) {
+        place->fd = w->fd;
+        w->fd = -1;
+        (void)own_link(place->link, place->fd);
+        return 0;
+    }
+    if (place->path == NULL || !S_ISDIR(place->state.mode)) {
+        return S_ISDIR(place->state.mode) && place->state.links > 0 ? EXDEV : ENOENT;
+    }
+    char *path = jn_join(place->path, name);
+
+    if (!w->has_left_text && strcmp(text + directory_length(text), name) == 0) {
+        jn_remember_directory(disk, text, directory_length(text), place->path, &place->state, w->fd);
+    }
+    free(place->path);
+    place->path = path;
+    place->directory = place->state;
+    failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &place->state);
+    return failure == ENAMETOOLONG ? ENOENT : failure;
+}
+
+/* Whether the caller finds a file under `name` that is mounted there from elsewhere. */
+static bool has_mounted_file(const walk *w, const char *name, const jn_place *place)
+{
+    char link[JN_LINK_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    jn_state found;
+
+    (void)snprintf(path, sizeof path, "%s/%s", own_link(link, w->fd), name);
+    return place->state.mode != 0 && jn_look_through(path, false, &found) == 0 && S_ISREG(found.mode) &&
+           !is_same_node(&found, &place->state);
+}
+
+/* FUSE lets no process in from outside the user namespace that has mounted it. */
+static bool is_shut_out(const walk *w)
+{
+    struct stat about;
+
+    return cairn_fs_type(w->fd) == CAIRN_FS_FUSE && fstat(w->fd, &about) != 0 && errno == EACCES;
+}
+
+static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
     char link[JN_LINK_BYTES];
     walk w = {.thread = thread, .fd = -1};
     const char *name = NULL;
@@ -260,25 +340,14 @@ static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *
 
     failure = failure != 0 ? failure : redirect(&w, text);
     failure = failure != 0 ? failure : walk_path(&w, follows, &name);
-    failure = failure != 0 ? failure : jn_resolve_link(files, own_link(link, w.fd), place);
-    if (failure == 0 && name == NULL) {
-        place->fd = w.fd;
-        w.fd = -1;
-        (void)own_link(place->link, place->fd);
-    } else if (failure == 0 && (place->path == NULL || !S_ISDIR(place->state.mode))) {
-        failure = S_ISDIR(place->state.mode) && place->state.links > 0 ? EXDEV : ENOENT;
-    } else if (failure == 0) {
-        char *path = jn_join(place->path, name);
-
-        if (!w.has_left_text && strcmp(text + directory_length(text), name) == 0) {
-            jn_remember_directory(disk, text, directory_length(text), place->path, &place->state, w.fd);
-        }
-        free(place->path);
-        place->path = path;
-        place->directory = place->state;
-        failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &place->state);
-        failure = failure == ENAMETOOLONG ? ENOENT : failure;
+    failure = failure != 0 ? failure : arrive(disk, &w, text, name, place);
+    if (follows && name != NULL && has_mounted_file(&w, name, place)) {
+        jn_place_free(place);
+        failure = enter(&w, name);
+        failure = failure != 0 ? failure : arrive(disk, &w, text, NULL, place);
+        failure = failure == 0 && place->path == NULL && place->state.links > 0 ? EXDEV : failure;
     }
+    failure = failure == EACCES && is_shut_out(&w) ? EXDEV : failure;
     cairn_close(&w.fd);
     free(w.text);
     return failure;

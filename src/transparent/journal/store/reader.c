@@ -55,7 +55,7 @@ uint64_t jn_record_bytes(const jn_entry *entry)
 
 static bool parse_name(const char *text, jn_name *name)
 {
-    static const char *const kinds[] = {"segment", "kept", "broken", "undo", "deleted", "temporary", "tallies"};
+    static const char *const kinds[] = {"segment", "kept", "broken", "undo", "deleted", "temporary", "tallies", "step"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
         const char *at = text;

@@ -7,6 +7,7 @@
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
  *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
+ *   step-G-A-N/    the journal of step N, which is revoked and so counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop

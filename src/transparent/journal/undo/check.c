@@ -20,8 +20,8 @@ static int read_payload(void *context, const jn_item *item, void *data)
 {
     const jn_undo *u = context;
 
-    return jn_read_payload(u->sources.directory, jn_name_of(&u->sources.items[item->source]), item->place, &item->entry,
-                           data);
+    return jn_read_payload(jn_source_directory(&u->sources, item->source), u->sources.origins[item->source].name,
+                           item->place, &item->entry, data);
 }
 
 /* Whether the undo would only take the job's own bytes out of the file. */
@@ -178,6 +178,20 @@ static cairn_status load(jn_undo *u)
     return status;
 }
 
+/* Only the rank that has made what is ahead can repeat it, and a revoked step never runs again. */
+static cairn_status check_revoked(const jn_undo *u)
+{
+    for (size_t i = 0; u->sources.last_rank > 0 && !u->force && i < u->plan.ahead.count; i++) {
+        if (u->plan.ahead.items[i].rank != 0) {
+            return cairn_fail(u->error, CAIRN_E_MISMATCH,
+                              "a step that must run again has changed %.250s, which other jobs use too. No file was "
+                              "touched. Add --force to leave that change, which the step then makes a second time",
+                              u->plan.ahead.items[i].path);
+        }
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status check(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -228,7 +242,11 @@ static cairn_status check(jn_undo *u)
         jn_debug_refused(u);
         return jn_explain(u);
     }
-    if (journal->temporary.scratch.is_on) { /* they go when the run meets that host again */
+    if (check_revoked(u) != CAIRN_OK) {
+        return CAIRN_E_MISMATCH;
+    }
+    /* They go when the run meets that host again, unless they are a revoked step's. */
+    if (journal->temporary.scratch.is_on && u->sources.last_rank == 0) {
         u->plan.skipped.count = 0;
     }
     jn_warn_of_plan(u);

@@ -2,6 +2,7 @@
  * tells the owner of a child that was killed, which a wrapper script would turn into an exit
  * status. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
 
 #include <pthread.h>
@@ -89,6 +90,7 @@ static int spawn(bool searches, pid_t *pid, const char *path, const posix_spawn_
     posix_spawnattr_t shielded;
     pid_t real = 0;
 
+    cairn_pause_before_exec(path, searches);
     cairn_reads_note_code(path);
     attributes = shield(attributes, path, searches, &shielded);
     environment = CAIRN_WITH_LIBRARIES(environment);
@@ -175,6 +177,7 @@ static long await_child(idtype_t type, pid_t real, int options, bool *has_child)
 static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struct rusage *usage)
 {
     const wait_result outer = exchange(&(wait_result){0});
+    const int64_t began = cairn_pause_before_child_ends();
     uint32_t restores;
     long result;
     int cancel_type;
@@ -199,6 +202,7 @@ static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struc
     if (cairn_self.control != NULL && restores == cairn_self.restores && (options & WNOWAIT) == 0 &&
         (code == CLD_EXITED || code == CLD_KILLED || code == CLD_DUMPED)) {
         cairn_self.control->sent[own.info.si_pid] = 0; /* for the next process with this id */
+        cairn_pause_after_child(began);
     }
     if (info != NULL && result == 0) {
         *info = own.info;

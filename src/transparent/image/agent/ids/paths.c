@@ -1,6 +1,7 @@
 /* Paths in /proc that a restore would change: those with a process id or a thread id, and the link
  * to the executable, which names the loader. A tree in a PID namespace needs neither as a rule. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
 
 #include <fcntl.h>
@@ -91,6 +92,8 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 static int open_at(int directory, const char *path, int flags, mode_t mode)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
+
+    cairn_pause_before_open(path);
     const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
 
     if (fd >= 0 && (flags & (O_ACCMODE | O_PATH)) == O_RDONLY) {

@@ -10,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -45,6 +46,13 @@ bool jn_has_result(const jn_scratch *scratch, uint64_t part)
     return access(path, F_OK) == 0;
 }
 
+bool jn_is_revoked(const jn_scratch *scratch, uint64_t part)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    return part != 0 && cairn_provisional_is_revoked(dir_of(step, scratch, part));
+}
+
 /* The oldest and the newest committed snapshot of a part, or zeros. */
 static jn_range committed(const jn_scratch *scratch, uint64_t part)
 {
@@ -76,7 +84,7 @@ bool jn_list_counts(const jn_scratch_log *log, jn_list_name name)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
 
-    return (name.part != scratch->part && jn_has_result(scratch, name.part)) ||
+    return (name.part != scratch->part && jn_has_result(scratch, name.part) && !jn_is_revoked(scratch, name.part)) ||
            name.attempt <= jn_snapshot_of(scratch, name.part);
 }
 
@@ -85,6 +93,9 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
     char step[CAIRN_PATH_BYTES];
     uint64_t floor = 0;
 
+    if (jn_is_revoked(scratch, name.part) || cairn_provisional_attempt(dir_of(step, scratch, name.part)) != 0) {
+        return false;
+    }
     (void)cairn_floor_read(dir_of(step, scratch, name.part), &floor, NULL);
     return name.attempt <= floor || jn_has_result(scratch, name.part) ||
            name.attempt <= committed(scratch, name.part).from;
@@ -312,7 +323,8 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
 
     log->count = 0;
     for (size_t i = 0; i < before; i++) {
-        if (log->lists[i].part != scratch->part || log->lists[i].attempt <= scratch->attempt) {
+        if (log->lists[i].part == scratch->part ? log->lists[i].attempt <= scratch->attempt
+                                                : !jn_is_revoked(scratch, log->lists[i].part)) {
             log->lists[log->count++] = log->lists[i];
         } else if (unlink(list_path(path, log, log->lists[i])) != 0) {
             return cairn_fail_errno(error, errno, path, "remove");

@@ -62,7 +62,8 @@ static cairn_status check_killed(const rebuilding *r)
 
     CAIRN_DIR_EACH(entry, r->log->directory) {
         if (status != CAIRN_OK || !jn_is_announcement(entry.name, &part) ||
-            !jn_has_result(&r->journal->temporary.scratch, part)) {
+            !jn_has_result(&r->journal->temporary.scratch, part) ||
+            jn_is_revoked(&r->journal->temporary.scratch, part)) {
             continue;
         }
         (void)cairn_file_read_start(cairn_path_join(path, r->log->directory, entry.name), first, sizeof first);

@@ -163,6 +163,8 @@ cairn_status jn_pack_extract(const jn_scratch_log *log, const jn_scratch_item *i
 /* log.c */
 const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
 bool jn_has_result(const jn_scratch *scratch, uint64_t part);
+/* Such a step has a result, but none of its lists counts (rundir/steps/provisional.h). */
+bool jn_is_revoked(const jn_scratch *scratch, uint64_t part);
 /* The snapshot from which an unfinished part continues, or 0. */
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part);
 /* Whether anything was ever appended. It needs no lock. */

@@ -1,0 +1,102 @@
+#include "foundation/rundir/steps/provisional.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static const char *path_in(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry)
+{
+    (void)cairn_rundir_child(path, step, entry, 0, NULL);
+    return path;
+}
+
+static bool has(const char *step, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(path_in(path, step, entry), F_OK) == 0;
+}
+
+cairn_status cairn_provisional_mark(const char *dir, const char *step, uint64_t attempt, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_PROVISIONAL_FLOOR, NULL);
+    const cairn_status status = cairn_floor_file_raise(path, attempt, error);
+
+    return status == CAIRN_OK ? cairn_floor_file_raise(path_in(path, step, RUNDIR_STEP_PROVISIONAL), attempt, error)
+                              : status;
+}
+
+uint64_t cairn_provisional_attempt(const char *step)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t attempt = UINT64_MAX;
+
+    (void)cairn_floor_file_read(path_in(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, NULL);
+    return attempt;
+}
+
+cairn_status cairn_provisional_confirm(const char *dir, const char *step, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t attempt = 0;
+    cairn_status status = cairn_floor_file_read(path_in(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, error);
+
+    status = status == CAIRN_OK ? cairn_floor_raise(dir, attempt, error) : status;
+    if (status == CAIRN_OK && unlink(path) != 0 && errno != ENOENT) {
+        return cairn_fail_errno(error, errno, path, "remove");
+    }
+    return status;
+}
+
+cairn_status cairn_provisional_revoke(const char *step, cairn_error *error)
+{
+    char from[CAIRN_PATH_BYTES];
+    char to[CAIRN_PATH_BYTES];
+
+    if (rename(path_in(from, step, RUNDIR_STEP_PROVISIONAL), path_in(to, step, RUNDIR_STEP_REVOKED)) != 0) {
+        return cairn_fail_errno(error, errno, from, "rename");
+    }
+    return cairn_sync_directory(step, error);
+}
+
+bool cairn_provisional_is_revoked(const char *step)
+{
+    return has(step, RUNDIR_STEP_REVOKED);
+}
+
+bool cairn_provisional_has_firm_rival(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = 1;; number++) {
+        if (cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL) != CAIRN_OK || access(step, F_OK) != 0) {
+            return false;
+        }
+        if (!has(step, RUNDIR_STEP_RESULT) && has(step, RUNDIR_STEP_REQUEST) && !has(step, RUNDIR_STEP_PROVISIONAL)) {
+            return true;
+        }
+    }
+}
+
+cairn_status cairn_provisional_floor(const char *dir, uint64_t *snapshot, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t provisional = 0;
+    uint64_t firm = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_PROVISIONAL_FLOOR, NULL);
+    cairn_status status = cairn_floor_file_read(path, &provisional, error);
+
+    status = status == CAIRN_OK ? cairn_floor_read(dir, &firm, error) : status;
+    if (status == CAIRN_OK) {
+        *snapshot = provisional > firm ? provisional : firm;
+    }
+    return status;
+}

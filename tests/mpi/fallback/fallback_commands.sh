@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# timeout: 240
+# wide
+# covers: src/transparent/companion/pause.c src/transparent/image/agent/pause.c src/transparent/journal/intercept
+# A command that cannot be saved begins again with the files and the log as they were before it, and
+# the work before it is kept. No run here has periodic snapshots.
+# shellcheck source=tests/mpi/fallback/common.sh
+. "$(dirname "$0")/common.sh"
+
+begin_case "two commands on a GPU, with a stop and a kill" first second <<'EOF'
+"$stamp" before
+"$gpu" first
+"$stamp" between
+"$gpu" second
+EOF
+await_command first
+await_text "$err" "a command of the script cannot be saved: .*$device.* it runs again$"
+interrupt stop
+await_again first
+open_gate first
+await_command second
+interrupt power
+await_again second
+open_gate second
+end_case first second
+expect_no_text "$err" 'all work is lost' "$what"
+
+begin_case "a step on a GPU" first <<'EOF'
+"$stamp" before
+mpirun -n 1 "$gpu" first
+EOF
+await_command first
+await_text "$err" 'rank 0 cannot be saved: .* this step begins again, .* The work before it is kept$'
+interrupt stop
+await_again first
+open_gate first
+end_case first
+expect_no_text "$err" 'all work is lost' "$what"
+
+export static=$room/static
+if cc -static -xc -o "$static" - 2>/dev/null <<<'int system(const char *);
+    int main(int count, char **words) { return count != 2 || system(words[1]) != 0; }'; then
+    chmod a+rx "$static"
+    begin_case "a static program" first <<'EOF'
+"$stamp" before
+"$static" "$change first"
+EOF
+    await_command first
+    interrupt kill
+    await_again first
+    open_gate first
+    end_case first
+else
+    left_out "a static program: no static C library"
+fi
+
+# Nothing announces this obstacle, so the snapshot follows the end of the first command.
+export unforeseen=$room/unforeseen
+cat >"$unforeseen" <<'EOF'
+#!/usr/bin/env python3
+import os, socket, subprocess, sys
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+sys.exit(subprocess.call([os.environ["change"], sys.argv[1]]))
+EOF
+chmod a+rx "$unforeseen"
+begin_case "one obstacle follows another" first second <<'EOF'
+"$unforeseen" first
+"$unforeseen" second
+EOF
+await_command first
+await_text "$err" 'a command of the script cannot be saved: .*netlink'
+open_gate first
+await_command second
+rm "$room/gate-first" # it would hang if it ran again
+interrupt stop
+await_again second
+open_gate second
+end_case first second
+
+# The container has its root in memory, the working directory at another path, and a file on top of
+# another one.
+cat >"$room/box" <<'EOF'
+#!/bin/sh
+exec bwrap --unshare-user --tmpfs /scratch --dev /dev --proc /proc --ro-bind /usr /usr --ro-bind /etc /etc \
+    --ro-bind-try /bin /bin --ro-bind-try /lib /lib --ro-bind-try /lib64 /lib64 --ro-bind "$room" "$room" "$@"
+EOF
+chmod a+rx "$room/box"
+if "${as_user[@]}" "$room/box" true 2>/dev/null; then
+    begin_case "a container" first <<'EOF'
+echo kept >real
+echo covered >cover
+"$stamp" before
+"$room/box" --bind . '/my data' --bind real '/my data/cover' --chdir '/my data' sh -ec '
+    echo private >/scratch/file; line=$(cat cover); echo "$line and more" >cover; "$change" first'
+EOF
+    await_command first
+    interrupt stop
+    await_again first
+    open_gate first
+    end_case first
+    expect_lines "$work/real" "$what: a mounted file" "kept and more"
+    expect_lines "$work/cover" "$what: the file below it" covered
+    expect_no_text "$err" 'cannot be recorded' "$what"
+else
+    left_out "a container: bubblewrap does not work here"
+fi
+report
