@@ -7,6 +7,7 @@
 #define CAIRN_IMAGE_CONTROL_H
 
 #include "transparent/image/ipc/table.h"
+#include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
 
 #include <signal.h>
@@ -193,6 +194,7 @@ typedef struct cairn_tree_control {
         uint32_t address_bytes; /* 0: the owner starts none */
         char address[16];       /* the abstract socket for container/request.h */
     } containers;
+    cairn_pauses pauses;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */
