@@ -90,15 +90,15 @@ static void warn(const char *executable, const char *cause)
     cairn_agent_allow();
 }
 
-static int run_as_it_is(const char *executable, const container_call *call, char **argv)
+static int run_as_it_is(const char *executable, const cairn_container_call *call, char **argv)
 {
     static cairn_strings words;
     static cairn_strings variables;
 
-    call_within_tree(call, argv, &words);
+    cairn_container_add_unsaved(&words, call, argv);
     add_own_environment(&variables);
     /* A launcher gives its ranks a real MPI, which the guards of a rank would stop. */
-    for (size_t i = 0; !call_is_runtime(executable) && i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
+    for (size_t i = 0; !cairn_container_is_known(executable) && i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
         const char *const found = cairn_strings_find(&variables, cairn_bypass_guards[i]);
 
         if (found != NULL && strcmp(found, cairn_bypass_guards[i]) == 0) {
@@ -114,7 +114,7 @@ static int run_as_it_is(const char *executable, const container_call *call, char
 
 /* ---------------------------------------------------------------- what is saved */
 
-static void pack_recipe(cairn_pack *recipe, const char *executable, const container_call *call, char **argv)
+static void pack_recipe(cairn_pack *recipe, const char *executable, const cairn_container_call *call, char **argv)
 {
     char workdir[CAIRN_PATH_BYTES];
     cairn_strings variables = {0};
@@ -137,14 +137,14 @@ typedef struct container {
 } container;
 
 /* An application has a runscript of its own, which only the runtime can find. */
-static bool runs_application(const container_call *call, const cairn_strings *report)
+static bool runs_application(const cairn_container_call *call, const cairn_strings *report)
 {
     const char *const name = cairn_strings_find(report, "SCIF_APPNAME");
 
     return call->program != NULL && name != NULL;
 }
 
-static cairn_status join(const cairn_container_request *request, const container_call *call, container *joined,
+static cairn_status join(const cairn_container_request *request, const cairn_container_call *call, container *joined,
                          cairn_error *error)
 {
     cairn_container_read_strings(request->files[CAIRN_REQUEST_OUTPUT], &joined->report);
@@ -161,7 +161,7 @@ static cairn_status join(const cairn_container_request *request, const container
 }
 
 /* No snapshot has this process while it waits, since the runtime is in none. */
-static cairn_status enter(const char *executable, const container_call *call, char **argv, container *joined,
+static cairn_status enter(const char *executable, const cairn_container_call *call, char **argv, container *joined,
                           cairn_error *error)
 {
     cairn_container_request request = CAIRN_CONTAINER_REQUEST_NONE;
@@ -198,7 +198,7 @@ static void add_variable(cairn_strings *variables, const char *variable, const c
 }
 
 /* The agent adds Cairn's libraries to the environment. */
-static int run_command(const container_call *call, char **argv, const container *joined)
+static int run_command(const cairn_container_call *call, char **argv, const container *joined)
 {
     static cairn_strings variables;
     static cairn_strings words;
@@ -244,13 +244,13 @@ static void note_image(const char *image)
 int replace_main(const char *executable, char **argv)
 {
     static container joined;
-    container_call call = {.verdict = CALL_IS_UNSAVED, .obstacle = "it is within a container"};
+    cairn_container_call call = {.verdict = CAIRN_CALL_IS_UNSAVED, .obstacle = "it is within a container"};
     cairn_error error;
 
-    if (cairn_holder_at("/proc/self/ns/mnt") == 0 && call_is_runtime(executable)) {
-        call = call_parse(executable, argv);
+    if (cairn_holder_at("/proc/self/ns/mnt") == 0 && cairn_container_is_known(executable)) {
+        call = cairn_container_parse(executable, argv);
     }
-    if (call.verdict == CALL_IS_HELD) {
+    if (call.verdict == CAIRN_CALL_IS_HELD) {
         note_image(call.image);
         if (enter(executable, &call, argv, &joined, &error) == CAIRN_OK) {
             return run_command(&call, argv, &joined);
@@ -259,7 +259,7 @@ int replace_main(const char *executable, char **argv)
 
         (void)snprintf(cause, sizeof cause, "Cairn's helper cannot run in the container (%s)", error.text);
         warn(executable, cause);
-    } else if (call.verdict == CALL_IS_UNSAVED) {
+    } else if (call.verdict == CAIRN_CALL_IS_UNSAVED) {
         warn(executable, call.obstacle);
     }
     return run_as_it_is(executable, &call, argv);

@@ -74,7 +74,8 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
     const char *const executable = recipe->items[CAIRN_RECIPE_EXECUTABLE];
 
     hold_describe_identity(&identity);
-    call_with_tools(executable, recipe->items + CAIRN_RECIPE_ARGUMENTS, count, cairn_path_parent(tools, tool), &words);
+    cairn_container_add_prefix(&words, executable, recipe->items + CAIRN_RECIPE_ARGUMENTS, count,
+                               cairn_path_parent(tools, tool));
     cairn_strings_add(&words, "%s", tool);
     cairn_strings_add(&words, "hold");
     cairn_strings_add(&words, "%s", program);

@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/warnings.h"
 
+#include "command/cli/sbatch/containers.h"
 #include "command/cli/sbatch/fields.h"
 #include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
@@ -48,6 +49,7 @@ static void check_script(const cairn_strings *submission)
 static void check_launchers(const cairn_strings *submission)
 {
     cairn_pack joined = {0};
+    cairn_strings images = {0};
     cairn_error refusal;
     size_t number = 0;
     size_t first = 0;
@@ -65,8 +67,12 @@ static void check_launchers(const cairn_strings *submission)
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
             fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
         }
+        if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
+            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+        }
         joined.bytes = 0;
     }
+    cairn_strings_free(&images);
     free(joined.data);
 }
 

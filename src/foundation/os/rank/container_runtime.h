@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#define CAIRN_CONTAINER_TOOL "cairn-container" /* src/transparent/container */
+
 /* `name` has no directory. */
 static inline bool cairn_is_container_runtime(const char *name)
 {

@@ -38,6 +38,7 @@ int cairn_exec(long number, const long arguments[6])
 
 void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *environment)
 {
+    cairn_pause_before_obstacle();
     (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
 }
 

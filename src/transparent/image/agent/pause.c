@@ -62,6 +62,13 @@ static bool is_device(const char *path)
     return CAIRN_SYSTEM_CALL(SYS_faccessat, AT_FDCWD, path, R_OK) == 0;
 }
 
+void cairn_pause_before_obstacle(void)
+{
+    if (is_offered(CAIRN_PAUSE_BEFORE_OBSTACLE)) {
+        wait_for_snapshot();
+    }
+}
+
 void cairn_pause_before_open(const char *path)
 {
     if (is_offered(CAIRN_PAUSE_BEFORE_OBSTACLE) && opener != cairn_self.pid && is_device(path)) {

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+void cairn_pause_before_obstacle(void);
 void cairn_pause_before_open(const char *path);
 /* With `searches`, a name without a slash is looked up in PATH. */
 void cairn_pause_before_exec(const char *path, bool searches);

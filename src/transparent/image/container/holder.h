@@ -7,6 +7,7 @@
 #ifndef CAIRN_IMAGE_CONTAINER_HOLDER_H
 #define CAIRN_IMAGE_CONTAINER_HOLDER_H
 
+#include "foundation/os/rank/container_runtime.h"
 #include "transparent/image/control.h"
 #include "transparent/image/system_call.h"
 
@@ -16,8 +17,6 @@
 #include <linux/nsfs.h>
 #include <sched.h>
 #include <sys/syscall.h>
-
-#define CAIRN_CONTAINER_TOOL "cairn-container"
 
 /* The holder's descriptors. It writes its report to standard output (request.h). */
 enum {

@@ -1,10 +1,8 @@
-/* The command lines of the runtimes. The tables have the options whose whole effect a command gets
- * by joining the holder's mounts, with the holder's environment. A call with any other option runs
- * as it is. The holder checks the rest, since variables and a site's settings can stand for
- * options. */
-#include "transparent/container/parts.h"
+/* The tables have the options whose whole effect a command gets by joining the mounts of a holder,
+ * with its environment (docs/internals/containers.md). A call with any other option runs as it is.
+ * The holder checks the rest, since variables and a site's settings can stand for options. */
+#include "foundation/os/rank/container_call.h"
 
-#include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/path.h"
 
@@ -39,7 +37,7 @@ static bool is_bwrap(const char *executable)
     return strcmp(cairn_path_base(executable), "bwrap") == 0;
 }
 
-bool call_is_runtime(const char *executable)
+bool cairn_container_is_known(const char *executable)
 {
     const char *const name = cairn_path_base(executable);
 
@@ -101,13 +99,13 @@ static bool skip_options(const option_table *table, char *const *argv, size_t *a
     return true;
 }
 
-static void refuse(container_call *call, const char *cause, const char *word)
+static void refuse(cairn_container_call *call, const char *cause, const char *word)
 {
-    call->verdict = CALL_IS_UNSAVED;
+    call->verdict = CAIRN_CALL_IS_UNSAVED;
     (void)snprintf(call->obstacle, sizeof call->obstacle, "%s %.*s", cause, (int)strcspn(word, "="), word);
 }
 
-static void refuse_option(container_call *call, const char *word)
+static void refuse_option(cairn_container_call *call, const char *word)
 {
     if (!lists(" -h --help --version ", word, strlen(word))) {
         refuse(call, "it has the option", word);
@@ -119,7 +117,7 @@ static size_t skip_hyphens(char *const *argv, size_t at)
     return at + (argv[at] != NULL && strcmp(argv[at], "--") == 0);
 }
 
-static void parse_bwrap(container_call *call, char *const *argv)
+static void parse_bwrap(cairn_container_call *call, char *const *argv)
 {
     call->prefix = 1;
     if (!skip_options(&bwrap_options, argv, &call->prefix)) {
@@ -127,10 +125,10 @@ static void parse_bwrap(container_call *call, char *const *argv)
         return;
     }
     call->command = skip_hyphens(argv, call->prefix);
-    call->verdict = argv[call->command] != NULL ? CALL_IS_HELD : CALL_STARTS_NOTHING;
+    call->verdict = argv[call->command] != NULL ? CAIRN_CALL_IS_HELD : CAIRN_CALL_STARTS_NOTHING;
 }
 
-static void parse_apptainer(container_call *call, char *const *argv)
+static void parse_apptainer(cairn_container_call *call, char *const *argv)
 {
     size_t at = 1;
 
@@ -157,7 +155,7 @@ static void parse_apptainer(container_call *call, char *const *argv)
     } else if (cairn_starts_with(call->image, "instance://")) {
         refuse(call, "it joins", call->image);
     } else if (call->program != NULL || argv[call->command] != NULL) {
-        call->verdict = CALL_IS_HELD;
+        call->verdict = CAIRN_CALL_IS_HELD;
     }
 }
 
@@ -168,16 +166,16 @@ static bool names_descriptor(const char *word)
            strstr(word, "/proc/self/") != NULL;
 }
 
-container_call call_parse(const char *executable, char *const *argv)
+cairn_container_call cairn_container_parse(const char *executable, char *const *argv)
 {
-    container_call call = {.verdict = CALL_STARTS_NOTHING};
+    cairn_container_call call = {.verdict = CAIRN_CALL_STARTS_NOTHING};
 
     if (is_bwrap(executable)) {
         parse_bwrap(&call, argv);
     } else {
         parse_apptainer(&call, argv);
     }
-    for (size_t i = 1; call.verdict == CALL_IS_HELD && i < call.prefix; i++) {
+    for (size_t i = 1; call.verdict == CAIRN_CALL_IS_HELD && i < call.prefix; i++) {
         if (names_descriptor(argv[i])) {
             refuse(&call, "it reads from a descriptor by", argv[i]);
         }
@@ -195,9 +193,10 @@ static void add_subcommand(cairn_strings *words, const char *subcommand)
     }
 }
 
-void call_with_tools(const char *executable, char *const *prefix, size_t count, const char *tools, cairn_strings *words)
+void cairn_container_add_prefix(cairn_strings *words, const char *executable, char *const *prefix, size_t count,
+                                const char *tools)
 {
-    const size_t subcommand = is_bwrap(executable) ? 0 : call_parse(executable, prefix).subcommand;
+    const size_t subcommand = is_bwrap(executable) ? 0 : cairn_container_parse(executable, prefix).subcommand;
 
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || i != subcommand) {
@@ -214,7 +213,7 @@ void call_with_tools(const char *executable, char *const *prefix, size_t count, 
     }
 }
 
-void call_within_tree(const container_call *call, char *const *argv, cairn_strings *words)
+void cairn_container_add_unsaved(cairn_strings *words, const cairn_container_call *call, char *const *argv)
 {
     for (size_t i = 0; argv[i] != NULL; i++) {
         if (i > 0 && i == call->subcommand) {

@@ -1,0 +1,88 @@
+#include "command/cli/sbatch/containers.h"
+
+#include "command/supervisor/companion.h"
+#include "command/supervisor/launcher/inspect.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/child.h"
+#include "foundation/os/rank/container_call.h"
+#include "foundation/os/rank/container_runtime.h"
+#include "foundation/os/shell.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define TRIAL_SECONDS 20
+#define UNSAVED       "this container runs without snapshots, and from its beginning after a requeue: "
+
+/* The tool only prints its usage. Any other failure that names it is the dynamic loader's. A login
+ * node that starts no containers at all tells nothing. */
+static bool lacks_c_library(const char *runtime, const char *image)
+{
+    char tools[CAIRN_PATH_BYTES];
+    char tool[CAIRN_PATH_BYTES];
+    char *output = NULL;
+
+    if (cairn_companion_find(tool, NULL) != CAIRN_OK) {
+        return false;
+    }
+    (void)cairn_path_join(tool, cairn_path_parent(tools, tool), CAIRN_CONTAINER_TOOL);
+    const cairn_child trial = {.argv = CAIRN_ARGV(runtime, "exec", "--bind", tools, image, tool), .new_group = true};
+    const int status = cairn_child_run(&trial, true, TRIAL_SECONDS, &output, NULL);
+    const bool lacks = status > 0 && status != CAIRN_EXIT_USAGE && strstr(output, tool) != NULL;
+
+    free(output);
+    return lacks;
+}
+
+static bool is_new_local_image(const char *image, cairn_strings *tried)
+{
+    if (image == NULL || access(image, R_OK) != 0 || cairn_strings_find(tried, image) != NULL) {
+        return false;
+    }
+    cairn_strings_add(tried, "%s", image);
+    return true;
+}
+
+/* `words` begins with the runtime. */
+static cairn_status check_call(char *const *words, cairn_strings *tried, cairn_error *obstacle)
+{
+    if (!cairn_container_is_known(words[0])) {
+        return cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "only those of apptainer, singularity and bwrap are saved");
+    }
+    const cairn_container_call call = cairn_container_parse(words[0], words);
+
+    if (call.verdict != CAIRN_CALL_IS_HELD) {
+        return call.verdict == CAIRN_CALL_IS_UNSAVED ? cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "%s", call.obstacle)
+                                                     : CAIRN_OK;
+    }
+    if (words[call.command] != NULL && cairn_is_launcher_name(cairn_path_base(words[call.command]))) {
+        return cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "it contains the launcher; put %s before %s",
+                          words[call.command], words[0]);
+    }
+    if (is_new_local_image(call.image, tried) && lacks_c_library(words[0], call.image)) {
+        return cairn_fail(obstacle, CAIRN_E_STATE,
+                          UNSAVED "%s has no glibc, or an older one than Cairn needs. Under a launcher, an MPI program "
+                                  "in it cannot start",
+                          call.image);
+    }
+    return CAIRN_OK;
+}
+
+/* A runtime may follow a launcher's options, so any word counts. A module of that name does not. */
+bool containers_find_obstacle(const char *line, cairn_strings *tried, cairn_error *obstacle)
+{
+    char **const words = cairn_shell_split(line);
+    cairn_status status = CAIRN_OK;
+
+    for (char **at = words; at != NULL && *at != NULL && **at != '#' && status == CAIRN_OK; at++) {
+        if (strcmp(*at, "module") == 0 || strcmp(*at, "ml") == 0 || strcmp(*at, "echo") == 0) {
+            break;
+        }
+        if (at[1] != NULL && cairn_is_container_runtime(cairn_path_base(*at)) &&
+            (at == words || strchr(*at, '/') == NULL || cairn_container_is_known(*at))) {
+            status = check_call(at, tried, obstacle);
+        }
+    }
+    free((void *)words);
+    return status != CAIRN_OK;
+}
