@@ -213,7 +213,7 @@ explain() {
         cat "$room/$1.submission"
         diff "$room/$1.plain" "$room/$1.cairn" | head -n 30
         find "$room/cairn/$1" -name slurm.log -exec tail -n 15 {} +
-    } | sed 's/^/    | /'
+    } | cut -c 1-200 | sed 's/^/    | /'
     [ -z "${KEEP-}" ] || { mkdir -p "$KEEP" && cp -a "$room/cairn/$1" "$room/$1".* "$room/slurm-log" "$KEEP"; }
 }
 
@@ -227,6 +227,10 @@ submit() {
 }
 
 open_site
+if [[ " ${scripts[*]} " == *" container "* ]] && ! install_apptainer; then
+    left_out "the script with a container: there is no Apptainer, since $mpi_missing"
+    mapfile -t scripts < <(sound | grep -vx container)
+fi
 for name in "${scripts[@]}"; do
     submit "plain/$name" sbatch
 done

@@ -5,6 +5,7 @@
 #SBATCH --ntasks-per-node=1
 #SBATCH --time=0-02:00
 
+srun mkdir -p "$TMPDIR"
 sbcast --preserve "$(command -v solver)" "$TMPDIR/solver" || exit 1
 srun --chdir="$TMPDIR" bash -c './solver part.dat $((30 + SLURM_NODEID)) 0 1 >part.log'
 echo "the first half is done"

@@ -2,6 +2,10 @@
 # The computing centre at which the scripts of this directory run: six nodes, a $TMPDIR for each job
 # on each node's own disk, a grace time at a preemption, and the user's software.
 
+# shellcheck source=tests/mpi/mpis/common.sh
+. "$top/tests/mpi/mpis/common.sh"
+conda_packages[apptainer]=apptainer
+
 nodes=("${names[@]}" "${rough[@]}")
 first_job=7654001 # no other number in a job's files looks like its id
 
@@ -28,6 +32,21 @@ install_software() {
         mpicc -O1 -fopenmp -DWITH_MPI "$here/solver.c" -o "$bin/solver-mpi" || give_up "solver.c does not compile"
     printf '%s\n' '#%Module' "prepend-path PATH $bin" 'setenv SLURM_MPI_TYPE pmix' >"$room/home/modulefiles/solver/1.0"
     export PATH=$bin:$PATH OMP_NUM_THREADS=1
+}
+
+# Makes the image, which has only the program, and lets users mount it on the nodes, as udev would.
+install_apptainer() {
+    local host root=$room/image
+    conda_install apptainer || return
+    PATH=$PATH:$mpi_prefix/bin
+    mkdir -p "$root"/{bin,data} "$room/apptainer" &&
+        gcc -O1 -static -Wno-unknown-pragmas "$here/solver.c" -o "$root/bin/solver" &&
+        HOME=$room/apptainer apptainer --silent build "$room/home/solver.sif" "$root" ||
+        give_up "the image cannot be built"
+    for host in "${nodes[@]}"; do
+        # shellcheck disable=SC2016 # for the shell on the host
+        on "$host" sh -c 'mknod -m 666 "$0" c 10 229 && mount --bind "$0" /dev/fuse' "$room/dev/fuse"
+    done
 }
 
 open_site() {
