@@ -69,6 +69,7 @@ typedef struct cairn_scheduler {
     /* The signals that every process of a job may get before its end, as bits 1 << SIGNAL. Programs are
      * shielded from them, which is possible for SIGTERM, SIGUSR1 and SIGUSR2. */
     uint32_t warning_signals;
+    bool signals_ssh; /* they also reach the ssh that mpirun uses if it is not built for the system */
     /* The usual seconds from the signal at the time limit to SIGKILL. With 0, a run relies on no
      * signal, and stops before the limit. */
     double kill_wait;

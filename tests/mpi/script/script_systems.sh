@@ -140,4 +140,22 @@ for launcher in pbsdsh 'qrsh -V' blaunch jsrun 'flux run'; do
     expect_text "$err" "${launcher% *} cannot start the steps of a job script" "$launcher"
     [ ! -e "$work/continued" ] || fail "$launcher: the script has continued"
 done
+
+what="SIGTERM also reaches the ssh of mpirun"
+if [ "$(id -u)" -eq 0 ] && unshare --uts --mount true; then
+    use_named_hosts
+    unset OMPI_MCA_plm_rsh_agent PRTE_MCA_plm_ssh_agent
+    printf '#!/bin/sh\n%s "$@"\nexit\n' "$room/agent" >"$room/site/ssh"
+    chmod +x "$room/site/ssh"
+    rm "$open"
+    enter_job pbs 5 "$host" stone
+    dir=$room/of-root
+    begin "$cairn" run --transparent --interval off --dir "$dir" -- sh -c "$gated" rank
+    await_text "$out" "rank begins" 2
+    signal_all TERM
+    expect_code 85 "$what"
+    has_snapshot_above 0 || fail "$what: there is no last snapshot"
+else
+    left_out "$what: only root can make hosts"
+fi
 report

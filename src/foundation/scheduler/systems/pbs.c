@@ -17,6 +17,7 @@ const cairn_scheduler cairn_pbs = {
     .of_job = {"PBS_", "NCPUS="},
     .ids = {"PBS_JOBID", "PBS_O_WORKDIR"},
     .warning_signals = 1U << SIGTERM,
+    .signals_ssh = true,
     .notices = {"=>> PBS: "},
     .directive = "#PBS",
     .run_once = {{"qsub", .flags = "fGhInVxXz"}, /* with Torque's */

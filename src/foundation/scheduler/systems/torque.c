@@ -17,6 +17,7 @@ const cairn_scheduler cairn_torque = {
     .of_job = {"PBS_"},
     .ids = {"PBS_JOBID", "PBS_O_WORKDIR"},
     .warning_signals = 1U << SIGTERM,
+    .signals_ssh = true,
     .notices = {"=>> PBS: "},
     .commands_of = &cairn_pbs,
 };

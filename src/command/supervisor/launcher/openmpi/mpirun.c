@@ -338,6 +338,12 @@ static void add_several_hosts(const builder *b)
     add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
     add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");
     add_launcher_parameter(b, "oob_tcp_keepalive_probes", "5");
+    /* mpirun ends the job when the ssh of a daemon is killed. Another remote shell may be there to keep
+     * the daemons under the batch system's control, which they must not leave. */
+    if (b->plan->traits->blocks_sigterm && cairn_scheduler_current()->signals_ssh &&
+        !user_sets(b, b->openmpi->remote_shell)) {
+        add_launcher_parameter(b, b->openmpi->no_tree, "1");
+    }
     add_default(b, "UCX_LOG_FILE", CAIRN_ARGV("-x", "UCX_LOG_FILE"));
     for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
         if (cairn_config_is_forwarded(variable) && cairn_command_has_env(b->command, cairn_config_name(variable))) {

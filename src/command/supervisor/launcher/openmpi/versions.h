@@ -23,6 +23,8 @@ typedef struct cairn_openmpi {
     const char *default_hostfile, *binding_policy;
     const char *kill_timeout; /* seconds from SIGTERM to SIGKILL for the ranks of a failed job */
     const char *launch_agent; /* the command that starts a daemon on another host */
+    const char *remote_shell; /* runs that command there */
+    const char *no_tree;      /* mpirun starts all daemons itself, and they leave their remote shell */
 
     /* Values of parameters. */
     const char *end_reports_level;
