@@ -2,6 +2,7 @@
  * Method: small trees that stand for /proc and /sys. */
 #include "foundation/os/durable.h"
 #include "foundation/os/memory/margin.h"
+#include "foundation/os/memory/polled.h"
 #include "foundation/os/path.h"
 #include "support/unit.h"
 
@@ -163,6 +164,34 @@ static void begin(void)
     CU_ASSERT_FATAL(mkdtemp(root) != NULL);
 }
 
+static uint64_t left_under(uint64_t limit)
+{
+    cairn_memory_bounds bounds = {0};
+
+    cairn_polled_add_bound(&bounds, limit);
+    return bounds.count == 1 ? bounds.of[0].left : UINT64_MAX;
+}
+
+/* No other process has so low a limit, so only this one counts. */
+static void a_polled_limit(void)
+{
+    static volatile char pages[8 << 20];
+    const uint64_t limit = (40 << 20) - 1;
+    struct rlimit before;
+
+    CU_ASSERT_FATAL(getrlimit(RLIMIT_RSS, &before) == 0);
+    CU_ASSERT(before.rlim_cur != RLIM_INFINITY || (cairn_polled_limit(0) == 0 && cairn_polled_limit(limit) == limit));
+    CU_ASSERT_FATAL(setrlimit(RLIMIT_RSS, &(struct rlimit){limit, before.rlim_max}) == 0);
+    CU_ASSERT(cairn_polled_limit(2 * limit) == limit && left_under(0) == UINT64_MAX);
+    const uint64_t at_first = left_under(2 * limit);
+
+    for (size_t i = 0; i < sizeof pages; i += 1024) {
+        pages[i] = 1;
+    }
+    CU_ASSERT(at_first < 2 * limit && left_under(2 * limit) < at_first - (sizeof pages / 2));
+    CU_ASSERT(setrlimit(RLIMIT_RSS, &before) == 0);
+}
+
 static void end(void)
 {
     CU_ASSERT(cairn_memory_available("") > 0);
@@ -171,4 +200,4 @@ static void end(void)
 
 UNIT_MAIN("memory", {"a folder", begin}, {"a bare host", a_bare_host}, {"groups of version 2", groups_of_version_2},
           {"groups of version 1", groups_of_version_1}, {"other mount points", other_mount_points},
-          {"margins", margins}, {"kills", kills}, {"this host, and the end", end})
+          {"margins", margins}, {"kills", kills}, {"a polled limit", a_polled_limit}, {"this host, and the end", end})

@@ -94,11 +94,9 @@ static uint64_t resource_limit(unsigned resource)
 /* The batch system may enforce this by polling, without a control group. 0 is all of the node. */
 static uint64_t job_limit(void)
 {
-    const uint64_t per_cpu = cairn_scheduler_number(SCHEDULER_MIB_PER_CPU);
-    const uint64_t mebibytes = cairn_leading_u64(cairn_scheduler_getenv(SCHEDULER_MIB_PER_HOST),
-                                                 per_cpu * cairn_scheduler_number(SCHEDULER_CPUS_ON_HOST));
+    const uint64_t bytes = cairn_scheduler_host_memory();
 
-    return mebibytes > 0 && mebibytes < UINT64_MAX / MIB ? mebibytes * MIB : UINT64_MAX;
+    return bytes > 0 ? bytes : UINT64_MAX;
 }
 
 static memory_limit lowest_limit(void)

@@ -55,6 +55,14 @@ bool cairn_scheduler_was_requeued(void)
     return cairn_scheduler_has_job() && cairn_scheduler_number(SCHEDULER_RESTARTS) > 0;
 }
 
+uint64_t cairn_scheduler_host_memory(void)
+{
+    const uint64_t of_cpus =
+        cairn_scheduler_number(SCHEDULER_MIB_PER_CPU) * cairn_scheduler_number(SCHEDULER_CPUS_ON_HOST);
+
+    return cairn_leading_u64(cairn_scheduler_getenv(SCHEDULER_MIB_PER_HOST), of_cpus) << 20;
+}
+
 bool cairn_scheduler_is_of_job(const char *variable)
 {
     return has_prefix_in(variable, cairn_scheduler_current()->of_job);

@@ -85,6 +85,8 @@ uint64_t cairn_scheduler_number(cairn_scheduler_variable variable);
 /* Whether this process is in a job whose id Cairn knows. */
 bool cairn_scheduler_has_job(void);
 bool cairn_scheduler_was_requeued(void);
+/* The bytes of memory that the job has on this host, or 0 if its variables do not tell. */
+uint64_t cairn_scheduler_host_memory(void);
 /* Whether "NAME=VALUE" belongs to one job. */
 bool cairn_scheduler_is_of_job(const char *variable);
 /* Whether a list of a row has the name of "NAME=VALUE". */

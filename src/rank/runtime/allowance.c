@@ -3,9 +3,11 @@
 #include "foundation/arch/core.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/memory/margin.h"
+#include "foundation/os/memory/polled.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/memory_kill.h"
+#include "foundation/scheduler/scheduler.h"
 #include "rank/runtime/runtime.h"
 
 #include <string.h>
@@ -23,6 +25,7 @@ static struct {
     const cairn_process *process; /* only its `dir` and `run` are read */
     cairn_memory_group group;
     uint32_t ranks;   /* of this host, with the spares */
+    uint64_t polled;  /* a limit that only the batch system enforces; or 0 */
     uint64_t setting; /* CAIRN_COPY_SIZE */
     uint64_t plenty;  /* half of what was spare at the start */
     bool writes_to_memory;
@@ -39,7 +42,9 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 
 static cairn_memory_spare read_spare(void)
 {
-    const cairn_memory_bounds bounds = cairn_memory_bounds_read("", &own.group);
+    cairn_memory_bounds bounds = cairn_memory_bounds_read("", &own.group);
+
+    cairn_polled_add_bound(&bounds, own.polled);
     cairn_memory_spare spare = cairn_memory_spare_of(&bounds, own.ranks);
 
     spare.resident -= smaller(spare.resident, atomic_load(&own.unwritten));
@@ -67,6 +72,7 @@ void cairn_allowance_start(const cairn_process *p)
 
     own.process = p;
     own.group = cairn_memory_group_find("");
+    own.polled = cairn_polled_limit(cairn_scheduler_host_memory());
     own.ranks = 0;
     for (uint32_t peer = 0; peer < p->peers; peer++) {
         own.ranks += p->ranks[peer] != CAIRN_NO_RANK && cairn_host_of(p, peer) == cairn_host_of(p, p->self);
@@ -179,8 +185,11 @@ cairn_memory_supply cairn_allowance_supply(void)
         atomic_store(&own.supply, spare.is_short ? CAIRN_MEMORY_SHORT
                                   : is_plentiful ? CAIRN_MEMORY_PLENTIFUL
                                                  : CAIRN_MEMORY_SUFFICIENT);
+        /* A polled limit takes a pass over all processes. */
+        const uint64_t rest = own.polled != 0 ? SUPPLY_SKIPS * (cairn_now_us() - now) : 0;
+
         atomic_store(&own.supply_until,
-                     now + (is_plentiful ? microseconds_of_plenty(spare.resident) : SUPPLY_EVERY_US));
+                     now + rest + (is_plentiful ? microseconds_of_plenty(spare.resident) : SUPPLY_EVERY_US));
     }
     return atomic_load(&own.supply);
 }
