@@ -93,7 +93,7 @@ target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_standin cairn-standin)
 
-add_executable(cairn_task transparent/task/main.c)
+add_executable(cairn_task transparent/task/main.c transparent/task/holder.c)
 target_link_libraries(cairn_task PRIVATE cairn_serial)
 target_link_options(cairn_task PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_task cairn-task)

@@ -144,7 +144,7 @@ static void options_reach_the_survey(void)
         {"mpirun -np 2 --map-by=core -mca a b --tag-output ./p -n 3", " -np 2 --map-by core -mca a b TOOL report"},
         {"mpiexec -n 1 a : -x A=1 -wdir /w -- b", " 0 a / : -x A=1 -wdir /w TOOL "},
         {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=1 -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
-        {"srun --mpi=pmix -t 5 -o out -I3 p", "^srun --mpi=none --kill-on-bad-exit=1 -I3 TOOL "},
+        {"srun --mpi=pmix -t 5 -o out -I3 p", "^srun --no-kill --mpi=none --kill-on-bad-exit=1 -I3 TOOL "},
         {"srun -n1 : -n2 p", " 0 p / : -n2 TOOL "},
         {"mpiexec.hydra -genv A 1 -env B=2 -l -NP=2 p", "^mpiexec.hydra -genv A 1 -env B=2 -NP 2 TOOL report"},
     };
@@ -306,7 +306,7 @@ static void steps_use_the_present_allocation(void)
      * job. */
     allocate("3", "k[1-3]");
     CU_ASSERT_EQUAL(parse("SLURM_JOB_ID=1 SLURM_JOB_NODELIST=n[2-3]", "srun -w m2 -x n[1-2] p"), CAIRN_OK);
-    expect_survey(" -wk3 --exclude=k1,k2 ", "^* SLURM_JOB_ID=3 SLURM_JOB_NODELIST=k2,k3$");
+    expect_survey(" -wk3 --exclude=k1,k2 ", "^* SLURM_JOB_ID=3 SLURM_JOB_NODELIST=k2,k3 SLURM_OOM_KILL_STEP=0$");
     end();
 }
 
@@ -345,7 +345,7 @@ static void lost_hosts_keep_the_count(void)
     t.is_relaxed = true;
     t.counts = (uint32_t[]){3};
     expect_survey(" --overcommit -c2 --ntasks=3 --nodes=2 --exclude=n2 TOOL ",
-                  " SLURM_JOB_NODELIST=n1,n3 SLURM_TASKS_PER_NODE=2,2$");
+                  " SLURM_JOB_NODELIST=n1,n3 SLURM_TASKS_PER_NODE=2,2 SLURM_OOM_KILL_STEP=0$");
     end();
 }
 
@@ -410,9 +410,9 @@ static void tasks_are_completed(void)
 {
     begin();
     expect_fields("srun p", " eSLURM_JOB_ID=1 ");
-    expect_fields("srun p x", " na ap ax P0 k1$");
-    expect_fields("srun -K -t 1:30 p", " P0 t120 143$");
-    expect_fields("srun -K -t 1-2 p", " t93600 143$");
+    expect_fields("srun p x", " na ap ax P0 k1 M1$");
+    expect_fields("srun -K -t 1:30 p", " P0 t120 143 M1$");
+    expect_fields("srun -K -t 1-2 p", " t93600 143 M1$");
     expect_fields("srun -t soon p", "-t soon: is not a time");
     expect_fields("srun -o o%3j.%J.%2t%% p", " O/w%%/o001.1.7.%2t%% E/w%%/o001.1.7.%2t%%$");
     expect_fields("srun -i in%t -o none -e %N p", " 0/w%/in0 O/dev/null 2/w%/a$");

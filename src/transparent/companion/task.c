@@ -7,9 +7,11 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/companion/cores.h"
 
+#include <signal.h>
 #include <unistd.h>
 
 #define SIGNAL_STATUS 128
@@ -72,6 +74,9 @@ cairn_status task_adopt(companion *c, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
+    if (c->is_replacement && cairn_task_get(&task, TASK_HOLDER) != NULL) {
+        cairn_outside_warn(c->process->dir, &task, false);
+    }
     bind_to_cores();
     build_command(c);
     if (command.has_failed || environment.has_failed || environment.count == 0) {
@@ -102,6 +107,11 @@ int task_status_on_signal(int signal)
     const char *const status = cairn_task_get(&task, TASK_SIGNAL_STATUS);
 
     return status != NULL ? (int)cairn_leading_u64(status, (uint64_t)signal) : SIGNAL_STATUS + signal;
+}
+
+int task_status_without_memory(void)
+{
+    return (int)cairn_leading_u64(cairn_task_get(&task, TASK_MEMORY_STATUS), (uint64_t)task_status_on_signal(SIGKILL));
 }
 
 /* A task that failed before a rollback may succeed now. */

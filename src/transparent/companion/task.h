@@ -12,6 +12,8 @@ bool task_is_overdue(const companion *c, cairn_ending *ending);
 /* The status that the run has if the program dies of this signal. In a step it is the
  * launcher's. */
 int task_status_on_signal(int signal);
+/* The same if the kernel has killed it for lack of memory. */
+int task_status_without_memory(void);
 /* Records the program's exit status for the step's result. Returns true if the other tasks are to
  * continue whatever it is. */
 bool task_ends_alone(const companion *c, int exit_status);

@@ -1,9 +1,12 @@
-/* cairn-task has two uses in a step of a job script (rundir/steps/task.h):
+/* cairn-task has three uses in a step of a job script (rundir/steps/task.h):
  *
  *   cairn-task report DIRECTORY RANK SIZE HOLDS PROGRAM NAME SEARCH
  *       The script's launcher starts it in place of a program, and DIRECTORY gets what it finds.
  *       RANK and SIZE name the launcher's variables. If HOLDS is 1, it then waits for the end of
  *       its input, and so keeps the resources that the launcher has reserved.
+ *   cairn-task enter STEP COMMAND...
+ *       The carrier starts it before each companion. It has a reporter that has stayed start the
+ *       command (holder.h), or else executes it.
  *   cairn-task run FIELD...
  *       The companion starts it as the program. It sets up what the fields say, and executes the
  *       program. */
@@ -13,8 +16,11 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
+#include "transparent/task/holder.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +30,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define CPUS_MAX 8192
+#define CPUS_MAX  8192
+#define NOT_FOUND 127 /* as in a shell */
 
 enum { WORD_DIRECTORY, WORD_RANK, WORD_SIZE, WORD_HOLDS, WORD_PROGRAM, WORD_NAME, WORD_SEARCH, WORD_COUNT };
 
@@ -142,6 +149,12 @@ static int report(char *const *words)
     }
     (void)signal(SIGUSR1, SIG_IGN); /* sbatch --signal reaches all steps */
     (void)signal(SIGUSR2, SIG_IGN);
+    const bool holds = words[WORD_HOLDS][0] == '1';
+    const int listener = holds ? holder_listen(&task) : -1;
+
+    if (holds) { /* Slurm would kill the ranks with it, in the middle of their last snapshot */
+        (void)signal(SIGTERM, SIG_IGN);
+    }
     describe(&task, words);
     (void)cairn_rundir_child(path, words[WORD_DIRECTORY], RUNDIR_TASK_REPORT, rank, NULL);
     const bool is_written = write_report(path, &task);
@@ -153,9 +166,37 @@ static int report(char *const *words)
     }
     printf(CAIRN_TASK_NOTICE "%u\n", size);
     (void)fflush(stdout);
-    while (words[WORD_HOLDS][0] == '1' && cairn_read_all(STDIN_FILENO, path, 1) > 0) {
+    if (holds) {
+        holder_serve(listener);
     }
     return 0;
+}
+
+/* ---------------------------------------------------------------- enter */
+
+/* A spare has no task. A rank of a lost host would exceed the memory that the step has here. */
+static int enter(const char *step, char *const *command)
+{
+    char path[CAIRN_PATH_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+    char program[CAIRN_PATH_BYTES];
+    cairn_step_task task = {0};
+
+    (void)find_program(command[0], NULL, program);
+    (void)cairn_rundir_path(path, step, RUNDIR_TASK_TABLE, NULL);
+    if (cairn_task_read(path, cairn_launcher_numbers_read().rank, &task, NULL, NULL) == CAIRN_OK) {
+        const bool has_holder = cairn_task_get(&task, TASK_HOLDER) != NULL &&
+                                strcmp(cairn_task_get(&task, TASK_HOST), cairn_host_name(host)) == 0;
+
+        if (has_holder) {
+            holder_enter(&task, program, command);
+        }
+        cairn_outside_warn(step, &task, has_holder);
+    }
+    cairn_strings_free(&task);
+    (void)cairn_exec(program, command, NULL);
+    (void)fail(command[0], "cannot be executed");
+    return NOT_FOUND;
 }
 
 /* ---------------------------------------------------------------- run */
@@ -221,6 +262,9 @@ int main(int argc, char **argv)
 {
     if (argc == 2 + WORD_COUNT && strcmp(argv[1], "report") == 0) {
         return report(argv + 2);
+    }
+    if (argc > 3 && strcmp(argv[1], "enter") == 0) {
+        return enter(argv[2], argv + 3);
     }
     if (argc > 2 && strcmp(argv[1], "run") == 0) {
         return run(&(cairn_step_task){.items = argv + 2, .count = (size_t)argc - 2});

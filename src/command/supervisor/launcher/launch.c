@@ -16,13 +16,16 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-/* Adds what the launcher starts for each rank. */
-static void add_rank_command(const cairn_launch_plan *plan, cairn_command *command)
+/* Adds what the launcher starts for each rank. A spawned replacement does not know its rank yet. */
+static void add_rank_command(const cairn_launch_plan *plan, bool is_spawned, cairn_command *command)
 {
     const cairn_run_options *const options = plan->options;
 
     if (options->view != NULL) {
         cairn_command_add(command, CAIRN_ARGV(options->view, options->dir));
+    }
+    if (options->layout != NULL && options->layout->entry_tool != NULL && !is_spawned) {
+        cairn_command_add(command, CAIRN_ARGV(options->layout->entry_tool, "enter", options->dir));
     }
     if (options->container != NULL) {
         char **const words = cairn_shell_split_leniently(options->container);
@@ -70,7 +73,7 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     if (plan->traits->rank_program[0] != '\0') {
         add_rank_program(plan, command);
     }
-    add_rank_command(plan, command);
+    add_rank_command(plan, false, command);
     free(user_arguments);
     return !command->arguments.has_failed && !command->environment.has_failed;
 }
@@ -83,7 +86,7 @@ static void write_spawn_command(const cairn_launch_plan *plan)
     cairn_command command = {0};
     cairn_pack words = {0};
 
-    add_rank_command(plan, &command);
+    add_rank_command(plan, true, &command);
     for (size_t i = 0; i < command.arguments.count; i++) {
         cairn_pack_bytes(&words, command.arguments.items[i], strlen(command.arguments.items[i]) + 1);
     }

@@ -106,6 +106,8 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
             cairn_console_print(console, CAIRN_NOTE,
                                 "placement relaxed: %u rank%s of lost hosts %s unbound on the others", moved,
                                 cairn_plural(moved), cairn_plural_of(moved, "runs", "run"));
+        } else if (layout->renew_job_step != NULL) {
+            layout->renew_job_step(layout->context);
         }
         for (uint32_t i = 0; i < count; i++) {
             cairn_pack_printf(&lines, "%s\n", hosts->names[host_of[i]]);

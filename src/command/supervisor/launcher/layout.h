@@ -12,6 +12,11 @@ typedef struct cairn_layout {
     uint32_t *host_of;     /* for each rank, an index into the pool */
     bool is_in_order;      /* mpirun numbers its daemons as the pool's hosts */
     cairn_strings notes;   /* for the log: how it differs from what the script has asked for */
+    /* If the ranks are to run inside a job step: cairn-task, which takes them there, and a function
+     * that is called before each launch for which no host is lost. Otherwise NULL. */
+    const char *entry_tool;
+    void (*renew_job_step)(void *context);
+    void *context;
 } cairn_layout;
 
 /* Sets the hosts of `count` processes, of which the first `ranks` have one in the layout. Those

@@ -66,6 +66,9 @@ static void set_environment(const cairn_translation *t, cairn_command *command)
             cairn_strings_remove(environment, name);
         }
     }
+    if (dialect->survey_variable != NULL && t->present.is_allocated) {
+        cairn_strings_add(environment, "%s", dialect->survey_variable);
+    }
     /* mpirun's daemons must not wait for the steps that carry other ranks. */
     if (!dialect->starts_job_step && t->present.is_allocated && overlap != NULL) {
         cairn_command_setenv(command, overlap, "1");

@@ -75,6 +75,7 @@ static const cairn_option_variable variables[] = {
     {"SLURM_MPI_TYPE", "mpi"},
     {"SLURM_UNBUFFEREDIO", "unbuffered"},
     {"SLURM_NO_KILL", "no-kill"},
+    {"SLURM_OOM_KILL_STEP", "oom-kill-step"},
     {"SLURM_HOSTFILE", "nodelist"},
     {"SLURM_BCAST", "bcast"},
     {"SRUN_CONTAINER", "container"},
@@ -95,8 +96,11 @@ const cairn_dialect cairn_dialect_srun = {
     .hosts_option = "--nodelist",
     .default_input = "all",
     /* The companions find each other without Slurm. If one task cannot report, the others must not
-     * wait. */
-    .always = (const char *const[]){"--mpi=none", "--kill-on-bad-exit=1", NULL},
+     * wait. The ranks in the job step must outlive the loss of another host. */
+    .always = (const char *const[]){"--no-kill", "--mpi=none", "--kill-on-bad-exit=1", NULL},
+    /* The companion must outlive a kill of its program, to tell the cause. An older srun would refuse
+     * the option, but ignores the variable. */
+    .survey_variable = "SLURM_OOM_KILL_STEP=0",
     .relaxed = (const char *const[]){"--overcommit", NULL},
     .uses_getopt = true,
     .passes_unknown = true,

@@ -38,6 +38,8 @@ struct cairn_translation {
     bool is_relaxed;         /* the survey has ignored the options that place ranks */
     cairn_step_task *stored; /* the table of an earlier start of this step */
     uint32_t stored_count;
+    bool has_launched;
+    bool is_stored_carried; /* the run's options point into `stored` */
 
     /* The run's options point to these. */
     cairn_layout layout;

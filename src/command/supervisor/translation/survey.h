@@ -39,6 +39,8 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
                                       const cairn_command *command, bool holds);
 /* Waits for the end of a launcher that holds nothing, or for a stop. */
 void cairn_survey_await(cairn_launcher_survey *survey);
+/* Waits a moment, and returns whether a launcher that holds resources has ended. */
+bool cairn_survey_has_ended(cairn_launcher_survey *survey);
 /* Passes on what the launcher has printed, to descriptors 1 and 2. */
 void cairn_survey_print(const cairn_launcher_survey *survey);
 /* Releases the resources, and frees the tasks. */

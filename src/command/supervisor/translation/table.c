@@ -13,6 +13,8 @@
 #define TIMEOUT_OF_SLURM (128 + SIGTERM)
 #define TIMEOUT_OF_HYDRA 255
 
+#define OUT_OF_MEMORY_OF_SLURM 1
+
 /* ---------------------------------------------------------------- hosts */
 
 static bool has_host(const cairn_strings *hosts, const char *name)
@@ -107,7 +109,10 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
         const bool is_overlap =
             cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP)), variable);
         /* --overcommit gives all tasks of a host one core. */
-        const bool is_dropped = is_restored ? is_overlap : field == TASK_CPUS && t->is_relaxed;
+        const bool is_confining = (field == TASK_CPUS || field == TASK_HOLDER) && t->is_relaxed;
+        const char *const of_survey = t->call.dialect->survey_variable;
+        const bool is_dropped =
+            is_restored ? is_overlap || (of_survey != NULL && strcmp(variable, of_survey) == 0) : is_confining;
 
         if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);
@@ -238,6 +243,9 @@ static cairn_status add_endings(cairn_translation *t, cairn_error *error)
         }
         if (ends_alone && t->survey.count > 1) {
             cairn_task_add(&t->survey.tasks[i], TASK_ENDS_ALONE, "1");
+        }
+        if (is_srun) {
+            cairn_task_add(&t->survey.tasks[i], TASK_MEMORY_STATUS, "%d", OUT_OF_MEMORY_OF_SLURM);
         }
         if (is_hydra) {
             cairn_task_add(&t->survey.tasks[i], TASK_SIGNAL_STATUS, "%s",

@@ -7,6 +7,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
@@ -357,6 +358,55 @@ static void rule_out_spares(cairn_translation *t, cairn_run_options *options)
     }
 }
 
+static void free_stored(cairn_translation *t)
+{
+    for (uint32_t i = 0; i < t->stored_count; i++) {
+        cairn_strings_free(&t->stored[i]);
+    }
+    free(t->stored);
+}
+
+static bool has_stored_hosts(const cairn_translation *t)
+{
+    bool is_same = t->survey.count == t->stored_count;
+
+    for (uint32_t i = 0; is_same && i < t->stored_count; i++) {
+        is_same = strcmp(cairn_task_get(&t->survey.tasks[i], TASK_HOST), cairn_task_get(&t->stored[i], TASK_HOST)) == 0;
+    }
+    return is_same;
+}
+
+/* The failure before a relaunch may have been the end of srun's job step. The ranks then get a new
+ * one. If that fails, they find no holder, and say so. */
+static void renew_job_step(void *context)
+{
+    cairn_translation *const t = context;
+    const bool is_relaunch = t->has_launched;
+    char table[CAIRN_PATH_BYTES];
+
+    t->has_launched = true;
+    if (!is_relaunch || t->is_relaxed || !cairn_survey_has_ended(&t->survey)) {
+        return;
+    }
+    if (!t->is_stored_carried) {
+        free_stored(t);
+        t->stored = t->survey.tasks;
+        t->stored_count = t->survey.count;
+        t->survey.tasks = NULL;
+        t->is_stored_carried = true;
+    }
+    CAIRN_DEBUG(DEBUG_LAUNCH, "srun's job step has ended, so the relaunch gets a new one");
+    if (survey(t, false, TRANSLATION_NO_PROGRAM) != SURVEY_DONE || !has_stored_hosts(t)) {
+        return;
+    }
+    cairn_error error;
+
+    (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
+    if (translation_complete(t, &error) == CAIRN_OK) {
+        (void)cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error);
+    }
+}
+
 /* A step that has begun needs no survey to continue. */
 static int carry_stored(cairn_translation *t, cairn_run_options *options, const char *reason)
 {
@@ -379,6 +429,10 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
     status = status == CAIRN_OK ? cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error) : status;
     status = status == CAIRN_OK ? translation_carry(t, t->survey.tasks, t->survey.count, options, &error) : status;
+    if (t->call.dialect->starts_job_step) {
+        t->layout.renew_job_step = renew_job_step;
+        t->layout.context = t;
+    }
     /* Its end could remove the directory in which the carrier is about to make its session. If it
      * fails now, that is no failure of the step, and the script must not read of it. */
     cairn_survey_await(&t->survey);
@@ -411,6 +465,7 @@ int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn
         return survey(t, false, TRANSLATION_NO_PROGRAM) == SURVEY_STOPPED ? cairn_survey_stop_status(t->step)
                                                                           : pass_on_result(t);
     }
+    t->layout.entry_tool = t->call.dialect->starts_job_step ? t->tool : NULL;
     if (check_allocation(t, &error) != CAIRN_OK) {
         return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
     }
@@ -445,11 +500,8 @@ void cairn_translation_free(cairn_translation *translation)
         return;
     }
     cairn_survey_end(&t->survey);
-    for (uint32_t i = 0; i < t->stored_count; i++) {
-        cairn_strings_free(&t->stored[i]);
-    }
+    free_stored(t);
     cairn_close(&t->files);
-    free(t->stored);
     free(t->counts);
     free(t->layout.host_of);
     cairn_allocation_free(&t->layout.pool);

@@ -1,0 +1,73 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
+# The ranks of an srun are inside its job step: they have its memory limit and its GPUs, and Slurm
+# books them to it.
+
+# run_both OPTION...: submits $work/job.sh with sbatch and with cairn sbatch. The outputs must agree.
+run_both() {
+    user sbatch --quiet --wait --output=plain --error=/dev/null "$@" job.sh "$room/dev"
+    submit_script --error=errors "$@" job.sh "$room/dev"
+    await 120 "$what" is_over
+    diff "$work/plain" "$log" >"$work/differences" || show=$work/differences fail "$what: the output differs"
+}
+
+step_devices() {
+    has_cgroups || return 0
+    begin_case "ranks have the GPUs and the control groups of their tasks"
+    cat >"$work/job.sh" <<'SCRIPT'
+#!/bin/bash
+tell='echo "$SLURM_PROCID with $CUDA_VISIBLE_DEVICES:" $(cat "$0"/gpu* 2>&1 | sed "s/.*: //")'
+srun --gpus-per-task=1 sh -c "$tell" "$1" | sort
+srun sh -c 'grep -c ":memory:.*/step_$SLURM_STEP_ID/task_$SLURM_LOCALID\$" /proc/self/cgroup'
+SRUN_OUTPUT=named srun -n1 -N1 --mpi=none --comment note echo in a file
+SCRIPT
+    run_both --nodes=2 --ntasks-per-node=2 --gres=gpu:2
+    expect_text "$log" '^3 with 0: Operation not permitted No such device' "$what"
+    expect_no_text "$work/errors" 'outside' "$what"
+    took "$what"
+}
+
+step_memory() {
+    has_cgroups || return 0
+    begin_case "a step exceeds its --mem every time"
+    cat >"$work/job.sh" <<'SCRIPT'
+#!/bin/bash
+srun -n1 --mem=100 dd if=/dev/zero of=/dev/null bs=300M count=1
+echo "status $?"
+srun -n1 --mem=100 echo "it fits"
+SCRIPT
+    run_both --nodes=1 --ntasks=1 --mem=1000
+    expect_log "status 1" "it fits"
+    expect_end COMPLETED
+    expect_text "$work/errors" 'srun: error: rank 0 was killed for lack of memory' "$what"
+    took "$what"
+}
+
+# is_booked STEP: sstat shows the 50 MB of the step's program.
+is_booked() {
+    [ "$(on head sstat --noheader --noconvert --format=MaxRSS --jobs "$id.$1" | tr -dc 0-9)" -gt 50000000 ]
+}
+
+step_is_cancelled() {
+    begin_case "a step is booked, cancelled, and requeued"
+    cat >"$work/job.sh" <<SCRIPT
+#!/bin/bash
+srun bash -c 'printf -v text %50000000s; echo waiting
+    until [ -L $work.gate ]; do sleep 0.5; done; echo done'
+SCRIPT
+    submit_script --cairn-interval=off --nodes=1 --ntasks=1 job.sh
+    await 60 "$what" says waiting || return
+    await 60 "$what" is_booked 0
+    on head scancel "$id.0"
+    await 60 "$what" is_booked 1
+    on head scontrol requeue "$id"
+    await_start 1
+    has_committed "$dir/steps/000001" || fail "$what: the step has had no last snapshot"
+    open_gate
+    expect_end COMPLETED
+    expect_no_text "$log" 'warning' "$what"
+    took "$what"
+}
+
+beside step_devices
+beside step_memory
+beside step_is_cancelled
