@@ -63,6 +63,9 @@ typedef struct program {
     pid_t without_agent;      /* in a script's last sample; 0: no process was */
     bool is_script_after_all; /* it is refused for calling a launcher */
     bool is_unfiltered;       /* that process had none in the sample before, either */
+    uint64_t memory_kills;    /* in its control group, that are dealt with */
+    bool has_lacked_memory;   /* the kernel has killed one of its processes for that */
+    bool is_kill_own;         /* the last result of crash_is_own_kill */
     _Atomic size_t memory;    /* bytes of an image, about */
 } program;
 
@@ -165,6 +168,9 @@ typedef struct companion {
 bool crash_is_signal(int signal);
 /* Records the program's death, and returns how many there have been at this place. */
 uint32_t crash_count(const companion *c);
+/* A process of the program has died of this signal. Returns whether that is the program's own
+ * failure: in a script or a step, a kill for lack of memory that has recurred at one place. */
+bool crash_is_own_kill(companion *c, int signal);
 #define CRASH_KILLS_MAX 10
 
 /* --- fence.c --- */

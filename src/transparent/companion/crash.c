@@ -6,13 +6,18 @@
  * A program may also be killed at one place, by the kernel for its memory or by itself. --restarts
  * limits that for relaunches. In place, it is counted here while no snapshot is committed.
  *
+ * A kill for lack of memory may be due to a snapshot's copy, and no copies are made after it. So in a
+ * script or a step it counts as a crash does: the second is the program's own, and the script sees it.
+ *
  * RUNDIR_CRASH holds the last death, as a line:
  *   cairn-crash 1 launch L incarnation I signal S snapshot N count C until MILLISECONDS */
 #include "transparent/companion/companion.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/memory/available.h"
 #include "foundation/rundir/paths.h"
 
 #include <inttypes.h>
@@ -22,6 +27,7 @@
 #define LINE_BYTES 160
 #define PREFIX     "cairn-crash 1 launch "
 #define MARGIN_MS  2000
+#define NO_MEMORY  253 /* stands for the signal of such a kill */
 
 typedef struct crash {
     uint32_t launch, incarnation;
@@ -53,8 +59,8 @@ static bool read_crash(const char *path, crash *out)
 
 static bool is_same_place(const companion *c, const crash *last, const crash *now)
 {
-    return last->signal == now->signal && (crash_is_signal(c->program.signal) ? c->committed_age_ms <= last->until_ms
-                                                                              : last->snapshot == now->snapshot);
+    return last->signal == now->signal && (crash_is_signal((int)now->signal) ? c->committed_age_ms <= last->until_ms
+                                                                             : last->snapshot == now->snapshot);
 }
 
 uint32_t crash_count(const companion *c)
@@ -70,7 +76,7 @@ uint32_t crash_count(const companion *c)
     /* The way from the snapshot to the crash may take twice as long the next time. */
     crash now = {.launch = p->launch,
                  .incarnation = c->incarnation,
-                 .signal = (uint32_t)c->program.signal,
+                 .signal = c->program.has_lacked_memory ? NO_MEMORY : (uint32_t)c->program.signal,
                  .snapshot = stats.last,
                  .count = 1,
                  .until_ms = age + (age > c->committed_age_ms ? age - c->committed_age_ms : 0) + MARGIN_MS};
@@ -81,7 +87,7 @@ uint32_t crash_count(const companion *c)
             return last.count; /* another rank was first */
         }
         /* A user who resumes the run after it was given up may have removed the cause. */
-        now.count = crash_is_signal(c->program.signal) || last.count < CRASH_KILLS_MAX ? last.count + 1 : 1;
+        now.count = crash_is_signal((int)now.signal) || last.count < CRASH_KILLS_MAX ? last.count + 1 : 1;
     }
     (void)snprintf(line, sizeof line,
                    PREFIX "%" PRIu32 " incarnation %" PRIu32 " signal %" PRIu32 " snapshot %" PRIu64 " count %" PRIu32
@@ -89,4 +95,20 @@ uint32_t crash_count(const companion *c)
                    now.launch, now.incarnation, now.signal, now.snapshot, now.count, now.until_ms);
     (void)cairn_replace_file(path, line, strlen(line), NULL); /* without it, --restarts is the limit */
     return now.count;
+}
+
+bool crash_is_own_kill(companion *c, int signal)
+{
+    program *const own = &c->program;
+
+    own->has_lacked_memory =
+        signal == SIGKILL && (c->is_script || c->is_step) && cairn_memory_kills_read("").count > own->memory_kills;
+    own->is_kill_own = own->has_lacked_memory && crash_count(c) > 1;
+    if (!own->is_kill_own) {
+        return false;
+    }
+    CAIRN_DEBUG(DEBUG_FAILURE, "a kill for lack of memory has recurred at one place, so it is the program's own");
+    own->has_lacked_memory = false;
+    own->memory_kills++;
+    return true;
 }

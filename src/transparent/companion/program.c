@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/memory/available.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/request_signals.h"
@@ -136,6 +137,9 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->frozen_samples = 0;
     own->born_at = cairn_monotonic() - 1e-3 * (double)c->saved.age_ms;
     own->memory = c->image_bytes;
+    own->memory_kills = c->is_script || c->is_step ? cairn_memory_kills_read("").count : 0;
+    own->has_lacked_memory = false;
+    own->is_kill_own = false;
 
     cairn_status status = cairn_streams_begin(c->streams, &own->streams, error);
     if (status == CAIRN_OK) {
@@ -274,16 +278,50 @@ static program_state failed(companion *c, int status, const char *what, const in
     return PROGRAM_FAILED;
 }
 
+/* Whether the rank must roll back after this death. Otherwise the process's parent sees it. */
+static bool is_from_outside(companion *c, const cairn_tree_death *death)
+{
+    if (death->is_by_cut || crash_is_signal(death->signal)) {
+        c->program.is_kill_own = false;
+        return death->is_by_cut;
+    }
+    return !crash_is_own_kill(c, death->signal) || !cairn_tree_accept_death(c->program.tree);
+}
+
+static bool is_outside_mpi(const cairn_relay_report *report)
+{
+    return report->phase == CAIRN_RELAY_NO_MPI || report->phase == CAIRN_RELAY_FINALIZED;
+}
+
+static program_state done(const cairn_relay_report *report)
+{
+    return report->phase == CAIRN_RELAY_NO_MPI ? PROGRAM_DONE_WITHOUT_MPI : PROGRAM_DONE;
+}
+
+/* As a launcher ends a step whose task the kernel has killed. */
+static program_state out_of_memory(companion *c, const cairn_relay_report *report)
+{
+    static const char what[] = "was killed for lack of memory, as it was before the rollback";
+    const int status = task_status_without_memory();
+
+    if (!is_outside_mpi(report) || !c->program.has_exited || !task_ends_alone(c, status)) {
+        return failed(c, status, what, NULL);
+    }
+    cairn_notify(CAIRN_WARNING, "rank %u %s", c->rank, what);
+    return done(report);
+}
+
 /* A script may continue after one of its commands has died, and end with any status. A command that
  * was killed counts always. One that has crashed counts if the job needs it, or if the script
  * passes the crash on; otherwise the script has dealt with it. */
-static bool has_lost_process(program *own, const cairn_relay_report *report, int exit_status, int *signal)
+static bool has_lost_process(companion *c, const cairn_relay_report *report, int exit_status, int *signal)
 {
+    program *const own = &c->program;
     cairn_tree_death death;
 
     while (cairn_tree_take_death(own->tree, &death)) {
         own->child_signal = death.signal;
-        if (death.is_by_cut || !crash_is_signal(death.signal)) {
+        if (is_from_outside(c, &death)) {
             *signal = death.is_by_cut ? SIGKILL : death.signal; /* it is no crash of the program's */
             return true;
         }
@@ -354,9 +392,9 @@ static program_state judge(companion *c)
     if (report.phase == CAIRN_RELAY_ABORTED) {
         return failed(c, report.abort_status, "called MPI_Abort with error code", &report.abort_status);
     }
-    if (has_lost_process(own, &report, exit_status, &signal) ||
+    if (has_lost_process(c, &report, exit_status, &signal) ||
         (report.phase == CAIRN_RELAY_DIED && has_missed_process(own, exit_status, &signal))) {
-        return killed(own, signal);
+        return own->is_kill_own || crash_is_own_kill(c, signal) ? out_of_memory(c, &report) : killed(own, signal);
     }
     if ((!own->has_exited || lingers) && task_is_overdue(c, &own->failure)) {
         return PROGRAM_FAILED;
@@ -364,18 +402,19 @@ static program_state judge(companion *c)
     if (!own->has_exited || lingers) {
         return lingers ? PROGRAM_LINGERS : PROGRAM_RUNS;
     }
+    if (exit_status < 0 && crash_is_own_kill(c, WTERMSIG(wait_status))) {
+        return out_of_memory(c, &report);
+    }
     if (exit_status < 0 || may_have_obeyed(c)) {
         return killed(own, exit_status < 0 ? WTERMSIG(wait_status) : SIGTERM);
     }
-    const bool is_outside_mpi = report.phase == CAIRN_RELAY_NO_MPI || report.phase == CAIRN_RELAY_FINALIZED;
-
-    if (!(is_outside_mpi && task_ends_alone(c, exit_status)) && exit_status > 0) {
+    if (!(is_outside_mpi(&report) && task_ends_alone(c, exit_status)) && exit_status > 0) {
         return failed(c, exit_status, "ended with exit status", &exit_status);
     }
-    if (!is_outside_mpi) {
+    if (!is_outside_mpi(&report)) {
         return failed(c, CAIRN_EXIT_FAILURE, "exited without calling MPI_Finalize", NULL);
     }
-    return report.phase == CAIRN_RELAY_NO_MPI ? PROGRAM_DONE_WITHOUT_MPI : PROGRAM_DONE;
+    return done(&report);
 }
 
 /* How a command has ended is for the script to see, unless it was killed from outside. */
@@ -387,7 +426,7 @@ static program_state judge_script(companion *c)
 
     own->has_exited = cairn_tree_has_ended(own->tree, &wait_status);
     while (own->exited_at <= 0 && cairn_tree_take_death(own->tree, &death)) {
-        if (death.is_by_cut || !crash_is_signal(death.signal)) {
+        if (is_from_outside(c, &death)) {
             return killed(own, death.is_by_cut ? SIGKILL : death.signal);
         }
     }
@@ -403,7 +442,8 @@ static program_state judge_script(companion *c)
     const int signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
     const int exit_status = signal != 0 ? SIGNAL_STATUS + signal : WEXITSTATUS(wait_status);
 
-    if (signal != 0 && !cairn_tree_has_sent(own->tree, signal)) {
+    if (signal != 0 && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
+        !crash_is_own_kill(c, signal)) {
         return killed(own, signal);
     }
     cairn_streams_watch(c->streams, NULL); /* no death counts from here on */

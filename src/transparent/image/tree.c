@@ -237,6 +237,7 @@ cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *option
     if (with_agent == NULL) {
         (void)cairn_fail(error, status, "no memory for the environment of %s", argv[0]);
     } else if ((status = cairn_tree_create(&tree, options, error)) == CAIRN_OK) {
+        tree->control->can_accept_deaths = true;
         status = cairn_tree_launch(tree, options, argv, with_agent, streams, error);
     }
     free((void *)with_agent);
@@ -355,6 +356,20 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
     *death = (cairn_tree_death){.pid = cairn_id_stable(tree->control, (pid_t)(event % CAIRN_ID_LIMIT)),
                                 .signal = (int)(event / CAIRN_ID_LIMIT),
                                 .is_by_cut = event / CAIRN_ID_LIMIT == CAIRN_CUT_SIGNAL};
+    return true;
+}
+
+bool cairn_tree_accept_death(cairn_tree *tree)
+{
+    cairn_tree_control *const control = tree->control;
+    const uint32_t index = (tree->deaths_taken - 1) % CAIRN_CONTROL_RING;
+    const uint32_t event = control->deaths.events[index];
+
+    if (!control->can_accept_deaths) {
+        return false;
+    }
+    control->sent[event % CAIRN_ID_LIMIT] |= cairn_sent_bit((int)(event / CAIRN_ID_LIMIT));
+    control->deaths.events[index] = 0;
     return true;
 }
 

@@ -163,6 +163,9 @@ typedef struct cairn_tree_death {
  * tree has neither sent nor asked for. It is known here before its parent can act on it. No stop
  * succeeds until it is taken. */
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
+/* Treats the death that was last taken as the program's own business, so that the process's parent
+ * learns of it. Returns false if the tree has the agents of a release that cannot do that. */
+bool cairn_tree_accept_death(cairn_tree *tree);
 /* Whether a process has been killed from outside. That is known here before any other process of
  * the tree can notice it. A crash does not count. Thread-safe. */
 bool cairn_tree_is_broken(const cairn_tree *tree);

@@ -186,6 +186,9 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     cairn_state_restore_thread(thread);
     const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);
+    if (parent == control->keeper) {
+        control->can_accept_deaths = true;
+    }
     while (!has_main && thread == saved_threads && !cairn_threads_has_main_exited()) {
         cairn_system_nap();
     }

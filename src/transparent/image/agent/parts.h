@@ -294,7 +294,8 @@ char *const *cairn_preload_add(char *const *environment, void *space);
 uint64_t cairn_shield_mask(uint64_t mask, const char *path, bool searches);
 void cairn_shield_lower(void);
 /* A child has died of this signal. If that should have been filtered, or has come from outside a
- * job script, this does not return: the owner ends the tree, and the parent must not act first. */
+ * job script, this returns only if the owner accepts the death. Otherwise the owner ends the tree,
+ * and the parent must not act first. */
 void cairn_shield_note_death(int32_t real_id, int signal);
 
 /* exec.c: makes execve or execveat, and returns -1 with errno set. */

@@ -33,8 +33,15 @@ void cairn_shield_note_death(int32_t real_id, int signal)
                                ? cairn_signal_is_kill(signal)
                                : control->has_signal_filter && (CAIRN_SIGNAL_BIT(signal) & CAIRN_FILTERED) != 0;
 
-    while (is_hidden && cairn_ring_has(&control->deaths, real_id, signal)) {
-        (void)cairn_agent_set_mask(UINT64_MAX);
-        (void)CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, NULL);
+    uint64_t mask = 0;
+
+    if (!is_hidden || !cairn_ring_has(&control->deaths, real_id, signal)) {
+        return;
     }
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &mask, 8);
+    (void)cairn_agent_set_mask(UINT64_MAX);
+    while (cairn_ring_has(&control->deaths, real_id, signal)) {
+        cairn_system_nap();
+    }
+    (void)cairn_agent_set_mask(mask);
 }
