@@ -9,6 +9,7 @@
  *   script.c     the start and the end of a job script
  *   cores.c      a replacement takes the cores of the lost rank
  *   task.c       in a step: what the script's launcher would have given this rank
+ *   effort.c     whether the program computes, or only waits
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
@@ -28,6 +29,7 @@
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/effort.h"
 #include "transparent/companion/inputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
@@ -67,6 +69,7 @@ typedef struct program {
     bool has_lacked_memory;   /* the kernel has killed one of its processes for that */
     bool is_kill_own;         /* the last result of crash_is_own_kill */
     _Atomic size_t memory;    /* bytes of an image, about */
+    effort effort;
 } program;
 
 /* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's

@@ -21,6 +21,7 @@ static void check_script(const cairn_strings *submission)
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
         {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
         {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
     };
@@ -101,6 +102,9 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
         const char *text;
     } rules[] = {
         {has_gpus, "a program that uses a GPU cannot be saved"},
+        {fields_get(seen, "signal") != NULL && fields_get(submission, "total-time") == NULL,
+         "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
+         "--cairn-total-time"},
         {fields_get(seen, "container") != NULL, "--container: it must have Cairn, Slurm and DIR at the same paths"},
         {is_chain && fields_get(seen, "mail-type") != NULL,
          "--mail-type: with --no-requeue, all jobs of the chain but the last are reported as failed"},
