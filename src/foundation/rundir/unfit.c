@@ -24,13 +24,6 @@ void cairn_unfit_begin(const char *dir, const char *job)
     cairn_close(&fd);
 }
 
-void cairn_unfit_end(const char *dir)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)unlink(path_of(path, dir));
-}
-
 void cairn_unfit_add(const char *dir, const char *host, const char *cause)
 {
     char path[CAIRN_PATH_BYTES];

@@ -1,5 +1,5 @@
 /* RUNDIR_UNFIT_HOSTS lists the hosts that cannot resume the run, although others may, as in a
- * partition with several kinds of processor. It exists while a start of `cairn sbatch` runs, which
+ * partition with several kinds of processor. Each start of `cairn sbatch` begins it anew, and
  * then asks for other hosts (cli/sbatch/job/unfit.c). Its first line is the job's id, and each
  * further one is "HOST CAUSE". */
 #ifndef CAIRN_RUNDIR_UNFIT_H
@@ -9,7 +9,6 @@
 
 /* Without the list a refusal ends the job. */
 void cairn_unfit_begin(const char *dir, const char *job);
-void cairn_unfit_end(const char *dir);
 /* Does nothing without a list. A name may be lost if hosts append at the same moment. */
 void cairn_unfit_add(const char *dir, const char *host, const char *cause);
 /* Appends "HOST=CAUSE" for each host, if the list is this job's. With NULL any job's counts. */

@@ -120,6 +120,9 @@ static void disturb(void)
     if (fault(40)) {
         w.silent_until = w.now + between(1, 30);
     }
+    if (fault(120)) {
+        w.unfit_kinds = between(0, 9) == 0 ? JOB_UNFIT_STARTS_MAX + 2 : between(1, 7);
+    }
     if (fault(150)) {
         w.dir.stop = CAIRN_STOP_FOR_GOOD;
         w.excuses.stopped = true;

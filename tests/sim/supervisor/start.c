@@ -108,7 +108,10 @@ static void record_start(start *s)
                       .status = NO_STATUS,
                       .starts = state->starts + 1,
                       .began = state->starts == 0 ? w.now : state->began,
-                      .idle = state->progress == now ? state->idle + 1 : 0,
+                      .idle = state->is_unfit          ? state->idle
+                              : state->progress == now ? state->idle + 1
+                                                       : 0,
+                      .unfit_starts = state->is_unfit ? state->unfit_starts : 0,
                       .progress = now};
     s->is_out_of_time = w.now - state->began >= w.total_time;
     s->serial = w.dir.author = ++w.serials;
@@ -124,13 +127,16 @@ static void record_end(start *s)
     const bool is_idle = s->state.idle >= JOB_IDLE_STARTS_MAX;
 
     w.seen->limits += is_at_limit && status == CAIRN_EXIT_GAVE_UP;
+    const bool lacks_nodes = s->lacks_nodes || (s->is_unfit && s->state.unfit_starts >= JOB_UNFIT_STARTS_MAX);
+
     w.seen->idle_ends += is_idle;
+    w.seen->unfit_ends += lacks_nodes;
     w.seen->total_ends += s->is_out_of_time && status == CAIRN_EXIT_GAVE_UP;
     require(status != CAIRN_EXIT_AGAIN || !s->is_unanswered || s->pauses == PAUSES_MAX, "excuse",
             "the run ends because Slurm is away");
     require(is_own || s->has_announced, "excuse", "the run ends in silence");
-    require(is_own || is_at_limit || is_idle || s->is_out_of_time || e->cancelled || e->stopped || e->silence ||
-                e->error,
+    require(is_own || is_at_limit || is_idle || lacks_nodes || s->is_out_of_time || e->cancelled || e->stopped ||
+                e->silence || e->error,
             "excuse", "the run ends without a reason");
     s->state.status = status;
     s->state.continues = false;
@@ -154,6 +160,8 @@ static void check_continuation(const start *s)
         return;
     }
     require(s->state.starts <= w.requeues_max, "order", "the run continues beyond CAIRN_REQUEUES");
+    require(!s->lacks_nodes && s->state.unfit_starts <= JOB_UNFIT_STARTS_MAX, "order",
+            "the run continues although no node can resume it");
     require(!s->is_out_of_time, "order", "the run continues beyond its total time");
     require(!s->has_seen_stop || w.jobs[s->job].is_interrupted, "order", "the run continues after `cairn stop`");
 }
@@ -178,6 +186,7 @@ static int act(start *s)
         return 0;
     case JOB_STORE_SUBMISSION:
         s->state.starts = s->state.idle = s->state.progress = 0;
+        s->state.is_unfit = false;
         return 0;
     case JOB_RECORD_START:
         record_start(s);
@@ -216,6 +225,20 @@ static int act(start *s)
     case JOB_ASK_SUCCESSOR:
         check_continuation(s);
         return call(s, CALL_TICKS) && w.jobs[s->state.next].state == OVER;
+    case JOB_CHOOSE_NODES:
+        s->lacks_nodes = call(s, CALL_TICKS) && fault(8);
+        return !s->lacks_nodes;
+    case JOB_RECORD_UNFIT:
+        s->state.is_unfit = true;
+        s->state.unfit_starts++;
+        save(s);
+        return 0;
+    case JOB_EXCLUDE_NODES:
+        require(s->state.continues || w.jobs[s->job].restarts != s->restarts, "order", "a running job is changed");
+        w.seen->exclusions++;
+        s->has_excluded = true;
+        (void)call(s, CALL_TICKS);
+        return 0;
     case JOB_RECORD_CONTINUES:
         s->state.continues = true;
         save(s);
@@ -261,6 +284,8 @@ static job_facts facts_of(const start *s)
                        .status = s->state.status,
                        .starts = s->state.starts,
                        .idle_starts = s->state.idle,
+                       .unfit_starts = s->state.unfit_starts,
+                       .has_unfit_nodes = s->is_unfit,
                        .requeues_max = w.requeues_max,
                        .is_out_of_time = s->is_out_of_time,
                        .forbids_requeue = w.forbids_requeue,
@@ -334,6 +359,8 @@ static void exit_start(start *s)
         return;
     }
     require(s->course.exit_status != 0 || w.dir.is_finished, "excuse", "an unfinished run's job exits with 0");
+    require(!s->is_unfit || !s->state.is_unfit || s->has_excluded || s->has_announced || is_superseded(s), "order",
+            "the next start may get the same unfit nodes");
     if (!s->is_cut_off) {
         end_job(s->job);
         job->due = w.now;
@@ -370,6 +397,13 @@ void run_start(start *s)
     if (s->phase == SUPERVISING) {
         supervise(s);
         (void)drive(s);
+    } else if (s->phase == BEGINNING && s->course.exit_status == JOB_UNDECIDED && w.unfit_kinds > 0) {
+        w.unfit_kinds--;
+        w.seen->unfit_starts++;
+        s->is_unfit = true;
+        s->run_status = CAIRN_EXIT_NO_SNAPSHOT;
+        s->phase = ENDING;
+        tell(s, JOB_ON_RUN_ENDED);
     } else if (s->phase == BEGINNING && s->course.exit_status == JOB_UNDECIDED) {
         s->phase = SUPERVISING;
         s->limit = w.jobs[s->job].limit;

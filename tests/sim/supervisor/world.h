@@ -31,7 +31,7 @@
     X(child_deaths) X(resumed_steps) X(queued_steps) X(replays) X(abandoned_steps) X(unawaited_steps) \
     X(forgotten_steps) X(requeues) X(links) X(lost_replies) X(cut_offs) X(superseded) X(superseded_late) \
     X(takeovers) X(guards) X(refusals) X(cancellations) X(stops) X(limits) X(idle_ends) \
-    X(total_ends) X(outages) \
+    X(total_ends) X(outages) X(unfit_starts) X(exclusions) X(unfit_ends) \
     X(kills_between_effects) X(resumes)
 // clang-format on
 
@@ -72,6 +72,8 @@ typedef struct record {
     bool continues;
     int status;
     uint64_t starts, idle, progress;
+    uint64_t unfit_starts;
+    bool is_unfit;  /* the last start was */
     unsigned began; /* the first start of the submission */
 } record;
 
@@ -126,6 +128,7 @@ typedef struct start {
     unsigned job, restarts, serial; /* the last is 0 until it has recorded its beginning */
     bool is_guard, is_first, is_cut_off, has_sigterm, is_told_to_stop;
     bool has_announced, has_seen_stop, has_acted, is_out_of_time, is_unanswered;
+    bool is_unfit, lacks_nodes, has_excluded;
     unsigned limit, pauses;
     unsigned until; /* it waits for Slurm, with `answer` */
     int answer, run_status;
@@ -162,6 +165,7 @@ typedef struct world {
     uint64_t requeues_max;
     unsigned time_limit, total_time;
     bool forbids_requeue, has_guard;
+    unsigned unfit_kinds; /* so many starts in a row land on nodes that cannot resume the run */
 
     directory dir;
     unsigned token, job_count, first_job, serials, silent_until;

@@ -59,6 +59,9 @@ bool chain_extend(const char *dir, const cairn_strings *submission, cairn_string
     fields_set(&successor, "follows", "%s", job);
     cairn_strings_add(&words, "--parsable");
     cairn_strings_add(&words, "--dependency=afterany:%s", job);
+    if (fields_get(state, "excluded") != NULL) { /* job/unfit.c */
+        cairn_strings_add(&words, "--exclude=%s", fields_get(state, "excluded"));
+    }
     submission_add_streams(state, &words);
     const bool is_submitted = submission_send(&successor, &words, errors, &output) == 0 && output != NULL &&
                               slurm_parse_submitted(output, id, cluster);

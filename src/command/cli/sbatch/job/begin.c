@@ -89,7 +89,8 @@ cairn_status job_store_submission(job *j, cairn_error *error)
         status = fields_write_text(j->dir, RUNDIR_SBATCH_SCRIPT, &script, error);
     }
     free(script.data);
-    for (const char *const *name = CAIRN_ARGV("starts", "idle", "progress", "array", "task"); *name != NULL; name++) {
+    for (const char *const *name = CAIRN_ARGV("starts", "idle", "progress", "array", "task", "unfit-start", "excluded");
+         *name != NULL; name++) {
         cairn_strings_remove(&j->state, *name);
     }
     if (getenv("SLURM_ARRAY_TASK_ID") != NULL) {
@@ -130,7 +131,10 @@ void job_note_start(job *j)
     job_count_time(j);
     const bool is_idle =
         contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress));
-    fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
+    if (!job_follows_unfit_start(j)) {
+        fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
+    }
+    job_note_nodes(j);
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);
     fields_set(&j->state, "own-id", "%s", getenv("SLURM_JOB_ID"));

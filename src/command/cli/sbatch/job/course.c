@@ -102,10 +102,20 @@ static job_action follow_fate(job_course *course, const job_facts *facts, int fa
     return course->event == JOB_ON_RUN_ENDED ? JOB_CHECK_OWN_STATUS : JOB_NOTHING;
 }
 
+static job_action lack_nodes(job_course *course)
+{
+    return abandon(course, CAIRN_EXIT_NO_SNAPSHOT,
+                   "the job gets no nodes that can resume the run: choose nodes like its earlier ones, with "
+                   "--constraint, --nodelist or --partition");
+}
+
 static job_action follow_status(job_course *course, const job_facts *facts)
 {
     if (facts->run_status == CAIRN_EXIT_STOPPED) {
         return JOB_READ_STOP;
+    }
+    if (facts->has_unfit_nodes) {
+        return facts->unfit_starts < JOB_UNFIT_STARTS_MAX ? JOB_CHOOSE_NODES : lack_nodes(course);
     }
     if (facts->run_status == SIGNAL_STATUS + SIGKILL || facts->run_status == SIGNAL_STATUS + SIGTERM) {
         return continue_run(course, facts, "cairn run was killed");
@@ -133,6 +143,8 @@ static job_action follow_reply(job_course *course, const job_facts *facts)
         return reply ? JOB_SUBMIT_SUCCESSOR : JOB_NOTHING;
     case JOB_ASK_FATE:
         return follow_fate(course, facts, reply);
+    case JOB_CHOOSE_NODES:
+        return reply ? JOB_RECORD_UNFIT : lack_nodes(course);
     case JOB_REQUEUE:
         course->is_unanswered = reply == FATE_SILENT;
         return reply == FATE_CANCELLED ? abandon(course, CAIRN_EXIT_STOPPED, "cancelled") : JOB_SUBMIT_SUCCESSOR;
@@ -162,6 +174,12 @@ static job_action check_superseded(job_course *course, int reply)
     return JOB_CHECK_SUPERSEDED;
 }
 
+/* The batch system changes only a job that waits. */
+static job_action steer_next_start(const job_course *course)
+{
+    return course->avoids_nodes ? JOB_EXCLUDE_NODES : JOB_NOTHING;
+}
+
 static job_action next_of_start(job_course *course, const job_facts *facts, int answer)
 {
     switch (course->action) {
@@ -182,11 +200,13 @@ static job_action next_of_start(job_course *course, const job_facts *facts, int 
     case JOB_ASK_FATE:
         return answer == FATE_REQUEUED ? leave(course) : check_superseded(course, answer);
     case JOB_REQUEUE:
-        return answer == FATE_REQUEUED ? decide(course, JOB_NOTHING, CAIRN_EXIT_STOPPED, "the job is requeued")
-                                       : check_superseded(course, answer);
+        return answer == FATE_REQUEUED
+                   ? decide(course, steer_next_start(course), CAIRN_EXIT_STOPPED, "the job is requeued")
+                   : check_superseded(course, answer);
     case JOB_ASK_IF_CHAINED:
     case JOB_SUBMIT_SUCCESSOR:
     case JOB_AWAIT_SYSTEM:
+    case JOB_CHOOSE_NODES:
     case JOB_ASK_SUCCESSOR:
         return check_superseded(course, answer);
     case JOB_CHECK_SUPERSEDED:
@@ -201,8 +221,13 @@ static job_action next_of_start(job_course *course, const job_facts *facts, int 
         return answer == CAIRN_STOP_YIELD ? give_way(course) : JOB_CHECK_HELD;
     case JOB_CHECK_HELD:
         return answer ? give_way(course) : continue_run(course, facts, "stopped after a last snapshot");
+    case JOB_RECORD_UNFIT:
+        course->avoids_nodes = true;
+        return continue_run(course, facts, "a node cannot resume the run");
     case JOB_RECORD_CONTINUES:
         return JOB_HAND_OVER;
+    case JOB_HAND_OVER:
+        return steer_next_start(course);
     case JOB_ANNOUNCE_END:
         return JOB_RECORD_END;
     case JOB_RECORD_END:

@@ -10,15 +10,18 @@
  *   J3  The state has the run's end, or its successor, before any other job is changed.
  *   J4  A run ends early only on the user's order, at a stated limit or after an error, and then
  *       with a message and a status that is not 0.
- *   J5  A start decides once what becomes of the run. */
+ *   J5  A start decides once what becomes of the run.
+ *   J6  A start whose nodes cannot resume the run is followed by one on other nodes, while there may
+ *       be such, and at most JOB_UNFIT_STARTS_MAX times in a row. */
 #ifndef CAIRN_CLI_SBATCH_JOB_COURSE_H
 #define CAIRN_CLI_SBATCH_JOB_COURSE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define JOB_UNDECIDED       (-1) /* instead of an exit status */
-#define JOB_IDLE_STARTS_MAX 5
+#define JOB_UNDECIDED        (-1) /* instead of an exit status */
+#define JOB_IDLE_STARTS_MAX  5
+#define JOB_UNFIT_STARTS_MAX 20
 
 typedef enum job_event {
     JOB_ON_BEGIN,     /* the script is to run unless this decides on an exit status */
@@ -48,6 +51,9 @@ typedef enum job_event {
     X(CHECK_OWN_STATUS, "check whether the status is the script's own")                                                \
     X(READ_STOP, "read the stop request") /* a cairn_stop_kind */                                                      \
     X(CHECK_HELD, "check whether DIR is held")                                                                         \
+    X(CHOOSE_NODES, "ask whether other nodes may resume the run")                                                      \
+    X(RECORD_UNFIT, "record the nodes to avoid")                                                                       \
+    X(EXCLUDE_NODES, "exclude those nodes from the next start")                                                        \
     X(REQUEUE, "requeue the job") /* a cairn_scheduler_fate */                                                         \
     X(AWAIT_SYSTEM, "wait for the batch system, if it may come back")                                                  \
     X(ASK_SUCCESSOR, "ask whether the successor is gone")                                                              \
@@ -71,10 +77,12 @@ typedef struct job_facts {
     bool has_successor;
     int status; /* with which the run has ended, or JOB_UNDECIDED */
     uint64_t starts, idle_starts;
+    uint64_t unfit_starts; /* in a row, before this one */
     uint64_t requeues_max;
     bool is_out_of_time;  /* the total time of all starts is used up */
     bool forbids_requeue; /* only the guard knows that in advance */
     int run_status;       /* of `cairn run`, for JOB_ON_RUN_ENDED */
+    bool has_unfit_nodes; /* that has met a node which cannot resume the run */
 } job_facts;
 
 typedef struct job_course {
@@ -87,6 +95,7 @@ typedef struct job_course {
     job_action asked; /* the request whose reply waits for JOB_CHECK_SUPERSEDED */
     int reply;
     bool is_unanswered; /* the last try to requeue was */
+    bool avoids_nodes;
 } job_course;
 
 /* These two set `action`. */

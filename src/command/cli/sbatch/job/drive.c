@@ -106,6 +106,12 @@ static int ask(job *j)
         return cairn_scheduler_pause(j->silent_since);
     case JOB_SUBMIT_SUCCESSOR:
         return chain_extend(j->dir, &j->submission, &j->state);
+    case JOB_CHOOSE_NODES:
+        job_explain_unfit(j, j->log);
+        return job_choose_nodes(j);
+    case JOB_EXCLUDE_NODES:
+        job_exclude_nodes(j);
+        return 0;
     case JOB_HAND_OVER:
         chain_hand_over(j->dir, &j->state);
         return 0;
@@ -163,7 +169,12 @@ static int act(job *j)
         fields_set(&j->state, "continues", "1");
         (void)save(j, NULL);
         return 0;
+    case JOB_RECORD_UNFIT:
+        job_note_unfit(j);
+        (void)save(j, NULL);
+        return 0;
     case JOB_ANNOUNCE_END:
+        job_explain_unfit(j, NULL);
         NOTE("%s", why);
         slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
         return 0;
@@ -194,6 +205,8 @@ static job_facts facts_of(const job *j)
                        .status = status != NULL ? (int)cairn_leading_u64(status, CAIRN_EXIT_FAILURE) : JOB_UNDECIDED,
                        .starts = fields_number(&j->state, "starts"),
                        .idle_starts = fields_number(&j->state, "idle"),
+                       .unfit_starts = fields_number(&j->state, "unfit-starts"),
+                       .has_unfit_nodes = j->unfit.count > 0,
                        .requeues_max = most != NULL ? cairn_leading_u64(most, 0) : UINT64_MAX,
                        .is_out_of_time = job_is_out_of_time(j),
                        .run_status = j->run_status};

@@ -6,6 +6,7 @@
 #include "command/cli/sbatch/job/start.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/unfit.h"
 
 #include <unistd.h>
 
@@ -28,6 +29,7 @@ static void add_interpreter(const char *line, cairn_strings *argv)
 
 static cairn_status launch(job *j, cairn_error *error)
 {
+    const bool is_first_to_resume = fields_number(&j->state, "unfit-starts") + 1 == fields_number(&j->state, "starts");
     char script[CAIRN_PATH_BYTES];
     cairn_strings argv = {0};
     sigset_t held;
@@ -40,7 +42,8 @@ static cairn_status launch(job *j, cairn_error *error)
     FIELDS_EACH(option, &j->submission, "option") {
         const cairn_usage_row *const row = run_find_option(option);
 
-        if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0) {
+        if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0 ||
+            (is_first_to_resume && (strcmp(option, "force") == 0 || strcmp(option, "other-input") == 0))) {
             cairn_strings_add(&argv, "--%s", option);
         }
     }
@@ -120,6 +123,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (j->course.exit_status != JOB_UNDECIDED) {
         return CAIRN_OK;
     }
+    cairn_unfit_begin(j->dir, j->start.id);
     status = launch(j, error);
     if (status != CAIRN_OK) {
         return status;
@@ -129,6 +133,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
         (void)guard_start(j->log, j->dir, period);
     }
     j->run_status = job_watch(j);
+    cairn_unfit_read(j->dir, j->start.id, &j->unfit);
     job_drive(j, JOB_ON_RUN_ENDED);
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
@@ -150,5 +155,6 @@ int job_run(const char *wrapper)
     }
     cairn_strings_free(&j.submission);
     cairn_strings_free(&j.state);
+    cairn_strings_free(&j.unfit);
     return status != CAIRN_OK ? cairn_exit_code(status) : j.course.exit_status;
 }

@@ -16,7 +16,8 @@ typedef struct job {
     sigset_t signals;
     pid_t supervisor;
     bool is_stopping;
-    int run_status; /* of that supervisor */
+    int run_status;      /* of that supervisor */
+    cairn_strings unfit; /* "HOST=CAUSE" for the hosts that it could not resume the run on */
     job_course course;
     job_clock clock;
     double silent_since; /* when a requeue first got no reply; 0: never */
@@ -39,6 +40,19 @@ bool job_is_out_of_time(const job *j);
 int job_watch(job *j);
 /* Shows the last snapshot in the queue, while the job waits there. */
 void job_leave_comment(const job *j);
+
+/* --- unfit.c: the first three change the state only in memory --- */
+/* Adds this start's nodes, before the start is counted. */
+void job_note_nodes(job *j);
+void job_note_unfit(job *j);
+/* Chooses the nodes that further starts exclude. Returns false if too few would be left. */
+bool job_choose_nodes(job *j);
+/* Whether the last start that the state counts could not resume the run. */
+bool job_follows_unfit_start(const job *j);
+/* For this job if it is requeued, or else for its successor. */
+void job_exclude_nodes(const job *j);
+/* Names the first unfit node and its cause, if there is any. `log` is as for slurm_log. */
+void job_explain_unfit(const job *j, const char *log);
 
 /* --- drive.c --- */
 /* Gives the event to the job's course, and carries out what that decides. */

@@ -1,0 +1,81 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
+# `cairn sbatch` in a partition with two kinds of processor. The cases close nodes to steer a job, so
+# they need the cluster for themselves.
+
+together
+
+# set_nodes STATE NODE...
+set_nodes() {
+    local state=$1 IFS=,
+    shift
+    on head scontrol update NodeName="$*" State="$state" Reason=test
+}
+
+# land_on_older NODE...: the next start gets none of these nodes. Afterwards they are open again.
+land_on_older() {
+    await 60 "$what" says waiting || return
+    set_nodes DRAIN "$@"
+    near_time_limit
+    await 90 "$what" noted 'the next start excludes|the run ends'
+    set_nodes RESUME "$@"
+}
+
+# The log has nothing of the start that could not resume.
+comes_back() {
+    await_start 2 || return
+    noted 'cannot resume the run, which has last worked on .*: .* rdtscp' || fail "$what: the cause is not noted"
+    grep -qx idle=0 "$dir/batch/state" || fail "$what: the start counts as idle"
+    [ "$(on head scontrol show hostnames "$(job_field ExcNodeList)" | sort -u | xargs)" = "$1" ] ||
+        fail "$what: the job excludes $(job_field ExcNodeList)"
+}
+
+ends_as_usual() {
+    open_gate
+    expect_end COMPLETED
+    expect_log before waiting "step done" after
+    took "$what"
+}
+
+began=$SECONDS
+begin_case "a requeue onto an older processor"
+write_gated_script '#SBATCH -N1 -p kinds'
+set_nodes DRAIN "${older[@]}"
+submit_script job.sh
+await 60 "$what" says waiting
+set_nodes RESUME "${older[@]}"
+land_on_older "${names[@]}"
+comes_back "chalk flint"
+ends_as_usual
+
+begin_case "a chain whose step gets an older processor"
+write_gated_script '#SBATCH -N2 -p kinds --no-requeue --batch=new --exclude=moss'
+sed -i 's/^mpirun -n 1 sh -c .echo waiting; /mpirun -n 2 sh -c '\''[ $OMPI_COMM_WORLD_RANK = 0 ] || exec >\/dev\/null; echo waiting; /' \
+    "$work/job.sh"
+set_nodes DRAIN "${older[@]}"
+submit_script job.sh
+await 60 "$what" says waiting
+set_nodes RESUME "${older[@]}"
+land_on_older stone
+comes_back "chalk flint moss"
+await 30 "$what" noted 'start 2 on'
+near_time_limit
+await_start 3 && { [[ $(job_field ExcNodeList) == *flint* ]] || fail "$what: a later job may get the older nodes"; }
+ends_as_usual
+
+begin_case "no node of the job can resume the run"
+write_gated_script '#SBATCH -N1 -p kinds -C new'
+submit_script job.sh
+await 60 "$what" says waiting
+user cairn stop "$id" >/dev/null || fail "$what: it does not stop"
+expect_end FAILED
+first=$id
+id=$(user cairn sbatch --parsable --resume "$first" -C old --exclude=stone,cairn,moss)
+expect_end FAILED
+[ "$(job_field ExitCode)" = 66:0 ] || fail "$what: the status is $(job_field ExitCode)"
+expect_text "$log" 'cannot resume the run, which has last worked on .* rdtscp' "$what"
+expect_text "$log" 'no nodes that can resume the run.*--constraint.*cairn sbatch --resume' "$what"
+open_gate
+id=$(user cairn sbatch --parsable --resume "$first" -C new --exclude=flint)
+expect_end COMPLETED
+expect_text "$log" '^after$' "$what"
+took "$what"
