@@ -7,6 +7,7 @@
 #define CAIRN_IMAGE_CONTROL_H
 
 #include "transparent/image/ipc/table.h"
+#include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
 
 #include <signal.h>
@@ -187,6 +188,7 @@ typedef struct cairn_tree_control {
     int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
     int32_t notes_reads;                 /* the owner empties the slots that follow */
     cairn_reads reads;
+    cairn_pauses pauses;
     char renewals[CAIRN_CONTROL_RENEWAL_BYTES]; /* cairn_tree_options.renewals, each with a NUL; then "" */
     _Atomic int32_t can_accept_deaths;          /* the program's agent knows cairn_tree_accept_death */
 } cairn_tree_control;
