@@ -100,7 +100,7 @@ target_link_libraries(cairn_container PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_container PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_container cairn-container)
 
-add_executable(cairn_task transparent/task/main.c)
+add_executable(cairn_task transparent/task/main.c transparent/task/holder.c)
 target_link_libraries(cairn_task PRIVATE cairn_serial)
 target_link_options(cairn_task PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_task cairn-task)

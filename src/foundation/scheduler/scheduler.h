@@ -69,6 +69,7 @@ typedef struct cairn_scheduler {
     /* The signals that every process of a job may get before its end, as bits 1 << SIGNAL. Programs are
      * shielded from them, which is possible for SIGTERM, SIGUSR1 and SIGUSR2. */
     uint32_t warning_signals;
+    bool signals_ssh; /* they also reach the ssh that mpirun uses if it is not built for the system */
     /* The usual seconds from the signal at the time limit to SIGKILL. With 0, a run relies on no
      * signal, and stops before the limit. */
     double kill_wait;
@@ -98,6 +99,8 @@ uint64_t cairn_scheduler_number(cairn_scheduler_variable variable);
 /* Whether this process is in a job whose id Cairn knows. */
 bool cairn_scheduler_has_job(void);
 bool cairn_scheduler_was_requeued(void);
+/* The bytes of memory that the job has on this host, or 0 if its variables do not tell. */
+uint64_t cairn_scheduler_host_memory(void);
 /* A text that tells the job's allocation from another one, or NULL. */
 const char *cairn_scheduler_allocation_name(void);
 /* Whether "NAME=VALUE" belongs to one job. */
