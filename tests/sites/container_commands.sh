@@ -189,6 +189,34 @@ JOB
 survives "a program with the image's MPI under mpirun" 1 '^phase'
 
 write_job <<JOB
+$box sh -c 'cat /data/input; echo "read 1:"; until [ -e $gates/1 ]; do sleep 0.1; done'
+JOB
+afresh "an input that was read through a bind is checked at a resume"
+echo first >"$work/results/input"
+begin_transparent --script --interval off -- "$job"
+await_text "$out" '^read 1:'
+"${as_user[@]}" "$cairn" stop "$dir" >/dev/null && finish
+echo second >"$work/results/input"
+open_gates
+run_transparent --script --interval off -- "$job"
+expect_text "$err" 'results/input' "$what"
+
+# A batch system sends SIGTERM to every process of a job, also to those that serve the image.
+write_job <<<"$box phases signalled; echo \$?"
+run_plainly "SIGTERM for all processes"
+CAIRN_TERM=$patience begin_transparent --script --interval off -- "$job"
+await_text "$out" '^signalled 1:'
+left_over | xargs ps -o pid=,comm= -p | awk '$2 !~ /^(mpirun|orterun|prterun|mpiexec)/ { print $1 }' |
+    xargs kill -TERM 2>/dev/null
+finish
+expect_code 85 "$what"
+expect_no_text "$err" 'no last snapshot' "$what"
+open_gates
+run_transparent --script --interval off -- "$job"
+expect_text "$err" 'from snapshot' "$what"
+expect_reference
+
+write_job <<JOB
 $in_memory sh -c 'echo kept >/opt/own/file; echo "own 1:"; until [ -e $gates/1 ]; do sleep 0.1; done; cat /opt/own/file'
 JOB
 run_plainly "a container with files of its own is not saved"
@@ -205,14 +233,32 @@ runs_unsaved "a PID namespace" 'the option --(unshare-)?pid'
 write_job <<<"$in_directory mpirun --no-such-option >/dev/null 2>&1; echo \$?"
 runs_unsaved "a launcher within the container" 'within a container'
 
+if [ "${1-}" = apptainer ]; then
+    write_job <<<"apptainer -s run --cleanenv --env ORIGIN=option --pwd /opt $options $room/image.sif script; echo \$?"
+    survives "apptainer run" 0 '^script'
+fi
+
 # Without glibc's loader, the image is like one with musl: neither starts Cairn's libraries.
 echo 'int main(void) { return 5; }' | cc -static -x c -o "$image/usr/bin/static" - || give_up "cannot link statically"
 rm "$image"/usr/lib64/ld-linux*
 write_job <<<"$in_directory static; echo \$?"
 runs_unsaved "an image without glibc" 'cannot run in the container'
 
-if [ "${1-}" = apptainer ]; then
-    write_job <<<"apptainer -s run --cleanenv --env ORIGIN=option --pwd /opt $options $room/image.sif script; echo \$?"
-    survives "apptainer run" 0 '^script'
-fi
+afresh "the submission names what will not be saved"
+mkdir "$room/slurm" && printf '#!/bin/sh\nexit 0\n' | tee "$room/slurm/"{sbatch,scontrol} >/dev/null
+chmod +x "$room/slurm/"*
+write_job <<JOB
+module load apptainer singularity
+apptainer exec --nv -eB/data:/data \$image program --pid
+srun -n 2 singularity exec --containall \$image program
+apptainer exec \$image mpirun program
+podman run image program
+apptainer exec $image static
+JOB
+run "${as_user[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$room/slurm" "$cairn" sbatch --test-only "$job"
+expect_no_text "$err" 'line [23]:' "$what"
+expect_text "$err" 'line 4: .* the option --containall' "$what"
+expect_text "$err" 'line 5: .* put mpirun before apptainer' "$what"
+expect_text "$err" 'line 6: .* only those of apptainer' "$what"
+[ -z "${1-}" ] || expect_text "$err" 'line 7: .* has no glibc' "$what"
 report

@@ -44,6 +44,10 @@ outer=()
 
 afresh "a container as part of a transparent program"
 run_transparent -n 1 -- "${container[@]}" "$plain" "$gates" 0
+expect_code 0 "$what"
+mkdir "$room/other" && cp /bin/true "$room/other/podman"
+fresh
+run_transparent -n 1 -- "$room/other/podman" run image "$plain" "$gates" 0
 expect_code 2 "$what"
 expect_text "$err" "cannot be saved.*--container '" "$what"
 run_transparent -n 1 -- unshare --user "$plain" "$gates" 0

@@ -96,6 +96,7 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
                                        {CAIRN_HOLDER_CONTROL, CAIRN_HOLDER_CONTROL},
                                        {CAIRN_HOLDER_RECIPE, recipe_fd}},
                                .close_others = true,
+                               .new_session = true, /* by which the holder tells the runtime's processes */
                                .blocked = &blocked};
     const cairn_status status = cairn_child_start(&child, &pid, &error);
 

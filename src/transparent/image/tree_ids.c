@@ -90,8 +90,8 @@ cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
         if (differs(holder != 0 && kinds[i].is_of_container ? holder : tree->parent, thread, kinds[i].link)) {
             return cairn_tree_fail(error, CAIRN_E_STATE, pid,
-                                   "has a %s of its own, which a restore cannot make again; if that is a container, "
-                                   "give its command with --container",
+                                   "has a %s of its own, which a restore cannot make again; of containers, those "
+                                   "of apptainer, singularity and bwrap are saved",
                                    kinds[i].name);
         }
     }

@@ -1,6 +1,9 @@
 /* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
 #include "foundation/base/text.h"
+#include "foundation/os/host/mount_table.h"
 #include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/container/holder.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -339,12 +342,18 @@ static void announce_read(const jn_request *request, int directory, const char *
     const cairn_journal_options *options = &request->journal->options;
     char link[JN_LINK_BYTES];
     char path[CAIRN_PATH_BYTES] = "";
+    char outside[CAIRN_PATH_BYTES];
     const ssize_t length =
         text[0] != '/' ? readlink(jn_link_of(link, request->call->thread, directory), path, sizeof path) : 0;
 
-    if (length >= 0 &&
-        cairn_path_format(path, NULL, "%.*s%s%s", (int)length, path, length > 0 ? "/" : "", text) == CAIRN_OK) {
+    if (length < 0 ||
+        cairn_path_format(path, NULL, "%.*s%s%s", (int)length, path, length > 0 ? "/" : "", text) != CAIRN_OK) {
+        return;
+    }
+    if (cairn_holder_at(cairn_proc_path(outside, request->call->thread, "ns/mnt")) == 0) {
         options->before_read(options->context, path);
+    } else if (cairn_mount_find_outside(request->call->thread, path, outside)) {
+        options->before_read(options->context, outside);
     }
 }
 

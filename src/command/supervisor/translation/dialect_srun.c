@@ -4,7 +4,7 @@
 
 static const char own_job[] = "a step runs in the job's own allocation, as its user";
 static const char not_local[] = "a resumed step would not find the copy: put the program on a shared file system";
-static const char no_container[] = "give the container's command to Cairn, with --container";
+static const char no_container[] = "start the container by `srun apptainer exec IMAGE PROGRAM`";
 static const char no_terminal[] = "a connection to a terminal or a display cannot be saved";
 
 static const cairn_option_row options[] = {
