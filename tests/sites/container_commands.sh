@@ -120,7 +120,7 @@ if [ "${1-}" = apptainer ]; then
     [ -x "$prefix/bin/apptainer" ] || micromamba create -qy -p "$prefix" -c conda-forge apptainer ||
         skip "Apptainer cannot be installed from conda-forge"
     as_user+=("PATH=$prefix/bin:$PATH")
-    "$prefix/bin/apptainer" -q build --mksquashfs-args '-noI -noD -noF' "$room/image.sif" "$image" ||
+    PATH=$prefix/bin:$PATH apptainer -q build --mksquashfs-args '-noI -noD -noF' "$room/image.sif" "$image" ||
         give_up "no SIF file can be built"
     if [ -n "${TEST_HAS_MOUNTS-}" ] && [ -c /dev/fuse ]; then
         mkdir "$room/devices" && mount -t tmpfs devices "$room/devices" &&
@@ -130,7 +130,7 @@ if [ "${1-}" = apptainer ]; then
     options="--no-home -B $room,results:/data"
     box="apptainer -s exec $options $room/image.sif"
     in_directory="singularity -s exec $options $image"
-    with_pid="apptainer -s exec --pid $options $image"
+    with_pid="apptainer -s exec --pid $options $room/image.sif"
     in_memory="apptainer -s exec --scratch /opt/own $options $image"
 else
     command -v bwrap >/dev/null || skip "bwrap is not installed (.ci/install sites)"
@@ -213,7 +213,7 @@ expect_code 85 "$what"
 expect_no_text "$err" 'no last snapshot' "$what"
 open_gates
 run_transparent --script --interval off -- "$job"
-expect_text "$err" 'from snapshot' "$what"
+expect_text "$err" 'ids are emulated .it has a container' "$what"
 expect_reference
 
 write_job <<JOB

@@ -97,6 +97,11 @@ static int run_as_it_is(const char *executable, const cairn_container_call *call
 
     cairn_container_add_unsaved(&words, call, argv);
     add_own_environment(&variables);
+    /* The journal examines a file while the caller waits, and a FUSE server under its filter would
+     * wait for the journal in turn. So the image is unpacked. */
+    if (call->subcommand > 0 && geteuid() != 0) {
+        cairn_strings_add(&variables, "APPTAINER_UNSQUASH=1");
+    }
     /* A launcher gives its ranks a real MPI, which the guards of a rank would stop. */
     for (size_t i = 0; !cairn_container_is_known(executable) && i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
         const char *const found = cairn_strings_find(&variables, cairn_bypass_guards[i]);

@@ -9,7 +9,10 @@
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 static int fail(const char *what)
@@ -51,6 +54,28 @@ static bool join_tree(pid_t member)
     return has_joined;
 }
 
+/* A batch system signals all processes of a job, and the image must stay mounted for the last
+ * snapshot. The runtime would reset the signals for its FUSE server, so a filter makes the calls that
+ * change their actions do nothing. */
+static void ignore_batch_signals(void)
+{
+    struct sock_filter rules[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+                                  BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_rt_sigaction, 0, 4),
+                                  BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args)),
+                                  BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SIGTERM, 3, 0),
+                                  BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SIGUSR1, 2, 0),
+                                  BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SIGUSR2, 1, 0),
+                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO)};
+    const struct sock_fprog filter = {CAIRN_COUNT_OF(rules), rules};
+
+    (void)signal(SIGTERM, SIG_IGN);
+    (void)signal(SIGUSR1, SIG_IGN);
+    (void)signal(SIGUSR2, SIG_IGN);
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    (void)prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0);
+}
+
 /* Returns when the runtime has ended. */
 static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, const char *program)
 {
@@ -58,7 +83,6 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
     cairn_strings words = {0};
     cairn_pack identity = {0};
     cairn_error error;
-    sigset_t blocked;
     uint32_t count = 0;
     pid_t pid = 0;
 
@@ -83,12 +107,7 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
     if (words.has_failed) {
         return fail("the runtime's command line");
     }
-    /* A batch system signals all processes of a job, and the image must stay mounted for the last
-     * snapshot. */
-    (void)sigemptyset(&blocked);
-    (void)sigaddset(&blocked, SIGTERM);
-    (void)sigaddset(&blocked, SIGUSR1);
-    (void)sigaddset(&blocked, SIGUSR2);
+    ignore_batch_signals();
     environ = recipe->items + CAIRN_RECIPE_ARGUMENTS + count;
     const cairn_child child = {.argv = (const char *const *)words.items,
                                .program = executable,
@@ -96,8 +115,7 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
                                        {CAIRN_HOLDER_CONTROL, CAIRN_HOLDER_CONTROL},
                                        {CAIRN_HOLDER_RECIPE, recipe_fd}},
                                .close_others = true,
-                               .new_session = true, /* by which the holder tells the runtime's processes */
-                               .blocked = &blocked};
+                               .new_session = true}; /* by which the holder tells the runtime's processes */
     const cairn_status status = cairn_child_start(&child, &pid, &error);
 
     cairn_strings_free(&words);

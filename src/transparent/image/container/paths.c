@@ -44,6 +44,11 @@ const char *cairn_container_path(pid_t holder, const char *shown, uint64_t inode
     return buffer;
 }
 
+bool cairn_container_path_is_inside(const char *path)
+{
+    return cairn_take_text(&path, PREFIX);
+}
+
 void cairn_container_paths_follow(const cairn_holder_change *changes, size_t count)
 {
     restored.changes = changes;

@@ -18,6 +18,8 @@ pid_t cairn_container_holder(pid_t process);
  * That is `shown` itself if `holder` is 0, or if the file was opened outside the container. */
 const char *cairn_container_path(pid_t holder, const char *shown, uint64_t inode, char buffer[static CAIRN_PATH_BYTES]);
 
+bool cairn_container_path_is_inside(const char *path);
+
 typedef struct cairn_holder_change {
     pid_t before, now;
 } cairn_holder_change;

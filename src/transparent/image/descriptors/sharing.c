@@ -6,6 +6,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
+#include "transparent/image/container/paths.h"
 #include "transparent/image/descriptors/files.h"
 
 #include <errno.h>
@@ -94,7 +95,11 @@ void cairn_fd_describe_shared(const fd_entry *entry, fd_object *object)
     if (!cairn_sharing_is_on()) {
         return;
     }
-    (void)identify(AT_FDCWD, object->path, &object->named.born_ns);
+    /* No other part has a file of a container's image, and some builds of squashfuse never answer
+     * a request for the time of birth. */
+    if (!cairn_container_path_is_inside(object->path)) {
+        (void)identify(AT_FDCWD, object->path, &object->named.born_ns);
+    }
     object->named.inode = entry->inode;
     if ((object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) && is_log(entry)) {
         object->named.check = FD_CHECK_NOTHING;
