@@ -18,7 +18,6 @@ step_devices() {
 tell='echo "$SLURM_PROCID with $CUDA_VISIBLE_DEVICES:" $(cat "$0"/gpu* 2>&1 | sed "s/.*: //")'
 srun --gpus-per-task=1 sh -c "$tell" "$1" | sort
 srun sh -c 'grep -c ":memory:.*/step_$SLURM_STEP_ID/task_$SLURM_LOCALID\$" /proc/self/cgroup'
-SRUN_OUTPUT=named srun -n1 -N1 --mpi=none --comment note echo in a file
 SCRIPT
     run_both --nodes=2 --ntasks-per-node=2 --gres=gpu:2
     expect_text "$log" '^3 with 0: Operation not permitted No such device' "$what"

@@ -161,8 +161,8 @@ static bool read_output(cairn_launcher_survey *survey, double seconds)
     return is_readable;
 }
 
-/* The supervisor may have reaped the launcher. */
-bool cairn_survey_has_ended(cairn_launcher_survey *survey)
+/* Waits a moment, and returns whether the launcher has ended. The supervisor may have reaped it. */
+static bool has_ended(cairn_launcher_survey *survey)
 {
     int status = 0;
 
@@ -267,7 +267,7 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
         return disturbed(survey, &error);
     }
-    while (cairn_survey_stop_status(survey->step) == 0 && !cairn_survey_has_ended(survey)) {
+    while (cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
         if (survey->notices > 0 && survey->notices >= survey->count) {
             return read_reports(survey);
         }
@@ -290,8 +290,19 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
 void cairn_survey_await(cairn_launcher_survey *survey)
 {
     while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->step) == 0) {
-        (void)cairn_survey_has_ended(survey);
+        (void)has_ended(survey);
     }
+}
+
+/* srun tells of its tasks' end at once, but may take seconds to exit. */
+bool cairn_survey_has_ended(cairn_launcher_survey *survey)
+{
+    const size_t known = survey->printed[1].bytes;
+    const double until = cairn_monotonic() + RELEASE_SECONDS;
+
+    while (!has_ended(survey) && survey->printed[1].bytes > known && cairn_monotonic() < until) {
+    }
+    return survey->pid == 0;
 }
 
 void cairn_survey_print(const cairn_launcher_survey *survey)
@@ -321,7 +332,7 @@ static void release(cairn_launcher_survey *survey)
     if (survey->pid > 0 && survey->tasks == NULL) {
         (void)kill(survey->pid, SIGTERM);
     }
-    while (survey->pid > 0 && !cairn_survey_has_ended(survey)) {
+    while (survey->pid > 0 && !has_ended(survey)) {
         if (cairn_monotonic() > until) {
             (void)kill(survey->pid, SIGKILL);
         }
