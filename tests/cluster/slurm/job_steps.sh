@@ -67,6 +67,21 @@ SCRIPT
     took "$what"
 }
 
+# The companions are tasks of another job step then, and have a connection to its plugin.
+step_carried_by_srun() {
+    has_cgroups || return 0
+    begin_case "ranks are in their own job step with --launcher srun"
+    cat >"$work/job.sh" <<'SCRIPT'
+#!/bin/bash
+srun sh -c 'grep -c ":memory:.*/step_$SLURM_STEP_ID/" /proc/self/cgroup'
+SCRIPT
+    submit_script --cairn-launcher=srun --nodes=2 --ntasks-per-node=1 job.sh
+    expect_end COMPLETED
+    expect_log 1 1
+    took "$what"
+}
+
 beside step_devices
+beside step_carried_by_srun
 beside step_memory
 beside step_is_cancelled

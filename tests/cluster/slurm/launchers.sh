@@ -175,9 +175,12 @@ JOB
     [ -d "$work/failed" ] || fail "$what: it has not failed"
 }
 
+# mpirun's daemon is the parent of the rank's proxy.
 kill_daemon() {
+    local proxy
+    proxy=$(on "$1" pgrep -f "^[^ ]*cairn-task enter .*${dir#"$room"}/steps/000001")
     # shellcheck disable=SC2016 # for the shell on the host
-    on "$1" bash -c 'kill -KILL "$(ps -o ppid= -p "$1")" "$1"' kill "$(dir=$dir/steps/000001 process_of "$1")"
+    on "$1" bash -c 'kill -KILL "$(ps -o ppid= -p "$1")" "$1"' kill "$proxy"
 }
 
 put_down() {
