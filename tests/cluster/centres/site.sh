@@ -39,7 +39,8 @@ install_apptainer() {
     local host root=$room/image
     conda_install apptainer || return
     PATH=$PATH:$mpi_prefix/bin
-    mkdir -p "$root"/{bin,data} "$room/apptainer" &&
+    export APPTAINER_QUIET=true # srun would mix its notices with the program's output in any order
+    mkdir -p "$root"/{bin,data,etc} "$room/apptainer" && touch "$root"/etc/{passwd,group} &&
         gcc -O1 -static -Wno-unknown-pragmas "$here/solver.c" -o "$root/bin/solver" &&
         HOME=$room/apptainer apptainer --silent build "$room/home/solver.sif" "$root" ||
         give_up "the image cannot be built"

@@ -75,12 +75,13 @@ in_cgroups() {
 
 # Prints the lines of slurm.conf that depend on control groups, and writes cgroup.conf.
 configure_cgroups() {
+    # Even if it is unused, Slurm's plugin for version 2 would want to talk to systemd.
+    echo CgroupPlugin=cgroup/v1 >"$room/cgroup.conf"
     if ! has_cgroups; then
         printf '%s\n' ProctrackType=proctrack/linuxproc TaskPlugin=task/none JobAcctGatherType=jobacct_gather/linux
         return
     fi
     printf '%s\n' ProctrackType=proctrack/cgroup TaskPlugin=task/cgroup JobAcctGatherType=jobacct_gather/cgroup
     # Cores are not constrained, because the nodes claim more of them than this machine has.
-    printf '%s\n' CgroupPlugin=cgroup/v1 ConstrainRAMSpace=yes ConstrainSwapSpace=yes ConstrainDevices=yes \
-        >"$room/cgroup.conf"
+    printf '%s\n' ConstrainRAMSpace=yes ConstrainSwapSpace=yes ConstrainDevices=yes >>"$room/cgroup.conf"
 }
