@@ -5,8 +5,9 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 
-#define COMMAND_BYTES 200
-#define REPLY_BYTES   120
+#define COMMAND_BYTES   200
+#define REPLY_BYTES     120
+#define COMMAND_SECONDS 30
 
 static const char *describe(char text[COMMAND_BYTES], const cairn_scheduler_call *call)
 {
@@ -54,6 +55,24 @@ char *cairn_scheduler_query(const char *const *argv)
         return NULL;
     }
     return output;
+}
+
+int cairn_scheduler_request(const char *const *argv, char **output)
+{
+    sigset_t warnings;
+    char *text = NULL;
+
+    (void)sigemptyset(&warnings);
+    (void)sigaddset(&warnings, SIGTERM);
+    (void)sigaddset(&warnings, SIGUSR1);
+    (void)sigaddset(&warnings, SIGUSR2);
+    const cairn_scheduler_call call = {
+        .child = {.argv = argv, .env = CAIRN_ARGV("TZ=UTC0", "LC_ALL=C"), .blocked = &warnings},
+        .timeout = COMMAND_SECONDS};
+    const int status = cairn_scheduler_run(&call, output != NULL ? output : &text, NULL);
+
+    free(text);
+    return status;
 }
 
 bool cairn_scheduler_take_time(const char **at, double *seconds)

@@ -7,6 +7,7 @@
 
 typedef enum cairn_requeue_reply {
     REQUEUE_DONE,
+    REQUEUE_AT_EXIT, /* the job is requeued when it exits with `requeue_status` */
     REQUEUE_REFUSED,
     REQUEUE_FAILED /* another try may succeed */
 } cairn_requeue_reply;
@@ -27,6 +28,7 @@ typedef struct cairn_scheduler_driver {
     bool (*read_job)(const char *id, cairn_scheduler_job *job);
     /* A quicker way than read_job to learn that a start is running. */
     bool (*is_running)(const cairn_scheduler_start *start);
+    int requeue_status;
     cairn_requeue_reply (*requeue)(const char *id, bool holds);
     void (*set_comment)(const char *id, const char *text);
 } cairn_scheduler_driver;

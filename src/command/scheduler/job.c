@@ -2,6 +2,7 @@
 
 #include "command/scheduler/driver.h"
 #include "command/scheduler/host_file.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -13,11 +14,19 @@
 #define REQUEUE_TRIES 6
 #define RETRY_SECONDS 5
 
+static const cairn_scheduler *chosen;
+static bool is_requeued_at_exit;
+
+void cairn_scheduler_choose(const cairn_scheduler *system)
+{
+    chosen = system;
+}
+
 static const cairn_scheduler_driver *driver(void)
 {
     static const cairn_scheduler_driver none = {0};
     const cairn_scheduler_driver *const *at = cairn_scheduler_drivers;
-    const cairn_scheduler *const current = cairn_scheduler_current();
+    const cairn_scheduler *const current = chosen != NULL ? chosen : cairn_scheduler_current();
     const cairn_scheduler *const system = current->commands_of != NULL ? current->commands_of : current;
 
     while (*at != NULL && (*at)->system != system) {
@@ -42,6 +51,37 @@ cairn_scheduler_start cairn_scheduler_this_start(void)
         (void)snprintf(start.id, sizeof start.id, "%s", id);
     }
     return start;
+}
+
+bool cairn_scheduler_plain_id(const char *text, char id[CAIRN_JOB_ID_BYTES])
+{
+    uint64_t job;
+    uint64_t task;
+
+    if (!cairn_take_u64(&text, &job) || strchr("._[", *text) == NULL) {
+        return false;
+    }
+    const char *at = text + (*text != '\0');
+
+    if (cairn_take_u64(&at, &task) && *at == (*text == '[' ? ']' : '\0')) {
+        (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%" PRIu64 "_%" PRIu64, job, task);
+    } else {
+        (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%" PRIu64, job);
+    }
+    return true;
+}
+
+const char *cairn_scheduler_own_id(const char *id, char own[CAIRN_JOB_ID_BYTES])
+{
+    const char *const *const brackets = (chosen != NULL ? chosen : cairn_scheduler_current())->task_brackets;
+    const int length = (int)strspn(id, "0123456789");
+
+    if (id[length] == '_' && brackets[0] != NULL) {
+        (void)snprintf(own, CAIRN_JOB_ID_BYTES, "%.*s%s%s%s", length, id, brackets[0], id + length + 1, brackets[1]);
+    } else {
+        (void)snprintf(own, CAIRN_JOB_ID_BYTES, "%s", id);
+    }
+    return own;
 }
 
 /* ---------------------------------------------------------------- hosts and time */
@@ -136,7 +176,7 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
     if (!cairn_scheduler_read_job(start->id, job)) {
         return FATE_SILENT;
     }
-    if (job->state[0] != '\0' && job->restarts != start->restarts) {
+    if (job->is_waiting || (job->state[0] != '\0' && job->restarts != start->restarts)) {
         return FATE_REQUEUED;
     }
     if (job->has_processes) {
@@ -159,10 +199,16 @@ cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start,
         const cairn_requeue_reply reply = fate != FATE_SILENT ? driver()->requeue(start->id, holds) : REQUEUE_FAILED;
 
         if (reply != REQUEUE_FAILED || tries == REQUEUE_TRIES) {
-            return reply == REQUEUE_DONE ? FATE_REQUEUED : fate;
+            is_requeued_at_exit = reply == REQUEUE_AT_EXIT;
+            return reply == REQUEUE_DONE || is_requeued_at_exit ? FATE_REQUEUED : fate;
         }
         cairn_sleep(RETRY_SECONDS);
     }
+}
+
+int cairn_scheduler_exit_status(int status)
+{
+    return is_requeued_at_exit ? driver()->requeue_status : status;
 }
 
 bool cairn_scheduler_job_runs(void)

@@ -54,6 +54,14 @@ typedef struct cairn_scheduler_start {
 
 cairn_scheduler_start cairn_scheduler_this_start(void);
 
+/* Makes the functions of this header ask that system, and not that of this job. */
+void cairn_scheduler_choose(const cairn_scheduler *system);
+/* Writes an id of any system, such as "123[4].server" or "123.4", as "123_4", or as "123" if it is no
+ * task. Returns false, and writes nothing, if the text is no id. Drivers take both forms. */
+bool cairn_scheduler_plain_id(const char *text, char id[CAIRN_JOB_ID_BYTES]);
+/* Writes and returns an id as the system's commands take it. */
+const char *cairn_scheduler_own_id(const char *id, char own[CAIRN_JOB_ID_BYTES]);
+
 /* What the system says about a job. A text that does not apply is "". */
 typedef struct cairn_scheduler_job {
     char state[CAIRN_JOB_WORD_BYTES]; /* its own word; "": it does not know the job, or not any more */
@@ -62,6 +70,8 @@ typedef struct cairn_scheduler_job {
     char workdir[CAIRN_PATH_BYTES];
     uint64_t restarts;
     bool has_processes; /* it runs, or is suspended */
+    bool is_active;     /* it is in the queue, runs, or is leaving its nodes */
+    bool is_waiting;    /* in the queue; a driver sets this if `restarts` does not count each requeue */
     bool forbids_requeue, is_held;
     bool is_serial;      /* its array runs one task at a time */
     bool is_interrupted; /* by its time limit, a preemption or a lost node */
@@ -83,6 +93,8 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
 /* Requeues the job if its fate is FATE_RUNNING or FATE_INTERRUPTED, and returns its new fate. It keeps
  * trying for a while, since the system may be away. With `holds` the job waits to be released. */
 cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
+/* The status with which a job must exit in place of `status`, if its requeue depends on that. */
+int cairn_scheduler_exit_status(int status);
 /* Whether the system responds soon, and says that this start is running. One that cannot be asked
  * is taken to say so. */
 bool cairn_scheduler_job_runs(void);

@@ -163,6 +163,7 @@ void slurm_parse_job(const char *text, cairn_scheduler_job *job)
     (void)copy_field(text, "WorkDir", "\n", job->workdir, sizeof job->workdir);
     job->restarts = cairn_leading_u64(FIELD("Restarts", word), 0);
     job->has_processes = slurm_job_is(job, "RUNNING") || slurm_job_is(job, "SUSPENDED") || slurm_job_is(job, "STOPPED");
+    job->is_active = slurm_job_is_active(job);
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
     job->is_serial = strcmp(FIELD("ArrayTaskThrottle", word), "1") == 0;
     job->is_held = strcmp(FIELD("Priority", word), "0") == 0;

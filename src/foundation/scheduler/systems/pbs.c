@@ -10,6 +10,7 @@ const cairn_scheduler cairn_pbs = {
                   [SCHEDULER_ARRAY_TASK] = "PBS_ARRAY_INDEX",
                   [SCHEDULER_SUBMIT_DIR] = "PBS_O_WORKDIR",
                   [SCHEDULER_HOST_FILE] = "PBS_NODEFILE"},
+    .task_brackets = {"[", "]"},
     .signs = {"PBS_JOBID"},
     .rival_sign = "PBS_VERSION", /* Torque's */
     .job_files = {"PBS_NODEFILE"},
