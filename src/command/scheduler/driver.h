@@ -30,7 +30,7 @@ typedef struct cairn_scheduler_driver {
     bool (*is_running)(const cairn_scheduler_start *start);
     int requeue_status;
     cairn_requeue_reply (*requeue)(const char *id, bool holds);
-    void (*set_comment)(const char *id, const char *text);
+    pid_t (*set_comment)(const char *id, const char *text);
 } cairn_scheduler_driver;
 
 /* The build lists them. Ends with NULL. */

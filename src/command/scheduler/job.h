@@ -8,6 +8,8 @@
 #include "foundation/os/path.h"
 #include "foundation/scheduler/scheduler.h"
 
+#include <sys/types.h>
+
 #define CAIRN_JOB_ID_BYTES   128
 #define CAIRN_JOB_WORD_BYTES 128
 #define CAIRN_JOB_LIST_BYTES 8192
@@ -27,6 +29,8 @@ void cairn_allocation_free(cairn_allocation *allocation);
 /* The seconds until the allocation ends, as the system says now, or else as the environment does,
  * or else as the system has said before. HUGE_VAL: there is no limit, or it is unknown. */
 double cairn_allocation_seconds_left(void);
+/* Only what the system says now. Returns false if it does not say. */
+bool cairn_allocation_ask_seconds_left(double *seconds);
 /* Whether the system has ever answered that question of this process. */
 bool cairn_allocation_end_was_reported(void);
 
@@ -69,6 +73,7 @@ typedef struct cairn_scheduler_job {
     char nodes[CAIRN_JOB_LIST_BYTES], excluded[CAIRN_JOB_LIST_BYTES];
     char workdir[CAIRN_PATH_BYTES];
     uint64_t restarts;
+    double end_time;    /* in seconds since 1970, which a preemption may bring forward; 0: unknown */
     bool has_processes; /* it runs, or is suspended */
     bool is_active;     /* it is in the queue, runs, or is leaving its nodes */
     bool is_waiting;    /* in the queue; a driver sets this if `restarts` does not count each requeue */
@@ -95,11 +100,14 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
 cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
 /* The status with which a job must exit in place of `status`, if its requeue depends on that. */
 int cairn_scheduler_exit_status(int status);
+/* Pauses before another try, after the system has not responded since that value of cairn_monotonic.
+ * Returns false at once if there is no point in trying: Cairn cannot ask it, or it is away for good. */
+bool cairn_scheduler_pause(double silent_since);
 /* Whether the system responds soon, and says that this start is running. One that cannot be asked
  * is taken to say so. */
 bool cairn_scheduler_job_runs(void);
 /* Sets the comment that the queue shows for the job, unless the user has set one. Does not wait for
- * the system: the caller reaps a child later. */
-void cairn_scheduler_set_comment(const char *text);
+ * the system, but returns a child that the caller reaps later, or 0. */
+pid_t cairn_scheduler_set_comment(const char *text);
 
 #endif
