@@ -143,6 +143,13 @@ target_compile_definitions(cairn_command_supervisor PRIVATE CAIRN_LIBEXEC="${lib
 set_source_files_properties(command/supervisor/translation/carrier.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_OPEN_MPI_MAJOR=${cairn_openmpi_major})
 cairn_module(command/cli PURE sbatch/job/course USES ${hdf5} ${jansson})
+foreach(system ${systems})
+  if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/command/cli/sbatch/submitters/${system}.c)
+    list(REMOVE_ITEM systems ${system})
+  endif()
+endforeach()
+cairn_scheduler_table(cairn_scheduler_submitter cairn_scheduler_submitters ${systems})
+target_sources(cairn_command_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/cairn_scheduler_submitters.c)
 set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_FRONTS="${cairn_fronts_text}")
 add_executable(cairn_command command/main.c)

@@ -12,6 +12,7 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands);
 int cairn_cli_run_step(int argc, char **argv); /* not in the help */
 int cairn_cli_resume(int argc, char **argv);
 int cairn_cli_sbatch(int argc, char **argv);
+int cairn_cli_qsub(int argc, char **argv);
 int cairn_cli_slurm_job(int argc, char **argv); /* not in the help */
 int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);
@@ -28,6 +29,6 @@ int cairn_cli_stop(int argc, char **argv);
 /* What they take. */
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
-    cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage;
+    cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage, cairn_qsub_usage;
 
 #endif

@@ -168,8 +168,10 @@ bool cairn_cli_is_queued(const char *dir, cairn_error *why)
     if (is_dir(dir) || !cairn_rundir_has(dir, RUNDIR_SBATCH) || chain_is_array(dir)) {
         return false;
     }
+    const char *const system = submitter()->system->name;
+
     if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job)) {
-        (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun; Slurm job %s is %s", dir, id,
+        (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun; %s job %s is %s", dir, system, id,
                          job.state[0] != '\0' ? job.state : "over");
     } else {
         (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun", dir);

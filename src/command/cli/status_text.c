@@ -1,3 +1,4 @@
+#include "command/cli/sbatch/submitter.h"
 #include "command/cli/status.h"
 
 #include "command/cli/run/detect.h"
@@ -64,8 +65,12 @@ const cairn_run_status *cairn_cli_status_of_program(const cairn_run_status *s)
 
 static const char *resume_command(char text[CAIRN_SHELL_COMMAND_BYTES], const cairn_run_status *s)
 {
-    return cairn_shell_command(text, cairn_rundir_has(s->dir, RUNDIR_SBATCH_SUBMISSION) ? "sbatch --resume" : "resume",
-                               s->dir);
+    char words[CAIRN_JOB_WORD_BYTES] = "resume";
+
+    if (cairn_rundir_has(s->dir, RUNDIR_SBATCH_SUBMISSION)) {
+        (void)snprintf(words, sizeof words, "%s --resume", submitter_command_of(s->dir));
+    }
+    return cairn_shell_command(text, words, s->dir);
 }
 
 /* ---------------------------------------------------------------- one run */

@@ -86,7 +86,7 @@ static const char *find_meant(const char *word)
         {"show", " cat inspect "},
         {"prune", " rm rmdir remove delete del clean clear purge reset gc prun "},
         {"snapshot", " checkpoint save snap sync "},
-        {"sbatch", " submit batch qsub bsub "},
+        {"sbatch", " submit batch bsub "},
         {"check", " test doctor init install setup "},
         {"run", " start launch "},
         {"help", " man "},

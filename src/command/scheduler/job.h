@@ -58,7 +58,7 @@ typedef struct cairn_scheduler_start {
 
 cairn_scheduler_start cairn_scheduler_this_start(void);
 
-/* Makes the functions of this header ask that system, and not that of this job. */
+/* Makes the functions of this header ask that system, or with NULL that of this job. */
 void cairn_scheduler_choose(const cairn_scheduler *system);
 /* Writes an id of any system, such as "123[4].server" or "123.4", as "123_4", or as "123" if it is no
  * task. Returns false, and writes nothing, if the text is no id. Drivers take both forms. */

@@ -6,6 +6,7 @@
 #include "command/cli/run/context.h"
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
+#include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/check/check.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/monitor/control.h"
@@ -296,8 +297,8 @@ static int refuse_outside_allocation(const resumption *r)
     char script[CAIRN_PATH_BYTES];
 
     /* Only Slurm names an allocation by its hosts (cairn_scheduler_allocation_name). */
-    if (r->stored.slurm_job != NULL && r->stored.slurm_nodes != NULL &&
-        strcmp(r->stored.slurm_job, r->stored.slurm_nodes) == 0) {
+    if (!cairn_rundir_has(r->dir, RUNDIR_SBATCH_SUBMISSION) && r->stored.slurm_job != NULL &&
+        r->stored.slurm_nodes != NULL && strcmp(r->stored.slurm_job, r->stored.slurm_nodes) == 0) {
         return report(CAIRN_EXIT_USAGE,
                       "the run was in a batch job, and this is none. Give -n to run it here, or submit a job with: %s "
                       "resume %s",
@@ -305,9 +306,9 @@ static int refuse_outside_allocation(const resumption *r)
     }
     if (cairn_rundir_has(r->dir, RUNDIR_SBATCH_SUBMISSION)) {
         return report(CAIRN_EXIT_USAGE,
-                      "the run was in a Slurm allocation, and this is none. Give -n 1 to run it here, or submit it: "
-                      "%s sbatch --resume %s",
-                      cairn_program_name(), r->quoted_dir);
+                      "the run was in a batch job, and this is none. Give -n 1 to run it here, or submit it: "
+                      "%s %s --resume %s",
+                      cairn_program_name(), submitter_command_of(r->dir), r->quoted_dir);
     }
     (void)cairn_shell_quote(script, sizeof script, cairn_find_resume_script(path));
     return report(CAIRN_EXIT_USAGE,

@@ -112,7 +112,7 @@ static int execute(const cairn_run_options *options, const cairn_step_request *r
 static cairn_job_kind job_kind(const char *step)
 {
     char dir[CAIRN_PATH_BYTES];
-    const cairn_scheduler_start start = cairn_scheduler_this_start();
+    const cairn_scheduler_start start = submitter_this_start();
     cairn_strings state = {0};
     cairn_strings submission = {0};
     cairn_job_kind kind = CAIRN_JOB_OTHER;

@@ -24,25 +24,15 @@ static const char *log_of(char path[CAIRN_PATH_BYTES], const char *dir)
     return path;
 }
 
-/* Lists the user's jobs in the queue, one a line. Returns NULL if Slurm does not answer. */
-static char *list_jobs(const char *format, bool has_each_task)
-{
-    char user[32];
-    char *output = NULL;
-
-    (void)snprintf(user, sizeof user, "--user=%u", (unsigned)getuid());
-    if (!slurm_call(CAIRN_ARGV("squeue", "--noheader", "--all", user, format, has_each_task ? "--array" : NULL),
-                    &output)) {
-        free(output);
-        return NULL;
-    }
-    return output != NULL ? output : strdup("");
-}
-
 bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state)
 {
+    const submitter_chains *const chains = submitter()->chains;
+
+    if (chains == NULL) {
+        return false;
+    }
     const char *const job = fields_get(state, "job");
-    const char *const task = fields_get(state, "task");
+    const char *const task = chains->has_single_tasks ? fields_get(state, "task") : NULL;
     char path[CAIRN_PATH_BYTES];
     char id[CAIRN_JOB_ID_BYTES];
     char cluster[CAIRN_JOB_WORD_BYTES];
@@ -57,11 +47,10 @@ bool chain_extend(const char *dir, const cairn_strings *submission, cairn_string
     fields_set(&successor, "dir", "%s", dir);
     fields_set(&successor, "continues", "1");
     fields_set(&successor, "follows", "%s", job);
-    cairn_strings_add(&words, "--parsable");
-    cairn_strings_add(&words, "--dependency=afterany:%s", job);
-    submission_add_streams(state, &words);
+    chains->add_predecessor(job, &words);
+    submitter()->continue_job(state, &successor, &words);
     const bool is_submitted = submission_send(&successor, &words, errors, &output) == 0 && output != NULL &&
-                              slurm_parse_submitted(output, id, cluster);
+                              submitter()->parse_submitted(output, id, cluster);
     if (is_submitted) {
         fields_set(state, "next", "%s%s%s", id, task != NULL ? "_" : "", task != NULL ? task : "");
         index_add(fields_get(submission, "index"), fields_get(state, "next"), dir);
@@ -102,20 +91,15 @@ static bool submit_gate(const char *array_dir, const char *array, const char *af
 {
     char name[2 * CAIRN_JOB_ID_BYTES];
     cairn_strings gate = {0};
-    cairn_pack option = {0};
-    cairn_scheduler_job job;
 
     (void)snprintf(name, sizeof name, GATE_NAME "%s", array);
-    cairn_pack_printf(&option, "--dependency=afterany:%s", after);
-    const bool is_submitted =
-        cairn_scheduler_read_job(cairn_scheduler_this_start().id, &job) && cairn_pack_string(&option) != NULL &&
-        slurm_submit_helper(&job, name, (const char *)option.data, CAIRN_ARGV("gate", array_dir, array), id);
+    const bool is_submitted = submitter()->chains->submit_gate(name, array_dir, array, after, id);
+
     if (is_submitted) {
         fields_set(&gate, array, "%s", id);
         (void)fields_write(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL);
     }
     cairn_strings_free(&gate);
-    free(option.data);
     return is_submitted;
 }
 
@@ -170,10 +154,11 @@ static void update_dependent(handover *h, char *line)
     const char *const list = strsep(&line, " ");
     char *const throttle = strchr(id, '%');
     const char *const task = strchr(id, '_');
+    char plain[CAIRN_JOB_ID_BYTES];
     cairn_pack changed = {0};
-    cairn_strings words = {0};
 
-    if (line == NULL || strcmp(id, h->to) == 0 || cairn_starts_with(line, GATE_NAME) ||
+    if (line == NULL || !cairn_scheduler_plain_id(id, plain) || strcmp(plain, h->to) == 0 ||
+        cairn_starts_with(line, GATE_NAME) ||
         (h->state != NULL && task != NULL && fields_get(h->state, "task") != NULL &&
          strncmp(id, h->to, (size_t)(task - id) + 1) == 0)) {
         return;
@@ -183,17 +168,13 @@ static void update_dependent(handover *h, char *line)
     }
     h->is_same_name = name != NULL && strcmp(line, name) == 0;
     h->is_own_task = h->state != NULL && task != NULL && fields_equal(h->state, "task", task + 1);
-    if (dependency_rewrite(list, change_term, h, &changed)) {
-        cairn_strings_add(&words, "JobId=%s", id);
-        cairn_strings_add(&words, "Dependency=%s", (const char *)changed.data);
-        const bool is_updated =
-            !words.has_failed && slurm_call(CAIRN_ARGV("scontrol", "update", words.items[0], words.items[1]), NULL);
+    if (submitter()->chains->rewrite(list, change_term, h, &changed)) {
+        const bool is_updated = submitter()->chains->set_dependencies(id, (const char *)changed.data);
 
         slurm_log(h->log, h->job, "job %s %s %s", id, is_updated ? "now waits for" : "could not be made to wait for",
                   (const char *)changed.data);
         h->has_failed |= !is_updated;
     }
-    cairn_strings_free(&words);
     free(changed.data);
 }
 
@@ -222,7 +203,7 @@ static bool move_dependents(handover h)
     cairn_lock *const lock = lock_dependencies();
 
     for (int pass = 0; pass == 0 || (pass == 1 && h.has_seen_correlated); pass++) {
-        char *const jobs = list_jobs("--format=%i %E %j", pass == 1);
+        char *const jobs = submitter()->chains->list_dependents(pass == 1);
 
         h.has_failed |= jobs == NULL;
         for (char *rest = jobs, *line; (line = strsep(&rest, "\n")) != NULL;) {
@@ -253,7 +234,7 @@ void chain_end(const char *dir, const cairn_strings *state)
     char path[CAIRN_PATH_BYTES];
 
     if (next != NULL && move_dependents((handover){.from = next, .to = job, .log = log_of(path, dir), .job = job})) {
-        (void)slurm_call(CAIRN_ARGV("scancel", next), NULL);
+        submitter()->cancel(next);
     }
 }
 
@@ -320,7 +301,7 @@ static void translate_term(dependency *term, void *context)
                (is_link(&state, term->id) || fields_equal(&state, "next", term->id)) && chain_current_job(dir, id)) {
         const bool was_lost = fields_equal(&state, "job", id) && fields_get(&state, "status") == NULL &&
                               fields_get(&state, "next") != NULL && cairn_scheduler_read_job(id, &job) &&
-                              !slurm_job_is(&job, "RUNNING");
+                              !job.has_processes;
 
         (void)snprintf(term->id, sizeof term->id, "%s",
                        fields_equal(&state, "status", "0") ? fields_get(&state, "job")
@@ -332,7 +313,7 @@ static void translate_term(dependency *term, void *context)
 
 bool chain_translate(const char *list, cairn_pack *result)
 {
-    return dependency_rewrite(list, translate_term, NULL, result);
+    return submitter()->chains->rewrite(list, translate_term, NULL, result);
 }
 
 /* ---------------------------------------------------------------- the real end */
@@ -380,7 +361,7 @@ static void note_run(outcome *o, const char *dir, const char *id)
 /* The queue is read first. A link that starts after that was in it, as the successor. */
 static bool read_outcome(const char *dir, const char *id, outcome *o)
 {
-    char *const queue = list_jobs("--format=%i", true);
+    char *const queue = submitter()->list_jobs();
     char task[CAIRN_PATH_BYTES];
 
     *o = (outcome){.queue = queue, .tasks = 1};
@@ -397,17 +378,30 @@ static bool read_outcome(const char *dir, const char *id, outcome *o)
     return true;
 }
 
-int chain_wait(const char *dir, const char *id)
+int chain_wait(const char *dir, const char *id, bool cancels)
 {
+    sigset_t interrupts;
     outcome o;
 
+    (void)sigemptyset(&interrupts);
+    if (cancels) {
+        (void)sigaddset(&interrupts, SIGINT);
+        (void)sigaddset(&interrupts, SIGTERM);
+    }
+    (void)sigprocmask(SIG_BLOCK, &interrupts, NULL);
     for (uint32_t polls = 0;; polls++) {
-        cairn_sleep(fmin(1 + (polls / 4.0), POLL_SECONDS_MAX));
-        const bool is_over = read_outcome(dir, id, &o) && o.active.bytes == 0 && cairn_pack_ok(&o.active);
+        const struct timespec pause = cairn_timespec(fmin(1 + (polls / 4.0), POLL_SECONDS_MAX));
+        const int interrupt = sigtimedwait(&interrupts, NULL, &pause);
+        const bool is_known = read_outcome(dir, id, &o) && cairn_pack_string(&o.active) != NULL;
+
+        for (char *rest = (char *)o.active.data; interrupt > 0 && is_known && rest != NULL && *rest != '\0';) {
+            submitter()->cancel(strsep(&rest, ":"));
+        }
+        const bool is_over = is_known && o.active.bytes == 0;
 
         free(o.active.data);
-        if (is_over) {
-            return o.status;
+        if (is_over || interrupt > 0) {
+            return is_over ? o.status : 128 + interrupt;
         }
     }
 }
@@ -415,7 +409,7 @@ int chain_wait(const char *dir, const char *id)
 /* If the gate cannot be replaced by a later one, it waits itself. */
 int chain_gate(const char *array_dir, const char *array)
 {
-    const cairn_scheduler_start self = cairn_scheduler_this_start();
+    const cairn_scheduler_start self = submitter_this_start();
     char next[CAIRN_JOB_ID_BYTES];
     outcome o;
     const bool is_known = read_outcome(array_dir, array, &o) && cairn_pack_string(&o.active) != NULL;
@@ -425,7 +419,7 @@ int chain_gate(const char *array_dir, const char *array)
         status = is_known && submit_gate(array_dir, array, (const char *)o.active.data, next) &&
                          move_dependents((handover){.from = self.id, .to = next, .job = self.id})
                      ? CAIRN_EXIT_STOPPED
-                     : chain_wait(array_dir, array);
+                     : chain_wait(array_dir, array, false);
     }
     free(o.active.data);
     return status;

@@ -1,4 +1,5 @@
-/* `cairn sbatch`: makes a submission of the user's script and options, and calls sbatch. */
+/* `cairn sbatch` and `cairn qsub`: make a submission of the user's script and options, and call the
+ * batch system's command. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/remember.h"
@@ -28,20 +29,22 @@
 #define CONTINUE         RUN_CONTINUE
 #define SCRIPT_BYTES_MAX ((size_t)16 << 20)
 #define GRACE_DEFAULT    "90"
-#define REFUSE(...)      cairn_cli_usage_error("sbatch", __VA_ARGS__)
+#define REFUSE(...)      cairn_cli_usage_error(submitter()->command, __VA_ARGS__)
 
 typedef struct call {
+    const cairn_usage *usage;
+    const qsub_syntax *syntax;   /* NULL for sbatch */
     const char *const *operands; /* the script and its arguments */
     batch_request line, variables, directives;
     cairn_strings seen; /* of all three, by sbatch's precedence */
     cairn_strings submission;
-    cairn_strings words; /* for sbatch, in this job only */
+    cairn_strings words; /* for the command, in this job only */
     bool resumes;
 } call;
 
 static int fail(const char *subject, const char *why)
 {
-    fprintf(stderr, "cairn: sbatch: %s%s%s\n", subject, subject[0] != '\0' ? ": " : "", why);
+    fprintf(stderr, "cairn: %s: %s%s%s\n", submitter()->command, subject, subject[0] != '\0' ? ": " : "", why);
     return CAIRN_EXIT_FAILURE;
 }
 
@@ -64,13 +67,17 @@ static const char *variable(cairn_config name)
 
 static int take_script(call *c, const char *name, const char *text, size_t bytes)
 {
-    const char *const fault = request_check_script(text, bytes);
+    const char *const fault = c->syntax != NULL ? request_check_text(text, bytes) : request_check_script(text, bytes);
     char cwd[CAIRN_PATH_BYTES];
 
     if (fault != NULL || getcwd(cwd, sizeof cwd) == NULL) {
         return fault != NULL ? fail(name, fault) : fail("the working directory", strerror(errno));
     }
-    request_read_script(&c->directives, text);
+    if (c->syntax != NULL) {
+        qsub_read_script(&c->directives, c->syntax, fields_get(&c->line.seen, "prefix"), text);
+    } else {
+        request_read_script(&c->directives, text);
+    }
     fields_set(&c->submission, "name", "%s", cairn_path_base(name));
     fields_set(&c->submission, "cwd", "%s", cwd);
     add_all(&c->submission, "header", &c->directives.passed);
@@ -97,12 +104,40 @@ static const char *find_script(const char *name, char found[CAIRN_PATH_BYTES])
     return name;
 }
 
+/* `qsub -b y COMMAND` gives the words to a shell as they are, and `qsub -- COMMAND` to none. */
+static int wrap_operands(call *c)
+{
+    const bool is_quoted = c->syntax->is_posix || fields_equal(&c->line.seen, "uses-shell", "no");
+    const char *const *const words = c->operands;
+    static const char *const none[] = {NULL};
+    cairn_pack text = {0};
+
+    if (words[0] == NULL) {
+        return REFUSE("the command is missing");
+    }
+    for (const char *const *word = words; !is_quoted && *word != NULL; word++) {
+        cairn_pack_printf(&text, "%s%s", word == words ? "" : " ", *word);
+    }
+    if (is_quoted) {
+        cairn_pack_printf(&text, "#!/bin/sh\n");
+        cairn_shell_join(&text, words);
+    }
+    c->operands = none;
+    const int status = cairn_pack_string(&text) != NULL
+                           ? take_script(c, c->syntax->is_posix ? "STDIN" : words[0], (char *)text.data, text.bytes)
+                           : fail("", "no memory for the script");
+    free(text.data);
+    return status;
+}
+
 /* The names of a wrapped command and of standard input are those that sbatch gives their jobs. */
 static int read_script(call *c)
 {
     const char *const command = fields_get(&c->line.seen, "wrap");
     char found[CAIRN_PATH_BYTES];
-    const char *const path = find_script(c->operands[0], found);
+    const char *const path = c->syntax == NULL ? find_script(c->operands[0], found)
+                             : c->operands[0] != NULL && strcmp(c->operands[0], "-") != 0 ? c->operands[0]
+                                                                                          : NULL;
     cairn_pack wrapped = {0};
     cairn_error error;
     char *text = NULL;
@@ -119,7 +154,7 @@ static int read_script(call *c)
                                                   &error)) != CAIRN_OK) {
         status = fail("", error.text);
     } else {
-        status = take_script(c, path != NULL ? path : "sbatch", text, bytes);
+        status = take_script(c, path != NULL ? path : c->syntax != NULL ? "STDIN" : "sbatch", text, bytes);
     }
     free(text);
     return status;
@@ -133,8 +168,9 @@ static int check_resumable(const char *dir)
     if (contents_is_finished(dir)) {
         return fail(dir, "the run is finished");
     }
-    if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job) && slurm_job_is_active(&job)) {
-        fprintf(stderr, "cairn: sbatch: %s: job %s of this run is still %s\n", dir, id, job.state);
+    if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job) && job.is_active) {
+        fprintf(stderr, "cairn: %s: %s: job %s of this run is still %s%s\n", submitter()->command, dir, id,
+                submitter()->syntax != NULL ? "in the state " : "", job.state);
         return CAIRN_EXIT_FAILURE;
     }
     return cairn_rundir_is_held(dir, true, NULL) ? fail(dir, "the run is still running") : CONTINUE;
@@ -168,27 +204,33 @@ static int recall_script(call *c)
     cairn_error error;
 
     if (c->operands[0] != NULL || fields_get(&c->line.seen, "wrap") || fields_get(&c->line.seen, "array")) {
-        return REFUSE("--resume takes no script, --wrap or --array");
+        return REFUSE("--resume takes no script%s", c->syntax != NULL ? " and no array" : ", --wrap or --array");
     }
     const char *const named = fields_get(&c->line.seen, "resume");
     const char *const resumed = named[0] != '\0' ? named : only;
 
-    if (resumed == only && !cairn_cli_default_dir("sbatch", only)) {
+    if (resumed == only && !cairn_cli_default_dir(submitter()->command, only)) {
         return CAIRN_EXIT_USAGE;
     }
-    if (slurm_is_id(resumed) && access(resumed, F_OK) != 0 && !index_find(resumed, given)) {
+    if (cairn_scheduler_plain_id(resumed, given) && access(resumed, F_OK) != 0 && !index_find(resumed, given)) {
         return fail(resumed, "neither a directory nor a job that Cairn knows; give the run's DIR");
     }
-    if (!cairn_cli_locate("sbatch", resumed, given, NULL) || realpath(given, dir) == NULL) {
+    if (!cairn_cli_locate(submitter()->command, resumed, given, NULL) || realpath(given, dir) == NULL) {
         return CAIRN_EXIT_FAILURE;
     }
     cairn_status status = cairn_rundir_check_owner(dir, &error);
 
     status = status == CAIRN_OK ? fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error) : status;
     if (status != CAIRN_OK) {
-        return status == CAIRN_E_NOT_FOUND ? fail(dir, "no job of `cairn sbatch` has started here")
+        return status == CAIRN_E_NOT_FOUND ? fail(dir, c->syntax != NULL ? "no job of `cairn qsub` has started here"
+                                                                         : "no job of `cairn sbatch` has started here")
                                            : fail("", error.text);
     }
+    if (submitter_of(&c->submission) != submitter()) {
+        return REFUSE("%s: the run was submitted to %s, with `cairn %s`", dir,
+                      submitter_of(&c->submission)->system->name, submitter_of(&c->submission)->command);
+    }
+    cairn_strings_remove(&c->submission, "tasks");
     FIELDS_EACH(option, &c->submission, "option") {
         if (run_find_option(option) == NULL || !run_is_one_time(run_find_option(option))) {
             cairn_strings_add(&options, "%s", option);
@@ -209,7 +251,7 @@ static int recall_script(call *c)
             cairn_strings_remove(&state, *name);
         }
     }
-    submission_add_streams(&state, &c->words);
+    submitter()->continue_job(&state, &c->submission, &c->words);
     cairn_strings_free(&state);
     cairn_strings_free(&options);
     return followed == CAIRN_OK ? check_resumable(dir) : fail("", error.text);
@@ -218,7 +260,19 @@ static int recall_script(call *c)
 static int get_script(call *c)
 {
     c->resumes = fields_get(&c->line.seen, "resume") != NULL;
-    return c->line.is_heterogeneous ? CONTINUE : c->resumes ? recall_script(c) : read_script(c);
+    if (c->line.is_heterogeneous || c->line.refusal[0] != '\0') {
+        return CONTINUE; /* to its refusal */
+    }
+    if (c->resumes) {
+        return recall_script(c);
+    }
+    if (fields_equal(&c->line.seen, "binary", "yes")) {
+        return wrap_operands(c);
+    }
+    if (c->syntax != NULL && c->syntax->is_posix && c->operands[0] != NULL && c->operands[1] != NULL) {
+        return REFUSE("%s: options must precede the script, which takes no arguments", c->operands[1]);
+    }
+    return read_script(c);
 }
 
 /* ---------------------------------------------------------------- the options */
@@ -227,10 +281,13 @@ static int merge_requests(call *c)
 {
     const batch_request *const requests[] = {&c->directives, &c->variables, &c->line};
 
-    request_read_environment(&c->variables, environ);
+    request_read_environment(&c->variables, c->syntax == NULL ? environ : NULL);
     for (size_t i = 0; i < CAIRN_COUNT_OF(requests); i++) {
         if (requests[i]->is_heterogeneous) {
             return REFUSE("heterogeneous jobs are not supported: request one component");
+        }
+        if (requests[i]->refusal[0] != '\0') {
+            return REFUSE("%s", requests[i]->refusal);
         }
         if (fields_get(&requests[i]->seen, "requeue") != NULL) {
             cairn_strings_remove(&c->seen, "no-requeue");
@@ -241,6 +298,7 @@ static int merge_requests(call *c)
         }
     }
     add_all(&c->submission, "variable", &c->variables.passed);
+    add_all(&c->submission, "sbatch", &c->directives.moved);
     add_all(&c->submission, "sbatch", &c->line.passed);
     return CONTINUE;
 }
@@ -251,7 +309,7 @@ static int take_own_options(call *c, const char *source, char *const *words)
     cairn_strings argv = {0};
     char path[CAIRN_PATH_BYTES];
 
-    cairn_strings_add(&argv, "sbatch");
+    cairn_strings_add(&argv, "%s", submitter()->command);
     for (; words != NULL && *words != NULL; words++) {
         const char *value = *words;
 
@@ -327,7 +385,7 @@ static int check_own_options(call *c)
     run_settings settings = run_default_settings(&cairn_run_usage);
     cairn_strings argv = {0};
 
-    cairn_strings_add(&argv, "sbatch");
+    cairn_strings_add(&argv, "%s", submitter()->command);
     FIELDS_EACH(option, &c->submission, "option") {
         cairn_strings_add(&argv, "--%s", option);
     }
@@ -356,7 +414,7 @@ static bool is_unique(const char *pattern, bool is_array)
 static int read_withheld(call *c)
 {
     const char *const signal = fields_get(&c->seen, "signal");
-    const char *const mode = fields_get(&c->seen, "open-mode");
+    const char *const mode = c->syntax != NULL ? "append" : fields_get(&c->seen, "open-mode");
     const char *const no_kill = fields_get(&c->seen, "no-kill");
     const char *const period = variable(CONFIG_GUARD) != NULL ? variable(CONFIG_GUARD) : GUARD_SECONDS;
     const char *const requeues = variable(CONFIG_REQUEUES);
@@ -372,7 +430,7 @@ static int read_withheld(call *c)
         (requeues != NULL && !cairn_parse_u32(requeues, 0, UINT32_MAX, &(uint32_t){0}))) {
         return REFUSE("the variable CAIRN_GUARD must be a time, and CAIRN_REQUEUES a number");
     }
-    const bool has_own_log = !c->resumes && is_unique(fields_get(&c->seen, "output"), is_array) &&
+    const bool has_own_log = !c->resumes && c->syntax == NULL && is_unique(fields_get(&c->seen, "output"), is_array) &&
                              is_unique(fields_get(&c->seen, "error"), is_array);
     const bool has_guard = no_kill != NULL && strcmp(no_kill, "off") != 0 && strcmp(no_kill, "no") != 0;
     const char *const values[][2] = {{"signal", signal},
@@ -390,8 +448,43 @@ static int read_withheld(call *c)
     return CONTINUE;
 }
 
+static int add_words_of_qsub(call *c)
+{
+    const cairn_strings *const lists[] = {&c->directives.first, &c->line.first};
+    const char *const array = fields_get(&c->seen, "array");
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(lists); i++) {
+        for (size_t k = 0; k < lists[i]->count; k++) {
+            const char *word = lists[i]->items[k];
+            cairn_pack translated = {0};
+
+            if (submitter()->chains != NULL && cairn_take_text(&word, "depend=")) {
+                cairn_strings_add(&c->words, "depend=%s",
+                                  chain_translate(word, &translated) ? (char *)translated.data : word);
+            } else {
+                cairn_strings_add(&c->words, "%s", word);
+            }
+            free(translated.data);
+        }
+        c->words.has_failed |= lists[i]->has_failed;
+    }
+    if (array != NULL) {
+        fields_set(&c->submission, "tasks", "%" PRIu64, qsub_count_tasks(array));
+    }
+    if (c->resumes) {
+        return fields_get(&c->seen, "shell") == NULL ? CONTINUE : REFUSE("-S: a run that is resumed keeps its shell");
+    }
+    fields_set(&c->submission, "system", "%s", submitter()->system->key);
+    const char *const refusal = submitter()->complete(&c->seen, &c->submission);
+
+    return refusal == NULL ? CONTINUE : REFUSE("%s", refusal);
+}
+
 static int add_first_words(call *c)
 {
+    if (c->syntax != NULL) {
+        return add_words_of_qsub(c);
+    }
     for (const char *const *name = CAIRN_ARGV("array", "begin", "dependency", "hold", "parsable", "test-only");
          *name != NULL; name++) {
         const char *value = fields_get(&c->seen, *name);
@@ -479,7 +572,8 @@ static int submit(call *c)
         (void)cairn_stop_clear(fields_get(&c->submission, "dir"));
     }
     const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, &output);
-    const bool is_submitted = status == 0 && !is_test && output != NULL && slurm_parse_submitted(output, id, cluster);
+    const bool is_submitted =
+        status == 0 && !is_test && output != NULL && submitter()->parse_submitted(output, id, cluster);
 
     if (is_submitted) {
         (void)(cluster[0] != '\0' && setenv("SLURM_CLUSTERS", cluster, 1));
@@ -493,7 +587,8 @@ static int submit(call *c)
     if (status != 0 || is_test || wait == NULL || strcmp(wait, "0") == 0 || strcmp(wait, "no") == 0) {
         return status;
     }
-    return is_submitted ? chain_wait(dir, id) : fail("--wait", "sbatch has not printed the job's id");
+    return is_submitted ? chain_wait(dir, id, c->syntax != NULL)
+                        : fail("", "cannot wait for a job whose id was not printed");
 }
 
 static int show_help(call *c)
@@ -504,11 +599,12 @@ static int show_help(call *c)
     if (fields_get(&c->line.seen, "help") != NULL) {
         const char *const form = fields_get(&c->line.seen, "help");
 
-        return cairn_usage_help(&cairn_sbatch_usage, form[0] != '\0' ? form : NULL);
+        return cairn_usage_help(c->usage, form[0] != '\0' ? form : NULL);
     }
     for (const char *const *option = CAIRN_ARGV("--version", "--usage"); *option != NULL; option++) {
         if (fields_get(&c->line.seen, *option + 2) != NULL) {
-            return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV("sbatch", *option)}, &pid, &error) == CAIRN_OK
+            return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV(submitter()->command, *option)}, &pid, &error) ==
+                           CAIRN_OK
                        ? cairn_child_wait(pid)
                        : fail("", error.text);
         }
@@ -516,16 +612,16 @@ static int show_help(call *c)
     return CONTINUE;
 }
 
-int cairn_cli_sbatch(int argc, char **argv)
+static int run_steps(const cairn_usage *usage, const char *const *words)
 {
     static int (*const steps[])(call *) = {show_help,        get_script,        merge_requests,
                                            read_own_options, check_own_options, read_withheld,
                                            add_first_words,  complete,          submit};
-    call c = {0};
+    call c = {.usage = usage, .syntax = submitter()->syntax};
     int status = CONTINUE;
 
-    (void)argc;
-    c.operands = (const char *const *)argv + 1 + request_read_words(&c.line, (const char *const *)argv + 1);
+    c.operands =
+        words + (c.syntax != NULL ? qsub_read_words(&c.line, c.syntax, words) : request_read_words(&c.line, words));
     for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
         status = steps[i](&c);
     }
@@ -536,4 +632,26 @@ int cairn_cli_sbatch(int argc, char **argv)
     cairn_strings_free(&c.submission);
     cairn_strings_free(&c.words);
     return status;
+}
+
+int cairn_cli_sbatch(int argc, char **argv)
+{
+    (void)argc;
+    (void)submitter_choose("sbatch");
+    return run_steps(&cairn_sbatch_usage, (const char *const *)argv + 1);
+}
+
+int cairn_cli_qsub(int argc, char **argv)
+{
+    const char *form = argc > 1 ? argv[1] : "";
+
+    if (cairn_take_text(&form, "--help")) {
+        return cairn_usage_help(&cairn_qsub_usage, cairn_take_text(&form, "=") ? form : NULL);
+    }
+    if (submitter_choose("qsub") == NULL) {
+        fprintf(stderr, "cairn: qsub: PATH has neither the qconf of Grid Engine nor the qsub of OpenPBS or PBS "
+                        "Professional. With another qsub, call `cairn COMMAND` in the job, or use `cairn sbatch`\n");
+        return CAIRN_EXIT_FAILURE;
+    }
+    return run_steps(&cairn_qsub_usage, (const char *const *)argv + 1);
 }

@@ -37,6 +37,11 @@ bool contents_is_finished(const char *dir)
     return summary_of(dir).finished;
 }
 
+uint32_t contents_launches(const char *dir)
+{
+    return summary_of(dir).launches;
+}
+
 bool contents_is_own_status(const char *dir, int status)
 {
     const uint32_t launches = summary_of(dir).launches;

@@ -5,6 +5,7 @@
 #include "foundation/base/string_list.h"
 
 bool contents_is_finished(const char *dir);
+uint32_t contents_launches(const char *dir);
 /* Whether the script has itself ended the run with this status, which may be any. */
 bool contents_is_own_status(const char *dir, int status);
 /* Writes a text that changes whenever the run has saved more of its work. */

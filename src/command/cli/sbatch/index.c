@@ -1,6 +1,6 @@
 #include "command/cli/sbatch/index.h"
 
-#include "command/cli/sbatch/control.h"
+#include "command/cli/sbatch/submitter.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/claim/owner.h"
@@ -52,11 +52,9 @@ bool index_root(char root[CAIRN_PATH_BYTES])
 /* Clusters may share a home directory, and each has its own ids. */
 static bool index_of_cluster(const char *root, char path[CAIRN_PATH_BYTES])
 {
-    char asked[CAIRN_JOB_WORD_BYTES];
-    const char *const own = getenv("SLURM_CLUSTERS") == NULL ? getenv("SLURM_CLUSTER_NAME") : NULL;
+    char name[CAIRN_JOB_WORD_BYTES];
 
-    return (own != NULL || slurm_setting("ClusterName", asked)) &&
-           cairn_path_format(path, NULL, "%s/%s", root, own != NULL ? own : asked) == CAIRN_OK;
+    return submitter()->read_cluster(name) && cairn_path_format(path, NULL, "%s/%s", root, name) == CAIRN_OK;
 }
 
 void index_link(const char *directory, const char *id, const char *dir)
@@ -99,8 +97,8 @@ static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_B
     }
     (void)cairn_rundir_path(path, cairn_path_join(dir, array, id + length + 1), RUNDIR_SBATCH, NULL);
     return access(dir, F_OK) == 0 ||
-           (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && cairn_scheduler_read_job(id, &job) &&
-            slurm_job_is_active(&job) && cairn_make_directories(path, NULL) == CAIRN_OK);
+           (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && cairn_scheduler_read_job(id, &job) && job.is_active &&
+            cairn_make_directories(path, NULL) == CAIRN_OK);
 }
 
 static bool find_in_workdir(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
@@ -126,13 +124,14 @@ static bool find_by_name(const char *workdir, const char *id, char dir[CAIRN_PAT
     return false;
 }
 
-bool index_find(const char *id, char dir[CAIRN_PATH_BYTES])
+bool index_find(const char *given, char dir[CAIRN_PATH_BYTES])
 {
+    char id[CAIRN_JOB_ID_BYTES];
     char root[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     cairn_scheduler_job job;
 
-    if (!slurm_is_id(id)) {
+    if (!cairn_scheduler_plain_id(given, id) || (submitter()->syntax == NULL && !slurm_is_id(given))) {
         return false;
     }
     if (find_in_workdir(".", id, dir) ||

@@ -1,4 +1,4 @@
-/* From the id of a Slurm job to its DIR. Slurm forgets a job minutes after its end, so each id is
+/* From the id of a job to its DIR. A batch system forgets a job soon after its end, so each id is
  * also a symbolic link in $XDG_STATE_HOME/cairn/jobs/CLUSTER. The id of an array leads to a
  * directory that has a DIR for each task, named by its number. */
 #ifndef CAIRN_CLI_SBATCH_INDEX_H
@@ -18,7 +18,8 @@ bool index_root(char root[CAIRN_PATH_BYTES]);
 void index_add(const char *root, const char *id, const char *dir);
 /* The same in any directory. */
 void index_link(const char *directory, const char *id, const char *dir);
-/* Looks in the working directory, in the index, and then in the job's own working directory. */
-bool index_find(const char *id, char dir[CAIRN_PATH_BYTES]);
+/* Looks in the working directory, in the index, and then in the job's own working directory. The id
+ * may be in its system's notation. */
+bool index_find(const char *given, char dir[CAIRN_PATH_BYTES]);
 
 #endif

@@ -122,6 +122,21 @@ static size_t read_long(batch_request *request, const char *const *words)
     return 1 + takes_next;
 }
 
+size_t request_read_own(batch_request *request, const char *const *words)
+{
+    const char *name = words[0];
+    char own[NAME_BYTES];
+
+    if (!cairn_take_text(&name, "--")) {
+        return 0;
+    }
+    (void)snprintf(own, sizeof own, "%.*s", (int)strcspn(name, "="), name);
+    const bool is_own =
+        cairn_starts_with(name, "cairn-") || is_listed(cures, name) || is_listed(" help resume version ", own);
+
+    return is_own ? read_long(request, words) : 0;
+}
+
 static size_t read_short(batch_request *request, const char *const *words)
 {
     for (const char *at = words[0] + 1; *at != '\0'; at++) {
@@ -169,9 +184,7 @@ void request_quote(cairn_pack *line, const char *word)
     cairn_pack_printf(line, "%s", quote);
 }
 
-/* Splits the rest of a line into words, up to a # that is not quoted. NULL: a quote is not
- * closed. */
-static char **split_directive(const char *text)
+char **request_split_directive(const char *text)
 {
     size_t length = 0;
 
@@ -192,7 +205,7 @@ static char **split_directive(const char *text)
 /* Returns false if the line is to stay as it is. */
 static bool rewrite_directive(batch_request *request, const char *text)
 {
-    char **const words = split_directive(text);
+    char **const words = request_split_directive(text);
     cairn_strings lines = request->passed;
     cairn_pack line = {0};
 
@@ -223,9 +236,9 @@ static bool rewrite_directive(batch_request *request, const char *text)
     return is_changed;
 }
 
-static void read_own_directive(batch_request *request, const char *text)
+void request_read_own_directive(batch_request *request, const char *text)
 {
-    char **const words = split_directive(text);
+    char **const words = request_split_directive(text);
 
     if (words == NULL) {
         cairn_strings_add(&request->own, "#CAIRN%.*s", (int)strcspn(text, "\n"), text); /* is refused later */
@@ -245,7 +258,7 @@ void request_read_script(batch_request *request, const char *script)
 
         is_header = is_header && strchr("#\n", line[strspn(line, " \t")]) != NULL;
         if (is_header && cairn_take_text(&rest, "#CAIRN") && isblank((unsigned char)*rest)) {
-            read_own_directive(request, rest);
+            request_read_own_directive(request, rest);
         } else if (is_header && cairn_take_text(&rest, "#SBATCH") && rewrite_directive(request, rest)) {
             continue;
         } else if (is_header ? line != script && *line == '#' && !cairn_starts_with(line, "#cairn ")
@@ -287,18 +300,30 @@ void request_discard(batch_request *request)
     cairn_strings_free(&request->seen);
     cairn_strings_free(&request->passed);
     cairn_strings_free(&request->own);
+    cairn_strings_free(&request->first);
+    cairn_strings_free(&request->moved);
+}
+
+bool request_names_interpreter(const char *script)
+{
+    return cairn_starts_with(script, "#!") && strchr("\n", script[2 + strspn(script + 2, " \t")]) == NULL;
 }
 
 const char *request_check_script(const char *script, size_t bytes)
 {
+    if (bytes > 0 && !request_names_interpreter(script)) {
+        return "the first line of a batch script must be #! and the path of an interpreter, such as #!/bin/sh";
+    }
+    return request_check_text(script, bytes);
+}
+
+const char *request_check_text(const char *script, size_t bytes)
+{
     if (bytes == 0) {
         return "the script is empty";
     }
-    if (!cairn_starts_with(script, "#!") || strchr("\n", script[2 + strspn(script + 2, " \t")]) != NULL) {
-        return "the first line of a batch script must be #! and the path of an interpreter, such as #!/bin/sh";
-    }
     if (strlen(script) != bytes) {
-        return "Slurm allows no NUL character in a script";
+        return "a batch script must have no NUL character";
     }
     return strstr(script, "\r\n") != NULL ? "the script has DOS line breaks (\\r\\n): convert it with dos2unix" : NULL;
 }

@@ -13,6 +13,10 @@ typedef struct batch_request {
     cairn_strings passed; /* the words that are not withheld */
     cairn_strings own;    /* options of `cairn run`, as its words */
     bool is_heterogeneous;
+    /* Only for qsub (qsub.h). */
+    cairn_strings first; /* the words for the run's first job only */
+    cairn_strings moved; /* words of directives, for the command line */
+    char refusal[192];   /* the first option that cannot be honoured, and why */
 } batch_request;
 
 /* Reads options up to the first other word, which is the script, and returns its index. */
@@ -23,8 +27,19 @@ void request_read_script(batch_request *request, const char *script);
 void request_read_environment(batch_request *request, char *const *variables);
 void request_discard(batch_request *request);
 
+/* For qsub.c. Reads an option of Cairn's own, and returns the number of its words, or 0. */
+size_t request_read_own(batch_request *request, const char *const *words);
+/* Reads the rest of a line #CAIRN. */
+void request_read_own_directive(batch_request *request, const char *text);
+/* Splits the rest of a line into words, up to a # that is not quoted. One free() releases them. NULL: a
+ * quote is not closed. */
+char **request_split_directive(const char *text);
+
 /* Returns why sbatch would refuse a script, or NULL. */
 const char *request_check_script(const char *script, size_t bytes);
+/* The same for a script that needs no line #!. */
+const char *request_check_text(const char *script, size_t bytes);
+bool request_names_interpreter(const char *script);
 
 /* A value of --signal. */
 typedef struct batch_signal {

@@ -17,7 +17,6 @@
 #define PREFIX          "#cairn "
 #define BYTES_MAX       ((size_t)64 << 20)
 #define REQUEUE_SECONDS 30 /* for the processes to end, and the job to be requeued */
-#define CHECK_SECONDS   60 /* Slurm looks at the time limits twice in this time */
 
 double submission_lead(const cairn_strings *submission)
 {
@@ -53,12 +52,16 @@ double submission_total_time(const cairn_strings *submission, double standard)
 }
 
 /* The user's own lines and options override the first ones. With -p, bash reads no BASH_ENV, and
- * unlike dash it passes on exported functions such as `module`. */
+ * unlike dash it passes on exported functions such as `module`. Grid Engine may give the wrapper to
+ * any shell, also to csh. */
 void submission_wrap(const cairn_strings *submission, cairn_pack *text)
 {
-    cairn_pack_printf(text, "#!/bin/bash -p\n#SBATCH --requeue --job-name");
-    request_quote(text, fields_get(submission, "name"));
-    cairn_pack_printf(text, "\n");
+    cairn_pack_printf(text, "#!/bin/bash -p\n");
+    if (submitter_of(submission)->syntax == NULL) {
+        cairn_pack_printf(text, "#SBATCH --requeue --job-name");
+        request_quote(text, fields_get(submission, "name"));
+        cairn_pack_printf(text, "\n");
+    }
     FIELDS_EACH(line, submission, "header") {
         cairn_pack_printf(text, "%s\n", line);
     }
@@ -78,36 +81,6 @@ cairn_status submission_unwrap(const char *path, cairn_strings *submission, cair
     return status;
 }
 
-void submission_add_streams(const cairn_strings *state, cairn_strings *words)
-{
-    for (const char *const *name = CAIRN_ARGV("input", "output", "error", "array"); *name != NULL; name++) {
-        const char *const value = fields_get(state, strcmp(*name, "array") == 0 ? "task" : *name);
-        cairn_pack word = {0};
-
-        if (value == NULL) {
-            continue;
-        }
-        cairn_pack_printf(&word, "--%s=", *name);
-        for (const char *at = value; *at != '\0'; at++) {
-            cairn_pack_printf(&word, "%c%s", *at, *at == '%' ? "%" : "");
-        }
-        cairn_strings_take(words, &word);
-    }
-}
-
-static void add_signal(const cairn_strings *submission, cairn_strings *argv)
-{
-    const char *const text = fields_get(submission, "signal");
-    batch_signal user = {0};
-
-    (void)(text != NULL && request_parse_signal(text, &user));
-    const double seconds = fmin(submission_lead(submission) + user.seconds + CHECK_SECONDS, UINT16_MAX);
-
-    /* With R, the time also says how far the job may overlap a reservation. */
-    cairn_strings_add(argv, "--signal=%sB:%d@%.0f", user.may_overlap_reservation ? "R" : "", SUBMISSION_WAKE_SIGNAL,
-                      user.may_overlap_reservation ? user.seconds : seconds);
-}
-
 static int enter(void *directory)
 {
     return chdir(directory) == 0 ? 0 : errno;
@@ -121,16 +94,14 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
     cairn_error error;
     int status = -1;
 
-    cairn_strings_add(&argv, "sbatch");
-    cairn_strings_add(&argv, "--open-mode=append");
-    add_signal(submission, &argv);
+    cairn_strings_add(&argv, "%s", submitter()->command);
+    submitter()->prepare_call(submission, &argv, &environment);
     FIELDS_EACH(word, submission, "sbatch") {
         cairn_strings_add(&argv, "%s", word);
     }
     for (size_t i = 0; i < words->count; i++) {
         cairn_strings_add(&argv, "%s", words->items[i]);
     }
-    slurm_leave_job(&environment);
     FIELDS_EACH(variable, submission, "variable") {
         cairn_strings_remove(&environment, variable);
         cairn_strings_add(&environment, "%s", variable);
@@ -153,7 +124,7 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
         status = cairn_scheduler_run(&sbatch, output, &error);
     }
     if (status < 0) {
-        (void)dprintf(errors, "cairn: sbatch: %s\n", error.text);
+        (void)dprintf(errors, "cairn: %s: %s\n", submitter()->command, error.text);
     }
     cairn_close(&input);
     free(script.data);

@@ -1,5 +1,5 @@
-/* The help of `cairn sbatch`. Its options are read by request.c, since most of them are
- * sbatch's. */
+/* The help of `cairn sbatch` and `cairn qsub`. Their options are read by request.c and qsub.c, since
+ * most of them are the batch system's. */
 #include "command/cli/cli.h"
 
 static const cairn_usage_row rows[] = {
@@ -74,4 +74,56 @@ const cairn_usage cairn_sbatch_usage = {
     .files = files,
     .examples = examples,
     .see = "cairn-run cairn-status cairn-stop sbatch",
+};
+
+static const cairn_usage_row qsub_rows[] = {
+    USAGE_OPTION(
+        "resume", 0, 'r', "DIR", USAGE_DIRECTORY,
+        "instead of a script: continue a stopped or deleted run in a new job, with the options that DIR "
+        "remembers and then those given here. DIR may be a job id, or be left out if there is only one run here"),
+    USAGE_FLAG("force", 0, 'f',
+               "with --resume: continue although something else has changed or removed files of the job"),
+    USAGE_OPTION("cairn-dir", 0, 'd', "DIR", USAGE_DIRECTORY,
+                 "directory for the snapshots, which all nodes must share (default: .cairn/JOBID here). Each task of "
+                 "an array has DIR/TASK"),
+    USAGE_OPTION("cairn-interval", 0, 'i', "TIME", USAGE_TEXT, "time between snapshots"),
+    USAGE_OPTION(
+        "cairn-total-time", 0, 't', "TIME", USAGE_TEXT,
+        "time for all starts of the job together, such as 10d or unlimited (default: 20 times its time limit)"),
+    USAGE_FLAG("cairn-verbose", 0, 'v', "write each decision of Cairn and its reason to DIR/log/debug"),
+    USAGE_HELP(0),
+    USAGE_PARAGRAPH("Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line "
+                    "`#CAIRN OPTIONS` before the script's first command. All options with one dash are qsub's."),
+    USAGE_END,
+};
+
+static const cairn_usage_status qsub_statuses[] = {
+    {CAIRN_EXIT_OK, "the job was submitted"},
+    {CAIRN_EXIT_FAILURE, "it was not: there is no qsub that Cairn knows, or DIR is in use or another user's"},
+    {CAIRN_EXIT_USAGE, "an option of Cairn is wrong, or one of qsub cannot be honoured"},
+    {-1, "that of qsub, or of the script if qsub is told to wait"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry qsub_examples[] = {
+    {"cairn qsub job.sh", "Run a job script through its time limits:"},
+    {"cairn qsub -q long --cairn-interval=15m job.sh", "With options of both:"},
+    {"cairn qsub --resume 1234", "Continue the run of a job that was deleted:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_qsub_usage = {
+    .name = "qsub",
+    .summary = "submit an unchanged job script to Grid Engine or PBS",
+    .synopsis = "cairn qsub [OPTIONS] [SCRIPT [ARGS]]",
+    .about = "Submit a script as the qsub of Grid Engine, OpenPBS or PBS Professional does. The script and the "
+             "programs that it launches are saved before the time limit. Grid Engine then requeues the job, and on "
+             "PBS a new job follows, until the script has ended. qdel and `cairn stop JOBID` end the job after a "
+             "last snapshot. The variables CAIRN_* are those of `cairn sbatch`.",
+    .rows = qsub_rows,
+    .statuses = qsub_statuses,
+    .operands = USAGE_FILE,
+    .files = files,
+    .examples = qsub_examples,
+    .see = "cairn-sbatch cairn-run cairn-status cairn-stop qsub",
 };

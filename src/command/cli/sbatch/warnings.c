@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/warnings.h"
 
 #include "command/cli/sbatch/fields.h"
+#include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -10,20 +11,20 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define WARNING "cairn: sbatch: warning: "
-#define COMMAND "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
+#define WARN(format, ...) fprintf(stderr, "cairn: %s: warning: " format, submitter()->command, __VA_ARGS__)
+#define COMMAND           "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
 static void check_script(const cairn_strings *submission)
 {
     static const struct {
         const char *pattern, *text;
     } rules[] = {
-        {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
+        {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use mpirun or srun"},
         {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
         {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
-         "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
+         "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},
     };
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
@@ -39,7 +40,7 @@ static void check_script(const cairn_strings *submission)
             number++;
         }
         if (line != NULL) {
-            fprintf(stderr, WARNING "line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
+            WARN("line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
         }
         regfree(&pattern);
     }
@@ -63,7 +64,7 @@ static void check_launchers(const cairn_strings *submission)
             continue;
         }
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
-            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+            WARN("line %zu: %s\n", first, refusal.text);
         }
         joined.bytes = 0;
     }
@@ -80,9 +81,9 @@ static void check_dir(const char *dir)
         (void)cairn_path_format(path, NULL, "%s", cairn_path_parent(parent, path));
     }
     if (access(path, W_OK) != 0) {
-        fprintf(stderr, WARNING "%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
+        WARN("%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
     } else if (cairn_fs_type_at(path) == CAIRN_FS_TMPFS) {
-        fprintf(stderr, WARNING "%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
+        WARN("%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
     }
 }
 
@@ -115,7 +116,7 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
     };
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
         if (rules[i].applies) {
-            fprintf(stderr, WARNING "%s\n", rules[i].text);
+            WARN("%s\n", rules[i].text);
         }
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));

@@ -31,6 +31,18 @@ static void choose_default_dir(job *j)
     }
 }
 
+/* On Grid Engine, a script that has exited with status 99 is run again from its beginning. */
+static void follow_rerun_status(job *j)
+{
+    const int status = submitter()->rerun_status;
+
+    if (status != 0 && !j->is_first_start && fields_number(&j->state, "status") == (uint64_t)status) {
+        j->is_first_start = true;
+        cairn_strings_remove(&j->submission, "continues");
+        cairn_strings_add(&j->submission, "option=start-over");
+    }
+}
+
 /* Nothing is written to a DIR that is refused. */
 cairn_status job_enter_dir(job *j, cairn_error *error)
 {
@@ -57,6 +69,7 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
     if (status != CAIRN_OK || (reading != CAIRN_OK && reading != CAIRN_E_NOT_FOUND)) {
         return status != CAIRN_OK ? status : reading;
     }
+    follow_rerun_status(j);
     (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
     (void)cairn_rundir_make(j->dir, NULL);
     (void)cairn_make_directories(cairn_path_parent(path, j->log), NULL);
@@ -92,9 +105,12 @@ cairn_status job_store_submission(job *j, cairn_error *error)
     for (const char *const *name = CAIRN_ARGV("starts", "idle", "progress", "array", "task"); *name != NULL; name++) {
         cairn_strings_remove(&j->state, *name);
     }
-    if (getenv("SLURM_ARRAY_TASK_ID") != NULL) {
-        fields_set(&j->state, "task", "%s", getenv("SLURM_ARRAY_TASK_ID"));
-        fields_set(&j->state, "tasks", "%" PRIu64, cairn_leading_u64(getenv("SLURM_ARRAY_TASK_COUNT"), 1));
+    if (cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL) {
+        const char *const count = fields_get(&j->submission, "tasks");
+
+        fields_set(&j->state, "task", "%s", cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK));
+        fields_set(&j->state, "tasks", "%" PRIu64,
+                   cairn_leading_u64(count != NULL ? count : getenv("SLURM_ARRAY_TASK_COUNT"), 1));
         fields_set(&j->state, "array", "%.*s", (int)strcspn(j->start.id, "_"), j->start.id);
     }
     fields_set(&j->state, "token", "%s", fields_get(&j->submission, "token"));
@@ -117,7 +133,8 @@ static void add_ids(job *j)
 
 void job_note_start(job *j)
 {
-    const char *const nodes = getenv("SLURM_JOB_NODELIST");
+    const char *const nodes = cairn_scheduler_getenv(SCHEDULER_HOSTS);
+    char host[CAIRN_HOST_NAME_BYTES];
     const uint64_t starts = fields_number(&j->state, "starts");
     cairn_pack progress = {0};
 
@@ -133,12 +150,12 @@ void job_note_start(job *j)
     fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);
-    fields_set(&j->state, "own-id", "%s", getenv("SLURM_JOB_ID"));
+    fields_set(&j->state, "own-id", "%s", cairn_scheduler_getenv(SCHEDULER_JOB_ID));
     fields_set(&j->state, "restarts", "%" PRIu64, j->start.restarts);
     fields_set(&j->state, "starts", "%" PRIu64, starts + 1);
     for (const char *const *name = CAIRN_ARGV("next", "continues", "status"); *name != NULL; name++) {
         cairn_strings_remove(&j->state, *name);
     }
-    NOTE("start %" PRIu64 " on %s", starts, nodes != NULL ? nodes : "this host");
+    NOTE("start %" PRIu64 " on %s", starts, nodes != NULL ? nodes : cairn_host_name(host));
     free(progress.data);
 }

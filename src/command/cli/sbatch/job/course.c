@@ -94,7 +94,7 @@ static job_action leave_to_successor(job_course *course)
 static job_action follow_fate(job_course *course, const job_facts *facts, int fate)
 {
     if (fate == FATE_INTERRUPTED) {
-        return continue_run(course, facts, "Slurm is ending the job");
+        return continue_run(course, facts, "the batch system is ending the job");
     }
     if (fate == FATE_CANCELLED) {
         return abandon(course, CAIRN_EXIT_STOPPED, "cancelled");

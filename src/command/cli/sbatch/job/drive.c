@@ -43,7 +43,8 @@ static bool is_superseded(const job *j)
     cairn_strings stored = {0};
     const bool is = fields_read(j->dir, RUNDIR_SBATCH_STATE, &stored, NULL) == CAIRN_OK &&
                     (!fields_equal(&stored, "job", j->start.id) || fields_get(&stored, "continues") != NULL ||
-                     fields_number(&stored, "restarts") != j->start.restarts);
+                     fields_number(&stored, "restarts") != j->start.restarts ||
+                     fields_number(&stored, "starts") != fields_number(&j->state, "starts"));
 
     cairn_strings_free(&stored);
     return is;
@@ -96,7 +97,7 @@ static int ask(job *j)
     case JOB_ASK_FATE:
         return (int)cairn_scheduler_fate_of(&j->start, &said);
     case JOB_ASK_SUCCESSOR:
-        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !slurm_job_is_active(&said);
+        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
     case JOB_REQUEUE:
         NOTE("%s; requeueing", j->course.why);
         return (int)cairn_scheduler_requeue(&j->start, false);
@@ -165,7 +166,8 @@ static int act(job *j)
         return 0;
     case JOB_ANNOUNCE_END:
         NOTE("%s", why);
-        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
+        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn %s --resume %s", why, submitter()->command,
+                  j->start.id);
         return 0;
     case JOB_RECORD_END:
         fields_set(&j->state, "status", "%d", j->course.exit_status);

@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/job/job.h"
 
 #include "command/cli/run/remember.h"
+#include "command/cli/sbatch/contents.h"
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/log.h"
 #include "command/cli/sbatch/job/start.h"
@@ -48,7 +49,12 @@ static cairn_status launch(job *j, cairn_error *error)
         cairn_strings_add(&argv, "--unless-done=0");
     }
     cairn_strings_add(&argv, "--");
-    add_interpreter(fields_get(&j->submission, "script"), &argv);
+    const char *const line = fields_get(&j->submission, "script");
+
+    if (submitter()->add_shell == NULL ||
+        !submitter()->add_shell(&j->submission, request_names_interpreter(line), &argv)) {
+        add_interpreter(line, &argv);
+    }
     (void)cairn_rundir_path(script, j->dir, RUNDIR_SBATCH_SCRIPT, NULL);
     cairn_strings_add(&argv, "%s", script);
     FIELDS_EACH(argument, &j->submission, "argument") {
@@ -79,16 +85,13 @@ static void block_signals(job *j)
 
 static void prepare_environment(const cairn_strings *submission)
 {
-    const char *const mode = fields_get(submission, "open-mode");
-
     if (fields_get(submission, "path") != NULL) {
         (void)setenv("PATH", fields_get(submission, "path"), 0); /* --export=NAME leaves none */
     }
     cairn_config_set(CONFIG_SUBMISSION, fields_get(submission, "token"));
-    /* sbatch hands its --open-mode down to srun. */
-    (void)(mode != NULL ? setenv("SLURM_OPEN_MODE", (char[]){mode[0], '\0'}, 1) : unsetenv("SLURM_OPEN_MODE"));
-    /* --export would also hold for each srun with which Cairn launches. */
-    (void)setenv("SLURM_EXPORT_ENV", "ALL", 1);
+    if (submitter()->enter_job != NULL) {
+        submitter()->enter_job(submission);
+    }
     cairn_config_set(CONFIG_DIR, NULL); /* a job that the script submits has its own */
     if (fields_get(submission, "log") != NULL) {
         cairn_config_set(CONFIG_LOG, fields_get(submission, "log"));
@@ -98,12 +101,13 @@ static void prepare_environment(const cairn_strings *submission)
 
 static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *error)
 {
-    if (getenv("SLURM_JOB_ID") == NULL) {
-        return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a Slurm job", wrapper);
-    }
     cairn_status status = submission_unwrap(wrapper, &j->submission, error);
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (!cairn_scheduler_has_job() || submitter() != submitter_of(&j->submission)) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a %s job", wrapper,
+                          submitter_of(&j->submission)->system->name);
     }
     prepare_environment(&j->submission);
     job_start_clock(j);
@@ -120,6 +124,8 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (j->course.exit_status != JOB_UNDECIDED) {
         return CAIRN_OK;
     }
+    const uint32_t launches = contents_launches(j->dir);
+
     status = launch(j, error);
     if (status != CAIRN_OK) {
         return status;
@@ -129,6 +135,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
         (void)guard_start(j->log, j->dir, period);
     }
     j->run_status = job_watch(j);
+    j->has_whole_log = contents_launches(j->dir) != launches;
     job_drive(j, JOB_ON_RUN_ENDED);
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
@@ -138,7 +145,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
 
 int job_run(const char *wrapper)
 {
-    job j = {.start = cairn_scheduler_this_start(), .course.exit_status = JOB_UNDECIDED};
+    job j = {.start = submitter_this_start(), .course.exit_status = JOB_UNDECIDED};
     cairn_error error;
 
     block_signals(&j);
@@ -148,7 +155,10 @@ int job_run(const char *wrapper)
     if (status != CAIRN_OK) {
         slurm_log(NULL, j.start.id, "%s", error.text);
     }
+    if (fields_get(&j.submission, "continues") != NULL && !j.has_whole_log) {
+        job_log_keep_earlier();
+    }
     cairn_strings_free(&j.submission);
     cairn_strings_free(&j.state);
-    return status != CAIRN_OK ? cairn_exit_code(status) : j.course.exit_status;
+    return status != CAIRN_OK ? cairn_exit_code(status) : cairn_scheduler_exit_status(j.course.exit_status);
 }

@@ -12,7 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAIL_BYTES 512
+#define TAIL_BYTES         512
+#define COPY_BYTES         65536
+#define MESSAGES_BYTES_MAX ((size_t)1 << 20)
 
 static bool asks_to_append(const cairn_strings *submission)
 {
@@ -144,8 +146,46 @@ void job_log_note_paths(cairn_strings *state)
     char path[CAIRN_PATH_BYTES];
 
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-        if (cairn_proc_fd_path(fd, path) && path[0] == '/') {
+        const bool is_found = submitter()->find_log != NULL ? fd != STDIN_FILENO && submitter()->find_log(fd, path)
+                                                            : cairn_proc_fd_path(fd, path) && path[0] == '/';
+        if (is_found) {
             fields_set(state, names[fd], "%s", path);
         }
+    }
+}
+
+/* ---------------------------------------------------------------- a spooled log */
+
+static void prepend(int fd, int earlier)
+{
+    int own = cairn_output_fd_reopen(fd);
+    char *messages = NULL;
+    size_t bytes = 0;
+    char buffer[COPY_BYTES];
+
+    if (own >= 0 && cairn_file_read_fd(own, "the log", MESSAGES_BYTES_MAX, &messages, &bytes, NULL) == CAIRN_OK &&
+        ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0) {
+        for (ssize_t count; (count = cairn_read_all(earlier, buffer, sizeof buffer)) > 0;) {
+            (void)cairn_write_all(fd, buffer, (size_t)count);
+        }
+        (void)cairn_write_all(fd, messages, bytes);
+    }
+    free(messages);
+    cairn_close(&own);
+}
+
+void job_log_keep_earlier(void)
+{
+    const int last = cairn_output_fds_are_one(STDOUT_FILENO, STDERR_FILENO) ? STDOUT_FILENO : STDERR_FILENO;
+    char path[CAIRN_PATH_BYTES];
+
+    for (int fd = STDOUT_FILENO; fd <= last && submitter()->find_log != NULL; fd++) {
+        const char *const local = submitter()->find_log(fd, path) ? strchr(path, '/') : NULL;
+        int earlier = local != NULL ? open(local, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+
+        if (cairn_output_fd_is_file(earlier) && !cairn_output_fds_are_one(fd, earlier)) {
+            prepend(fd, earlier);
+        }
+        cairn_close(&earlier);
     }
 }

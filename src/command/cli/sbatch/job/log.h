@@ -1,4 +1,4 @@
-/* The job's standard output and standard error, which Slurm always opens for appending. */
+/* The job's standard output and standard error, which the batch system opens for appending. */
 #ifndef CAIRN_CLI_SBATCH_JOB_LOG_H
 #define CAIRN_CLI_SBATCH_JOB_LOG_H
 
@@ -15,6 +15,9 @@ void job_log_truncate(const cairn_strings *submission, const char *dir);
 void job_log_remove_notice(const char *id);
 /* The offset of that line in a text; the text's length if it has none. */
 size_t job_log_find_notice(const char *text, const char *id);
+/* Where the system replaces a log by this job's at its end: puts the present contents before this job's
+ * messages. */
+void job_log_keep_earlier(void);
 /* Notes the paths of the standard streams in a state (chain.h). */
 void job_log_note_paths(cairn_strings *state);
 

@@ -16,7 +16,8 @@ typedef struct job {
     sigset_t signals;
     pid_t supervisor;
     bool is_stopping;
-    int run_status; /* of that supervisor */
+    bool has_whole_log; /* the supervisor has written the earlier output to a new log too */
+    int run_status;     /* of that supervisor */
     job_course course;
     job_clock clock;
     double silent_since; /* when a requeue first got no reply; 0: never */

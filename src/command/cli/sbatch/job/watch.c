@@ -271,7 +271,7 @@ int job_watch(job *j)
         const struct timespec timeout = cairn_timespec(fmin(due, keep_comment(j, &w)) - cairn_monotonic());
         const int number = sigtimedwait(&j->signals, NULL, &timeout);
 
-        if (number == SIGTERM) {
+        if (number > 0 && (submitter()->stop_signals & 1U << number) != 0) {
             stop(j, "asked to stop");
             job_drive(j, JOB_ON_SIGTERM);
         } else if (number == SUBMISSION_WAKE_SIGNAL && !j->is_stopping) {

@@ -1,0 +1,265 @@
+#include "command/cli/sbatch/qsub.h"
+
+#include "command/cli/sbatch/fields.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#define WORD_BYTES 32
+
+typedef struct reader {
+    batch_request *request;
+    const qsub_syntax *syntax;
+    cairn_strings *passed;
+    bool has_withheld;
+} reader;
+
+static bool is_listed(const char *list, const char *word)
+{
+    char padded[WORD_BYTES];
+
+    return snprintf(padded, sizeof padded, " %s ", word) < WORD_BYTES && strstr(list, padded) != NULL;
+}
+
+static void refuse(batch_request *request, const char *word, const char *why)
+{
+    if (request->refusal[0] == '\0') {
+        (void)snprintf(request->refusal, sizeof request->refusal, "%.60s: %s", word, why);
+    }
+}
+
+/* ---------------------------------------------------------------- options */
+
+/* A site's version may have more options. The word after such a one is its value, unless it is a file. */
+static size_t count_values(const qsub_syntax *syntax, const char *word, const char *next)
+{
+    struct stat file;
+
+    for (const qsub_option *row = syntax->options; row->word != NULL; row++) {
+        if (strcmp(row->word, word) == 0) {
+            return row->value == QSUB_TWO_VALUES ? 2 : row->value != QSUB_NO_VALUE;
+        }
+    }
+    if (strcmp(word, "-binding") == 0 && next != NULL) { /* Grid Engine's has an optional first value */
+        return is_listed(" env pe set ", next) ? 2 : 1;
+    }
+    if (is_listed(syntax->flags, word) || is_listed(syntax->others, word)) {
+        return is_listed(syntax->others, word);
+    }
+    return next != NULL && next[0] != '-' && (stat(next, &file) != 0 || !S_ISREG(file.st_mode));
+}
+
+static qsub_use note(reader *r, const char *word, const char *value)
+{
+    const qsub_option *first = NULL;
+
+    for (const qsub_option *row = r->syntax->options; row->word != NULL; row++) {
+        const char *noted = row->part != NULL ? strstr(value, row->part) : value;
+
+        if (strcmp(row->word, word) != 0 || noted == NULL) {
+            continue;
+        }
+        first = first != NULL ? first : row;
+        noted += row->part != NULL ? strlen(row->part) : 0;
+        if (row->value == QSUB_YES_OR_NO) {
+            noted = noted[0] != '\0' && strchr("yYtT1", noted[0]) != NULL ? "yes" : "no";
+        }
+        if (row->use == QSUB_REFUSED) {
+            refuse(r->request, row->part != NULL ? value : word, row->meaning);
+        } else if (row->meaning != NULL) {
+            fields_set(&r->request->seen, row->meaning, "%s", noted);
+        }
+    }
+    return first != NULL ? first->use : QSUB_EACH_JOB;
+}
+
+static void take_option(reader *r, const char *word, const char *const *values, size_t count)
+{
+    const qsub_use use = note(r, word, count > 0 ? values[0] : "");
+    cairn_strings *const list = use == QSUB_EACH_JOB ? r->passed : &r->request->first;
+
+    r->has_withheld = r->has_withheld || use != QSUB_EACH_JOB;
+    for (size_t i = 0; i <= count && (use == QSUB_EACH_JOB || use == QSUB_FIRST_JOB); i++) {
+        cairn_strings_add(list, "%s", i == 0 ? word : values[i - 1]);
+    }
+}
+
+/* In "depend=afterok:1,afterany:2,block=true", only a comma before NAME= begins another attribute. */
+static void take_attributes(reader *r, const char *list)
+{
+    cairn_strings attributes = {0};
+
+    for (const char *start = list, *at = list;; at++) {
+        if (*at == '\0' || (*at == ',' && at[1 + strspn(at + 1, " abcdefghijklmnopqrstuvwxyz_")] == '=')) {
+            cairn_strings_add(&attributes, "%.*s", (int)(at - start), start);
+            start = at + strspn(at, ", ");
+        }
+        if (*at == '\0') {
+            break;
+        }
+    }
+    for (size_t i = 0; i < attributes.count; i++) {
+        take_option(r, "-W", (const char *const *)attributes.items + i, 1);
+    }
+    r->passed->has_failed |= attributes.has_failed;
+    cairn_strings_free(&attributes);
+}
+
+/* These return the number of words that they have read. */
+static size_t read_option(reader *r, const char *word, const char *const *values)
+{
+    const size_t needed = count_values(r->syntax, word, values[0]);
+    size_t count = 0;
+
+    while (count < needed && values[count] != NULL) {
+        count++;
+    }
+    if (count < needed) {
+        refuse(r->request, word, "a value is missing");
+    } else if (r->syntax->is_posix && strcmp(word, "-W") == 0) {
+        take_attributes(r, values[0]);
+    } else {
+        take_option(r, word, values, count);
+    }
+    return 1 + count;
+}
+
+static size_t read_letters(reader *r, const char *const *words)
+{
+    const char *at = words[0] + 1;
+
+    for (; at[1] != '\0'; at++) {
+        if (read_option(r, (char[]){'-', *at, '\0'}, (const char *const[]){at + 1, NULL}) > 1) {
+            return 1;
+        }
+    }
+    return read_option(r, (char[]){'-', *at, '\0'}, words + 1);
+}
+
+static size_t read_words(reader *r, const char *const *words)
+{
+    size_t at = 0;
+
+    while (words[at] != NULL && words[at][0] == '-' && words[at][1] != '\0') {
+        const size_t own = request_read_own(r->request, words + at);
+
+        if (own > 0) {
+            r->has_withheld = true;
+            at += own;
+        } else if (strcmp(words[at], "--") == 0) {
+            (void)note(r, "--", "yes");
+            return at + 1;
+        } else if (words[at][1] == '-') {
+            refuse(r->request, words[at++], "qsub has no such option, and those of Cairn begin with --cairn-");
+        } else {
+            at += r->syntax->is_posix ? read_letters(r, words + at) : read_option(r, words[at], words + at + 1);
+        }
+    }
+    return at;
+}
+
+size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const char *const *words)
+{
+    return read_words(&(reader){.request = request, .syntax = syntax, .passed = &request->passed}, words);
+}
+
+/* ---------------------------------------------------------------- directives */
+
+/* Returns whether the line stays as it is. Only qsub knows exactly how it reads a line, so the others
+ * are not rewritten: their remaining options go to the command line. */
+static bool read_directive(batch_request *request, const qsub_syntax *syntax, const char *text)
+{
+    char **const words = request_split_directive(text);
+    cairn_strings passed = {0};
+    reader r = {.request = request, .syntax = syntax, .passed = &passed};
+    /* As the first directive, it removes only the site's defaults. */
+    const bool only_clears = words != NULL && words[0] != NULL && words[1] == NULL && strcmp(words[0], "-clear") == 0 &&
+                             request->seen.count == 0;
+    const char *const other = words != NULL && !only_clears ? words[read_words(&r, (const char *const *)words)] : NULL;
+
+    if (r.has_withheld && other != NULL) {
+        refuse(request, other, "a directive has only options");
+    }
+    for (size_t i = 0; r.has_withheld && i < passed.count; i++) {
+        cairn_strings_add(&request->moved, "%s", passed.items[i]);
+    }
+    request->moved.has_failed |= passed.has_failed;
+    cairn_strings_free(&passed);
+    free((void *)words);
+    return !r.has_withheld;
+}
+
+/* Copies a line, and with `joins` those that a backslash joins to it. Returns the next line. */
+static const char *take_line(const char *at, bool joins, cairn_pack *line)
+{
+    for (bool continues = true; continues; at += *at == '\n') {
+        const size_t length = strcspn(at, "\n");
+
+        continues = joins && length > 0 && at[length - 1] == '\\' && at[length] == '\n';
+        cairn_pack_printf(line, "%.*s", (int)(length - continues), at);
+        at += length;
+    }
+    return at;
+}
+
+/* Sites' wrappers of qsub read other comments of the header too. */
+void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *script)
+{
+    bool is_header = true;
+
+    prefix = prefix != NULL ? prefix : syntax->directive;
+    for (const char *next = script; *next != '\0';) {
+        const char *const start = next;
+        const size_t indent = strspn(start, " \t");
+        const size_t skipped = syntax->is_posix ? indent : 0;
+        const bool is_directive =
+            (is_header || !syntax->is_posix) && prefix[0] != '\0' && cairn_starts_with(start + skipped, prefix);
+        cairn_pack line = {0};
+
+        next = take_line(start, is_directive && syntax->is_posix, &line);
+        const char *rest = cairn_pack_string(&line);
+        bool stays = false;
+
+        is_header = is_header && (is_directive || strchr("#\n", start[indent]) != NULL);
+        if (rest == NULL) {
+            request->passed.has_failed = true;
+        } else if (is_directive) {
+            stays = read_directive(request, syntax, rest + skipped + strlen(prefix));
+        } else if (is_header && cairn_take_text(&rest, "#CAIRN") && isblank((unsigned char)*rest)) {
+            request_read_own_directive(request, rest);
+        } else {
+            stays = is_header && start != script && *start == '#' && !cairn_starts_with(start, "#cairn ");
+        }
+        if (stays) {
+            cairn_strings_add(&request->passed, "%s", (const char *)line.data);
+        }
+        free(line.data);
+    }
+}
+
+/* ---------------------------------------------------------------- for the submitters */
+
+void qsub_add_default(cairn_strings *submission, const cairn_strings *seen, const char *meaning, const char *word,
+                      const char *value)
+{
+    if (fields_get(seen, meaning) == NULL) {
+        cairn_strings_add(submission, "sbatch=%s", word);
+        cairn_strings_add(submission, "sbatch=%s", value);
+    }
+}
+
+uint64_t qsub_count_tasks(const char *range)
+{
+    uint64_t first = 0;
+    uint64_t last = 0;
+    uint64_t step = 1;
+
+    if (!cairn_take_u64(&range, &first) || !cairn_take_text(&range, "-") || !cairn_take_u64(&range, &last)) {
+        return 1;
+    }
+    (void)(cairn_take_text(&range, ":") && cairn_take_u64(&range, &step));
+    return last >= first && step > 0 ? ((last - first) / step) + 1 : 1;
+}

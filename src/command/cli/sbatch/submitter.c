@@ -1,0 +1,78 @@
+#include "command/cli/sbatch/submitter.h"
+
+#include "command/cli/sbatch/fields.h"
+
+static const cairn_scheduler_submitter *chosen;
+
+static bool has_this_job(const cairn_scheduler_submitter *one)
+{
+    return cairn_scheduler_has_job() && one->system == cairn_scheduler_current();
+}
+
+/* `command` may be NULL. */
+static const cairn_scheduler_submitter *find(const char *command)
+{
+    for (int pass = 0; pass < 2; pass++) {
+        for (const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters; *at != NULL; at++) {
+            if ((command == NULL || strcmp((*at)->command, command) == 0) &&
+                (pass == 0 ? has_this_job(*at) : (*at)->is_installed())) {
+                return *at;
+            }
+        }
+    }
+    return NULL;
+}
+
+const cairn_scheduler_submitter *submitter(void)
+{
+    if (chosen == NULL) {
+        const cairn_scheduler_submitter *const found = find(NULL);
+
+        chosen = found != NULL ? found : cairn_scheduler_submitters[0];
+        /* The job of a system without a submitter keeps its driver. */
+        cairn_scheduler_choose(cairn_scheduler_has_job() ? NULL : chosen->system);
+    }
+    return chosen;
+}
+
+const cairn_scheduler_submitter *submitter_choose(const char *command)
+{
+    const cairn_scheduler_submitter *const slurm = cairn_scheduler_submitters[0];
+    const cairn_scheduler_submitter *const found = strcmp(command, slurm->command) == 0 ? slurm : find(command);
+
+    if (found != NULL) {
+        chosen = found;
+        cairn_scheduler_choose(found->system);
+    }
+    return found;
+}
+
+const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission)
+{
+    const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters;
+
+    while (*at != NULL && !fields_equal(submission, "system", (*at)->system->key)) {
+        at++;
+    }
+    return *at != NULL ? *at : cairn_scheduler_submitters[0];
+}
+
+const char *submitter_command_of(const char *dir)
+{
+    cairn_strings submission = {0};
+
+    (void)fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL);
+    const char *const command = submitter_of(&submission)->command;
+
+    cairn_strings_free(&submission);
+    return command;
+}
+
+cairn_scheduler_start submitter_this_start(void)
+{
+    const cairn_scheduler_start own = cairn_scheduler_this_start();
+    cairn_scheduler_start start = own;
+
+    (void)cairn_scheduler_plain_id(own.id, start.id);
+    return start;
+}

@@ -1,0 +1,78 @@
+/* What `cairn sbatch` and `cairn qsub` need of a batch system beyond its driver
+ * (command/scheduler/driver.h). A system to which they submit has a file in submitters/, with
+ * cairn_NAME_submitter.
+ *
+ * In this directory a job's id is "123", or "123_4" for a task of an array, whatever the system's
+ * own notation. */
+#ifndef CAIRN_CLI_SBATCH_SUBMITTER_H
+#define CAIRN_CLI_SBATCH_SUBMITTER_H
+
+#include "command/cli/sbatch/dependency.h"
+#include "command/cli/sbatch/qsub.h"
+
+/* For a system on which a run may continue in another job (chain.h). Lists of dependencies, and the
+ * ids of the jobs that have them, are in the system's own notation. */
+typedef struct submitter_chains {
+    bool has_single_tasks; /* the successor of a task is an array that has only this task */
+    /* Adds the options of a job that starts when job `id` has ended. */
+    void (*add_predecessor)(const char *id, cairn_strings *words);
+    /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or NULL. */
+    char *(*list_dependents)(bool has_each_task);
+    /* Like dependency_rewrite. */
+    bool (*rewrite)(const char *list, void (*change)(dependency *term, void *context), void *context,
+                    cairn_pack *result);
+    bool (*set_dependencies)(const char *id, const char *list);
+    /* Submits a small job that runs `cairn slurm-job gate DIR ARRAY` once the jobs in `after`, which
+     * colons separate, have ended. */
+    bool (*submit_gate)(const char *name, const char *dir, const char *array, const char *after,
+                        char id[CAIRN_JOB_ID_BYTES]);
+} submitter_chains;
+
+typedef struct cairn_scheduler_submitter {
+    const cairn_scheduler *system;
+    const char *command; /* both the system's and Cairn's */
+    bool (*is_installed)(void);
+    /* A name that tells this cluster from others with the same home directories. */
+    bool (*read_cluster)(char name[CAIRN_JOB_WORD_BYTES]);
+
+    const qsub_syntax *syntax; /* NULL: that of sbatch (request.h) */
+    /* Adds to a new submission what follows from the options in `seen`, and prints warnings. Returns
+     * why it is refused, or NULL. Only a system with a `syntax` has it. */
+    const char *(*complete)(const cairn_strings *seen, cairn_strings *submission);
+    /* Adds the first options of each call of the command, and the changes of its environment. */
+    void (*prepare_call)(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment);
+    /* Makes a new job continue the one in `state`, with its task and its logs. */
+    void (*continue_job)(const cairn_strings *state, cairn_strings *submission, cairn_strings *words);
+    /* Finds the id in the command's output, and the cluster if that names one. */
+    bool (*parse_submitted)(const char *output, char id[CAIRN_JOB_ID_BYTES], char cluster[CAIRN_JOB_WORD_BYTES]);
+    /* The ids of the user's jobs, one a line, to be freed; or NULL. An array may stand for its tasks. */
+    char *(*list_jobs)(void);
+    void (*cancel)(const char *id);
+    const submitter_chains *chains; /* NULL: a run has only one job */
+
+    /* The rest is for the job itself. Any function may be NULL. */
+    void (*enter_job)(const cairn_strings *submission);
+    /* Adds the shell that runs the script, unless the system would follow its line #!. */
+    bool (*add_shell)(const cairn_strings *submission, bool names_interpreter, cairn_strings *argv);
+    /* Where the system spools a log: the file that it replaces at the job's end, as "HOST:PATH". */
+    bool (*find_log)(int fd, char path[CAIRN_PATH_BYTES]);
+    uint32_t stop_signals; /* those that precede the job's end, as bits 1 << SIGNAL */
+    int rerun_status;      /* with it, a script asks to be run again from its beginning; 0: none */
+} cairn_scheduler_submitter;
+
+/* The build lists them, with Slurm first. Ends with NULL. */
+extern const cairn_scheduler_submitter *const cairn_scheduler_submitters[];
+
+/* The system of this process: the chosen one, that of its job, or else the first that is installed.
+ * Afterwards command/scheduler/job.h asks that system too. */
+const cairn_scheduler_submitter *submitter(void);
+/* Chooses the system that has this command. Returns NULL if there are several and none is installed. */
+const cairn_scheduler_submitter *submitter_choose(const char *command);
+/* The system for which a submission was made. */
+const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission);
+/* The command with which the run in DIR was submitted. */
+const char *submitter_command_of(const char *dir);
+/* cairn_scheduler_this_start, with the id in the notation of this directory. */
+cairn_scheduler_start submitter_this_start(void);
+
+#endif
