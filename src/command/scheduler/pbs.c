@@ -114,7 +114,6 @@ static bool read_job(const char *id, cairn_scheduler_job *job)
         job->is_waiting = strchr("HQTW", state) != NULL;
         job->is_interrupted = !is_deleted && !job->is_waiting && parse_seconds_left(text, &seconds) && seconds < 1;
         job->has_processes = strchr("RSU", state) != NULL && !is_deleted && !job->is_interrupted;
-        job->forbids_requeue = pbs_attribute(text, "Rerunable", value) && strcmp(value, "False") == 0;
     }
     free(text);
     return true;

@@ -226,6 +226,13 @@ void chain_hand_over(const char *dir, const cairn_strings *state)
                                      .job = fields_get(state, "job")});
 }
 
+int chain_status_of_link(void)
+{
+    const submitter_chains *const chains = submitter()->chains;
+
+    return chains != NULL && chains->status_of_link != NULL ? chains->status_of_link() : CAIRN_EXIT_STOPPED;
+}
+
 /* If the dependents cannot be moved, the successor stays. It only exits with the run's status. */
 void chain_end(const char *dir, const cairn_strings *state)
 {
@@ -418,7 +425,7 @@ int chain_gate(const char *array_dir, const char *array)
     if (!is_known || o.active.bytes > 0) {
         status = is_known && submit_gate(array_dir, array, (const char *)o.active.data, next) &&
                          move_dependents((handover){.from = self.id, .to = next, .job = self.id})
-                     ? CAIRN_EXIT_STOPPED
+                     ? chain_status_of_link()
                      : chain_wait(array_dir, array, false);
     }
     free(o.active.data);

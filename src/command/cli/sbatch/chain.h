@@ -26,6 +26,8 @@
 bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state);
 /* Makes the user's jobs that depend on any link wait for `next`. */
 void chain_hand_over(const char *dir, const cairn_strings *state);
+/* The exit status of a job that has left the run to another. */
+int chain_status_of_link(void);
 /* Makes them wait for `job` again, and cancels `next`. */
 void chain_end(const char *dir, const cairn_strings *state);
 

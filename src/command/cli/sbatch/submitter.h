@@ -13,6 +13,7 @@
 /* For a system on which a run may continue in another job (chain.h). Lists of dependencies, and the
  * ids of the jobs that have them, are in the system's own notation. */
 typedef struct submitter_chains {
+    bool is_only_way;      /* no job is requeued */
     bool has_single_tasks; /* the successor of a task is an array that has only this task */
     /* Adds the options of a job that starts when job `id` has ended. */
     void (*add_predecessor)(const char *id, cairn_strings *words);
@@ -26,6 +27,8 @@ typedef struct submitter_chains {
      * colons separate, have ended. */
     bool (*submit_gate)(const char *name, const char *dir, const char *array, const char *after,
                         char id[CAIRN_JOB_ID_BYTES]);
+    /* The exit status of this job once another has taken its place, if that is not always 85. May be NULL. */
+    int (*status_of_link)(void);
 } submitter_chains;
 
 typedef struct cairn_scheduler_submitter {

@@ -99,7 +99,9 @@ static int ask(job *j)
     case JOB_ASK_SUCCESSOR:
         return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
     case JOB_REQUEUE:
-        NOTE("%s; requeueing", j->course.why);
+        if (submitter()->chains == NULL || !submitter()->chains->is_only_way) {
+            NOTE("%s; requeueing", j->course.why);
+        }
         return (int)cairn_scheduler_requeue(&j->start, false);
     case JOB_AWAIT_SYSTEM:
         NOTE("the batch system does not respond");

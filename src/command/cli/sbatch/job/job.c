@@ -140,6 +140,9 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
     }
+    if (fields_get(&j->state, "continues") != NULL) {
+        j->course.exit_status = chain_status_of_link();
+    }
     return CAIRN_OK;
 }
 

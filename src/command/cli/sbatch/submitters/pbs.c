@@ -29,6 +29,7 @@ static const qsub_option options[] = {
     {"-e", QSUB_VALUE, QSUB_EACH_JOB, "error", NULL},
     {"-k", QSUB_VALUE, QSUB_EACH_JOB, "keep", NULL},
     {"-m", QSUB_VALUE, QSUB_EACH_JOB, "mail", NULL},
+    {"-r", QSUB_YES_OR_NO, QSUB_EACH_JOB, "rerun", NULL},
     {"-l", QSUB_VALUE, QSUB_EACH_JOB, "gpus", "gpu"},
     {"-I", QSUB_NO_VALUE, QSUB_REFUSED, "an interactive job cannot be continued; call `cairn COMMAND` in it", NULL},
     {"-W", QSUB_VALUE, QSUB_FIRST_JOB, "dependency", "depend="},
@@ -45,7 +46,7 @@ static const qsub_syntax syntax = {
     .directive = "#PBS",
     .options = options,
     .flags = " -f -V -X ",
-    .others = " -A -c -j -M -p -P -q -r -R -S -u -v ",
+    .others = " -A -c -j -M -p -P -q -R -S -u -v ",
     .is_posix = true,
 };
 
@@ -79,6 +80,7 @@ static const char *complete(const cairn_strings *seen, cairn_strings *submission
     const char *const keep = fields_get(seen, "keep");
     const char *const mail = fields_get(seen, "mail");
     const char *const array = fields_get(seen, "array");
+    const char *const dependencies = fields_get(seen, "dependency");
     const bool writes_directly = keep != NULL && strchr(keep, 'd') != NULL;
 
     qsub_add_default(submission, seen, "job-name", "-N", fields_get(submission, "name"));
@@ -89,7 +91,14 @@ static const char *complete(const cairn_strings *seen, cairn_strings *submission
         fprintf(stderr, WARNING "-k: each job of the run keeps a log under its own id, and the last has all lines\n");
     }
     if (mail != NULL && strpbrk(mail, "be") != NULL) {
-        fprintf(stderr, WARNING "-m: each job of the run sends mail, and all but the last have exit status 85\n");
+        fprintf(stderr, WARNING "-m: each job of the run sends mail, and only the last has the script's status\n");
+    }
+    if (fields_equal(seen, "rerun", "no")) {
+        fprintf(stderr, WARNING "-r n: after the loss of a node, the run waits for `cairn qsub --resume`\n");
+    }
+    if (dependencies != NULL && strstr(dependencies, "afternotok") != NULL) {
+        fprintf(stderr, WARNING "afternotok: PBS deletes this job if it awaits a run of `cairn qsub` that another job "
+                                "awaits with afterok, and that reaches its time limit\n");
     }
     if (array != NULL && (strchr(array, '%') != NULL || fields_get(seen, "throttle") != NULL)) {
         fprintf(stderr, WARNING "-J: the limit of simultaneous tasks counts only the first job of each\n");
@@ -314,7 +323,60 @@ static bool set_dependencies(const char *id, const char *list)
     return is_set;
 }
 
-/* The job's own queue may take jobs only from the routing queue to which it was submitted. */
+static bool has_afterok(const char *list, const char *id)
+{
+    char plain[CAIRN_JOB_ID_BYTES];
+    char word[CAIRN_JOB_ID_BYTES];
+
+    for (const char *at = strstr(list, "afterok:"); at != NULL && *at != ',' && *at != '\0'; at += *at == ':') {
+        (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(at, ",:"), at);
+        if (cairn_scheduler_plain_id(word, plain) && strcmp(plain, id) == 0) {
+            return true;
+        }
+        at += strcspn(at, ",:");
+    }
+    return false;
+}
+
+/* Whether each job in "ID:ID" that exists has ceased to wait for the success of job `id`. */
+static bool have_moved(char *dependents, const char *id)
+{
+    char list[CAIRN_PATH_BYTES];
+    bool have = true;
+
+    for (char *dependent; have && (dependent = strsep(&dependents, ":")) != NULL;) {
+        dependent[strcspn(dependent, "@")] = '\0';
+        char *const text = pbs_describe(CAIRN_ARGV(dependent));
+
+        have = text != NULL && (text[0] == '\0' || (pbs_attribute(text, "depend", list) && !has_afterok(list, id)));
+        free(text);
+    }
+    return have;
+}
+
+/* After qalter has given a job another predecessor, the former one still deletes it: with afterok if
+ * it fails, and with afternotok if it succeeds. So a job that others have awaited with afterok exits
+ * with 0, unless that would start one of them. A task has the dependents of its array. */
+static int status_of_link(void)
+{
+    const char *const array = getenv("PBS_ARRAY_ID");
+    const cairn_scheduler_start start = cairn_scheduler_this_start();
+    char *const text = pbs_describe(CAIRN_ARGV(array != NULL && strchr(start.id, '[') != NULL ? array : start.id));
+    char list[CAIRN_PATH_BYTES];
+    char id[CAIRN_JOB_ID_BYTES];
+    char *const group = pbs_attribute(text, "depend", list) ? strstr(list, "beforeok:") : NULL;
+
+    free(text);
+    if (group == NULL) {
+        return CAIRN_EXIT_STOPPED;
+    }
+    group[strcspn(group, ",")] = '\0';
+    (void)snprintf(id, sizeof id, "%.*s", (int)strspn(start.id, "0123456789"), start.id);
+    return have_moved(group + strlen("beforeok:"), id) ? CAIRN_EXIT_OK : CAIRN_EXIT_STOPPED;
+}
+
+/* The job's own queue may take jobs only from the routing queue to which it was submitted. A
+ * command gets no login shell, and so needs this PATH. */
 static bool submit_gate(const char *name, const char *dir, const char *array, const char *after,
                         char id[CAIRN_JOB_ID_BYTES])
 {
@@ -336,8 +398,8 @@ static bool submit_gate(const char *name, const char *dir, const char *array, co
         }
     }
     (void)cairn_proc_program(0, cairn);
-    for (const char *const *word = CAIRN_ARGV("-f", "-N", name, "-lwalltime=30:00", "-joe", "-o/dev/null", "--", cairn,
-                                              "slurm-job", "gate", dir, array);
+    for (const char *const *word = CAIRN_ARGV("-f", "-V", "-N", name, "-lwalltime=30:00", "-joe", "-o/dev/null", "--",
+                                              cairn, "slurm-job", "gate", dir, array);
          *word != NULL; word++) {
         cairn_strings_add(&words, "%s", *word);
     }
@@ -352,11 +414,13 @@ static bool submit_gate(const char *name, const char *dir, const char *array, co
 }
 
 static const submitter_chains chains = {
+    .is_only_way = true,
     .add_predecessor = add_predecessor,
     .list_dependents = list_dependents,
     .rewrite = rewrite,
     .set_dependencies = set_dependencies,
     .submit_gate = submit_gate,
+    .status_of_link = status_of_link,
 };
 
 const cairn_scheduler_submitter cairn_pbs_submitter = {
