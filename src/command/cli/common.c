@@ -168,9 +168,9 @@ bool cairn_cli_is_queued(const char *dir, cairn_error *why)
     if (is_dir(dir) || !cairn_rundir_has(dir, RUNDIR_SBATCH) || chain_is_array(dir)) {
         return false;
     }
-    const char *const system = submitter()->system->name;
+    const char *const system = chain_current_job(dir, id) ? submitter_read_job(dir, id, &job) : NULL;
 
-    if (chain_current_job(dir, id) && cairn_scheduler_read_job(id, &job)) {
+    if (system != NULL) {
         (void)cairn_fail(why, CAIRN_E_NOT_FOUND, "%s: the run has not begun; %s job %s is %s", dir, system, id,
                          job.state[0] != '\0' ? job.state : "over");
     } else {

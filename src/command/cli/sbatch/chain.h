@@ -15,8 +15,8 @@
  *   used       seconds of the total time, before the start that `began` then and has the `lead` of
  *              job/clock.h; longest: the longest time limit of all starts
  *
- * RUNDIR_SBATCH_QUEUED has the `token` and the `job` of the newest submission, and `array` if that
- * is one. */
+ * RUNDIR_SBATCH_QUEUED has the `token`, the `system` and the `job` of the newest submission, and
+ * `array` if that is one. */
 #ifndef CAIRN_CLI_SBATCH_CHAIN_H
 #define CAIRN_CLI_SBATCH_CHAIN_H
 

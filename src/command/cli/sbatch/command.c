@@ -548,6 +548,9 @@ static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
                          : cairn_path_format(dir, NULL, "%s/%s", parent, id));
     fields_set(&queued, "token", "%s", fields_get(&c->submission, "token"));
     fields_set(&queued, "job", "%s", id);
+    if (c->syntax != NULL) {
+        fields_set(&queued, "system", "%s", submitter()->system->key);
+    }
     if (fields_get(&c->seen, "array") != NULL) {
         fields_set(&queued, "array", "1");
     }

@@ -50,11 +50,11 @@ bool index_root(char root[CAIRN_PATH_BYTES])
 }
 
 /* Clusters may share a home directory, and each has its own ids. */
-static bool index_of_cluster(const char *root, char path[CAIRN_PATH_BYTES])
+static bool index_of_cluster(const cairn_scheduler_submitter *system, const char *root, char path[CAIRN_PATH_BYTES])
 {
     char name[CAIRN_JOB_WORD_BYTES];
 
-    return submitter()->read_cluster(name) && cairn_path_format(path, NULL, "%s/%s", root, name) == CAIRN_OK;
+    return system->read_cluster(name) && cairn_path_format(path, NULL, "%s/%s", root, name) == CAIRN_OK;
 }
 
 void index_link(const char *directory, const char *id, const char *dir)
@@ -75,7 +75,7 @@ void index_add(const char *root, const char *id, const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (root != NULL && slurm_is_id(id) && index_of_cluster(root, path)) {
+    if (root != NULL && slurm_is_id(id) && index_of_cluster(submitter(), root, path)) {
         index_link(path, id, dir);
     }
 }
@@ -97,8 +97,8 @@ static bool find_in(const char *directory, const char *id, char dir[CAIRN_PATH_B
     }
     (void)cairn_rundir_path(path, cairn_path_join(dir, array, id + length + 1), RUNDIR_SBATCH, NULL);
     return access(dir, F_OK) == 0 ||
-           (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && cairn_scheduler_read_job(id, &job) && job.is_active &&
-            cairn_make_directories(path, NULL) == CAIRN_OK);
+           (cairn_rundir_check_owner(array, NULL) == CAIRN_OK && submitter_read_job(array, id, &job) != NULL &&
+            job.is_active && cairn_make_directories(path, NULL) == CAIRN_OK);
 }
 
 static bool find_in_workdir(const char *workdir, const char *id, char dir[CAIRN_PATH_BYTES])
@@ -124,19 +124,40 @@ static bool find_by_name(const char *workdir, const char *id, char dir[CAIRN_PAT
     return false;
 }
 
+/* A host may have the commands of several systems. */
+static bool find_by_system(const char *given, const char *id, char dir[CAIRN_PATH_BYTES])
+{
+    char root[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    const bool has_index = index_root(root) && access(root, F_OK) == 0;
+
+    for (const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters; *at != NULL; at++) {
+        if (((*at)->syntax == NULL && !slurm_is_id(given)) || !submitter_may_be(*at)) {
+            continue;
+        }
+        if (find_in_workdir(".", id, dir) ||
+            (has_index && index_of_cluster(*at, root, path) && find_in(path, id, dir))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool index_find(const char *given, char dir[CAIRN_PATH_BYTES])
 {
     char id[CAIRN_JOB_ID_BYTES];
-    char root[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
     cairn_scheduler_job job;
 
-    if (!cairn_scheduler_plain_id(given, id) || (submitter()->syntax == NULL && !slurm_is_id(given))) {
+    if (!cairn_scheduler_plain_id(given, id)) {
         return false;
     }
-    if (find_in_workdir(".", id, dir) ||
-        (index_root(root) && access(root, F_OK) == 0 && index_of_cluster(root, path) && find_in(path, id, dir)) ||
-        find_by_name(".", id, dir)) {
+    if (find_by_system(given, id, dir)) {
+        return true;
+    }
+    if (!slurm_is_id(given)) {
+        return false;
+    }
+    if (find_by_name(".", id, dir)) {
         return true;
     }
     return cairn_scheduler_read_job(id, &job) && job.workdir[0] == '/' &&

@@ -9,13 +9,11 @@ static bool has_this_job(const cairn_scheduler_submitter *one)
     return cairn_scheduler_has_job() && one->system == cairn_scheduler_current();
 }
 
-/* `command` may be NULL. */
 static const cairn_scheduler_submitter *find(const char *command)
 {
     for (int pass = 0; pass < 2; pass++) {
         for (const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters; *at != NULL; at++) {
-            if ((command == NULL || strcmp((*at)->command, command) == 0) &&
-                (pass == 0 ? has_this_job(*at) : (*at)->is_installed())) {
+            if (strcmp((*at)->command, command) == 0 && (pass == 0 ? has_this_job(*at) : (*at)->is_installed())) {
                 return *at;
             }
         }
@@ -25,14 +23,17 @@ static const cairn_scheduler_submitter *find(const char *command)
 
 const cairn_scheduler_submitter *submitter(void)
 {
-    if (chosen == NULL) {
-        const cairn_scheduler_submitter *const found = find(NULL);
-
-        chosen = found != NULL ? found : cairn_scheduler_submitters[0];
-        /* The job of a system without a submitter keeps its driver. */
-        cairn_scheduler_choose(cairn_scheduler_has_job() ? NULL : chosen->system);
+    for (const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters; chosen == NULL && *at != NULL; at++) {
+        if (has_this_job(*at)) {
+            return *at;
+        }
     }
-    return chosen;
+    return chosen != NULL ? chosen : cairn_scheduler_submitters[0];
+}
+
+bool submitter_may_be(const cairn_scheduler_submitter *one)
+{
+    return one == submitter() || (chosen == NULL && one->is_installed != NULL && one->is_installed());
 }
 
 const cairn_scheduler_submitter *submitter_choose(const char *command)
@@ -66,6 +67,21 @@ const char *submitter_command_of(const char *dir)
 
     cairn_strings_free(&submission);
     return command;
+}
+
+const char *submitter_read_job(const char *dir, const char *id, cairn_scheduler_job *job)
+{
+    cairn_strings queued = {0};
+
+    (void)fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL);
+    const cairn_scheduler *const system = submitter_of(&queued)->system;
+
+    cairn_strings_free(&queued);
+    cairn_scheduler_choose(system);
+    const bool has_responded = cairn_scheduler_read_job(id, job);
+
+    cairn_scheduler_choose(chosen != NULL ? chosen->system : NULL);
+    return has_responded ? system->name : NULL;
 }
 
 cairn_scheduler_start submitter_this_start(void)

@@ -33,8 +33,8 @@ typedef struct submitter_chains {
 
 typedef struct cairn_scheduler_submitter {
     const cairn_scheduler *system;
-    const char *command; /* both the system's and Cairn's */
-    bool (*is_installed)(void);
+    const char *command;        /* both the system's and Cairn's */
+    bool (*is_installed)(void); /* NULL for Slurm, which is the default */
     /* A name that tells this cluster from others with the same home directories. */
     bool (*read_cluster)(char name[CAIRN_JOB_WORD_BYTES]);
 
@@ -66,15 +66,20 @@ typedef struct cairn_scheduler_submitter {
 /* The build lists them, with Slurm first. Ends with NULL. */
 extern const cairn_scheduler_submitter *const cairn_scheduler_submitters[];
 
-/* The system of this process: the chosen one, that of its job, or else the first that is installed.
- * Afterwards command/scheduler/job.h asks that system too. */
+/* The system of this process: the chosen one, that of its job, or else Slurm. */
 const cairn_scheduler_submitter *submitter(void);
-/* Chooses the system that has this command. Returns NULL if there are several and none is installed. */
+/* Whether a job's id that the user gives may be one of this system. */
+bool submitter_may_be(const cairn_scheduler_submitter *one);
+/* Chooses the system that has this command, also for command/scheduler/job.h. Returns NULL if there are
+ * several and none is installed. */
 const cairn_scheduler_submitter *submitter_choose(const char *command);
 /* The system for which a submission was made. */
 const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission);
 /* The command with which the run in DIR was submitted. */
 const char *submitter_command_of(const char *dir);
+/* Asks the system to which DIR was last submitted about a job. Returns its name, or NULL if it does not
+ * respond. */
+const char *submitter_read_job(const char *dir, const char *id, cairn_scheduler_job *job);
 /* cairn_scheduler_this_start, with the id in the notation of this directory. */
 cairn_scheduler_start submitter_this_start(void);
 

@@ -1,19 +1,11 @@
 /* `cairn sbatch`. */
 #include "command/cli/sbatch/submission.h"
-#include "command/supervisor/launcher/program.h"
 #include "foundation/base/text.h"
 
 #include <math.h>
 #include <unistd.h>
 
 #define CHECK_SECONDS 60 /* Slurm looks at the time limits twice in this time */
-
-static bool is_installed(void)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return cairn_find_in_path("sbatch", path);
-}
 
 static bool read_cluster(char name[CAIRN_JOB_WORD_BYTES])
 {
@@ -148,7 +140,6 @@ static const submitter_chains chains = {
 const cairn_scheduler_submitter cairn_slurm_submitter = {
     .system = &cairn_slurm,
     .command = "sbatch",
-    .is_installed = is_installed,
     .read_cluster = read_cluster,
     .prepare_call = prepare_call,
     .continue_job = continue_job,
