@@ -147,6 +147,8 @@ int cairn_tree_refusal_status(const cairn_tree *tree);
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
 /* See image/reads.h. Any thread may use it until the tree is freed. */
 struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
+/* See image/pause.h. */
+struct cairn_pauses *cairn_tree_pauses(cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */
@@ -165,6 +167,9 @@ typedef struct cairn_tree_death {
  * tree has neither sent nor asked for. It is known here before its parent can act on it. No stop
  * succeeds until it is taken. */
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
+/* Treats the death that was last taken as the program's own business, so that the process's parent
+ * learns of it. Returns false if the tree has the agents of a release that cannot do that. */
+bool cairn_tree_accept_death(cairn_tree *tree);
 /* Whether a process has been killed from outside. That is known here before any other process of
  * the tree can notice it. A crash does not count. Thread-safe. */
 bool cairn_tree_is_broken(const cairn_tree *tree);

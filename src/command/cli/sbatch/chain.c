@@ -47,7 +47,7 @@ bool chain_extend(const char *dir, const cairn_strings *submission, cairn_string
     fields_set(&successor, "dir", "%s", dir);
     fields_set(&successor, "continues", "1");
     fields_set(&successor, "follows", "%s", job);
-    chains->add_predecessor(job, &words);
+    chains->add_predecessor(state, &words);
     submitter()->continue_job(state, &successor, &words);
     const bool is_submitted = submission_send(&successor, &words, errors, &output) == 0 && output != NULL &&
                               submitter()->parse_submitted(output, id, cluster);

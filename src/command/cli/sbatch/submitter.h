@@ -15,8 +15,8 @@
 typedef struct submitter_chains {
     bool is_only_way;      /* no job is requeued */
     bool has_single_tasks; /* the successor of a task is an array that has only this task */
-    /* Adds the options of a job that starts when job `id` has ended. */
-    void (*add_predecessor)(const char *id, cairn_strings *words);
+    /* Adds the options of a job that starts when the one in `state` has ended. */
+    void (*add_predecessor)(const cairn_strings *state, cairn_strings *words);
     /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or NULL. */
     char *(*list_dependents)(bool has_each_task);
     /* Like dependency_rewrite. */

@@ -5,6 +5,7 @@
 #include "transparent/image/agent/clocks.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/system_v.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/vdso.h"
@@ -186,6 +187,9 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     cairn_state_restore_thread(thread);
     const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);
+    if (parent == control->keeper) {
+        control->can_accept_deaths = true;
+    }
     while (!has_main && thread == saved_threads && !cairn_threads_has_main_exited()) {
         cairn_system_nap();
     }
@@ -304,5 +308,6 @@ __attribute__((constructor)) static void start(void)
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }
     cairn_shield_lower();
+    cairn_pause_at_start();
     errno = error_number;
 }

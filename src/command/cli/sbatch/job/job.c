@@ -7,6 +7,7 @@
 #include "command/cli/sbatch/job/start.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/unfit.h"
 
 #include <unistd.h>
 
@@ -29,6 +30,7 @@ static void add_interpreter(const char *line, cairn_strings *argv)
 
 static cairn_status launch(job *j, cairn_error *error)
 {
+    const bool is_first_to_resume = fields_number(&j->state, "unfit-starts") + 1 == fields_number(&j->state, "starts");
     char script[CAIRN_PATH_BYTES];
     cairn_strings argv = {0};
     sigset_t held;
@@ -41,7 +43,8 @@ static cairn_status launch(job *j, cairn_error *error)
     FIELDS_EACH(option, &j->submission, "option") {
         const cairn_usage_row *const row = run_find_option(option);
 
-        if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0) {
+        if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0 ||
+            (is_first_to_resume && (strcmp(option, "force") == 0 || strcmp(option, "other-input") == 0))) {
             cairn_strings_add(&argv, "--%s", option);
         }
     }
@@ -105,7 +108,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (status != CAIRN_OK) {
         return status;
     }
-    if (!cairn_scheduler_has_job() || submitter() != submitter_of(&j->submission)) {
+    if (!cairn_scheduler_has_job() || cairn_scheduler_current() != submitter_of(&j->submission)->system) {
         return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a %s job", wrapper,
                           submitter_of(&j->submission)->system->name);
     }
@@ -126,6 +129,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     }
     const uint32_t launches = contents_launches(j->dir);
 
+    cairn_unfit_begin(j->dir, j->start.id);
     status = launch(j, error);
     if (status != CAIRN_OK) {
         return status;
@@ -136,6 +140,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     }
     j->run_status = job_watch(j);
     j->has_whole_log = contents_launches(j->dir) != launches;
+    cairn_unfit_read(j->dir, j->start.id, &j->unfit);
     job_drive(j, JOB_ON_RUN_ENDED);
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
@@ -163,5 +168,6 @@ int job_run(const char *wrapper)
     }
     cairn_strings_free(&j.submission);
     cairn_strings_free(&j.state);
+    cairn_strings_free(&j.unfit);
     return status != CAIRN_OK ? cairn_exit_code(status) : cairn_scheduler_exit_status(j.course.exit_status);
 }

@@ -232,8 +232,10 @@ static bool find_log(int fd, char path[CAIRN_PATH_BYTES])
 
 /* ---------------------------------------------------------------- chains */
 
-static void add_predecessor(const char *id, cairn_strings *words)
+static void add_predecessor(const cairn_strings *state, cairn_strings *words)
 {
+    const char *const id = fields_get(state, "job");
+
     if (strchr(id, '_') == NULL) {
         cairn_strings_add(words, "-W");
         cairn_strings_add(words, "depend=afterany:%s", id);

@@ -89,10 +89,13 @@ static void enter_job(const cairn_strings *submission)
 
 /* ---------------------------------------------------------------- chains */
 
-static void add_predecessor(const char *id, cairn_strings *words)
+static void add_predecessor(const cairn_strings *state, cairn_strings *words)
 {
     cairn_strings_add(words, "--parsable");
-    cairn_strings_add(words, "--dependency=afterany:%s", id);
+    cairn_strings_add(words, "--dependency=afterany:%s", fields_get(state, "job"));
+    if (fields_get(state, "excluded") != NULL) { /* job/unfit.c */
+        cairn_strings_add(words, "--exclude=%s", fields_get(state, "excluded"));
+    }
 }
 
 static char *list_dependents(bool has_each_task)
