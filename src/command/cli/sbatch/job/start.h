@@ -16,6 +16,7 @@ typedef struct job {
     sigset_t signals;
     pid_t supervisor;
     bool is_stopping;
+    bool has_whole_log;  /* the supervisor has written the earlier output to a new log too */
     int run_status;      /* of that supervisor */
     cairn_strings unfit; /* "HOST=CAUSE" for the hosts that it could not resume the run on */
     job_course course;
