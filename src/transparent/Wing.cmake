@@ -86,6 +86,13 @@ cairn_without_sanitizers(cairn_guard)
 target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)
 
+# `cairn sbatch` preloads it into sbatch.
+add_library(cairn_submit MODULE transparent/submit/submit.c)
+cairn_without_sanitizers(cairn_submit)
+set_target_properties(cairn_submit PROPERTIES PREFIX "")
+target_link_libraries(cairn_submit PRIVATE ${CMAKE_DL_LIBS})
+cairn_tool(cairn_submit cairn-submit)
+
 # The agent preloads itself into it.
 file(GLOB standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
 add_executable(cairn_standin ${standin_files})

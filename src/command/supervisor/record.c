@@ -14,6 +14,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/store/aside.h"
 
 #include <stdlib.h>
@@ -156,7 +157,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
 {
     const cairn_run_options *const options = run->options;
     const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
-    const bool interrupts = options->start_over && was_interrupted(run);
+    const bool interrupts = options->start_over && was_interrupted(run) && !cairn_requeued_is_pending(options->dir);
     uint64_t own = 0;
 
     if (!options->kind.is_step && !options->has_changed_mode &&

@@ -3,8 +3,9 @@
 
 #include <signal.h>
 
-static const char *const scontrol_changes[] = {"update", "requeuehold", "hold",   "uhold",  "release", "suspend",
-                                               "resume", "notify",      "create", "delete", "top",     NULL};
+static const char *const scontrol_changes[] = {"update",  "requeuehold", "hold",   "uhold",  "release",
+                                               "suspend", "resume",      "notify", "create", "delete",
+                                               "top",     "write",       NULL};
 
 const cairn_scheduler cairn_slurm = {
     .name = "Slurm",
@@ -29,7 +30,7 @@ const cairn_scheduler cairn_slurm = {
     .signs = {"SLURM_JOB_ID", "SLURM_JOBID"},
     .seen_by_mpi = {"SLURM_"},
     .of_job = {"SLURM_", "SLURMD_", "SRUN_"},
-    .ids = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID"},
+    .ids = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_RESTART_COUNT"},
     .host_lists = {"SLURM_JOB_NODELIST", "SLURM_NODELIST"},
     .host_counts = {"SLURM_JOB_NUM_NODES", "SLURM_NNODES"},
     .slot_lists = {"SLURM_TASKS_PER_NODE", "SLURM_JOB_CPUS_PER_NODE"},

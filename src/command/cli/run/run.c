@@ -20,6 +20,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/interval.h"
 
 #include <errno.h>
@@ -154,6 +155,24 @@ static int leave_failed_launcher(command_line *line)
                     line->settings.usage->name, options->dir);
         }
     }
+    return CONTINUE;
+}
+
+/* A script that has requeued its own job expects to begin again. */
+static int leave_requeued_script(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    cairn_requeued requeued;
+    cairn_error error;
+
+    if (options->start_over || options->back_to > 0) {
+        return CONTINUE;
+    }
+    if (cairn_requeued_read(options->dir, &requeued, &error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: %s: %s\n", line->settings.usage->name, error.text);
+        return CAIRN_EXIT_NO_SNAPSHOT;
+    }
+    options->start_over = requeued.is_pending;
     return CONTINUE;
 }
 
@@ -446,7 +465,8 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
     static line_step *const steps[] = {resolve_job,      resolve_dir,      resolve_from,          resolve_kind,
                                        follow_origin,    resolve_launcher, check_snapshots,       check_transparent,
-                                       check_undo_files, check_others,     leave_failed_launcher, describe};
+                                       check_undo_files, check_others,     leave_failed_launcher, leave_requeued_script,
+                                       describe};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 

@@ -4,10 +4,10 @@
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/settings.h"
+#include "command/cli/sbatch/script/call.h"
 #include "command/cli/sbatch/submission.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/steps/child.h"
-#include "command/supervisor/steps/command.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/supervisor.h"
@@ -101,7 +101,7 @@ static int execute(const cairn_run_options *options, const cairn_step_request *r
     int result = 0;
     cairn_status status = open_streams(options->dir, request, &error);
 
-    status = status == CAIRN_OK ? cairn_step_execute(options->dir, request, &result, &error) : status;
+    status = status == CAIRN_OK ? script_call_execute(options->dir, request, &result, &error) : status;
     if (status == CAIRN_E_STOPPED) {
         return CAIRN_EXIT_STOPPED;
     }

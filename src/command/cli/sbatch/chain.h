@@ -6,7 +6,7 @@
  * running job writes them.
  *
  *   token      of the submission
- *   job        the id of the newest job that has started, and its `restarts`
+ *   job        the id of the newest job that has started, its `restarts`, and its wrapper's `pid`
  *   link       each id that the run has had; array: that of the first array; task, of so many tasks
  *   next       the successor; continues: this job has ended, and the successor is to run
  *   status     the exit status, once the run has ended or was stopped

@@ -7,6 +7,7 @@
 #include "command/cli/sbatch/index.h"
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/request.h"
+#include "command/cli/sbatch/script/path.h"
 #include "command/cli/sbatch/warnings.h"
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/array.h"
@@ -120,6 +121,7 @@ static int read_script(call *c)
         status = fail("", error.text);
     } else {
         status = take_script(c, path != NULL ? path : "sbatch", text, bytes);
+        script_path_note(&c->submission, path);
     }
     free(text);
     return status;
@@ -470,6 +472,7 @@ static int submit(call *c)
     if (is_submitted) {
         (void)(cluster[0] != '\0' && setenv("SLURM_CLUSTERS", cluster, 1));
         note_job(c, id, dir);
+        script_path_check(&c->submission, id);
     }
     if (output != NULL && (fields_get(&c->seen, "quiet") == NULL || fields_get(&c->seen, "parsable") != NULL)) {
         (void)fputs(output, stdout);

@@ -8,6 +8,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -31,7 +32,7 @@ static cairn_run_record summary_of(const char *dir)
 
 bool contents_is_finished(const char *dir)
 {
-    return summary_of(dir).finished;
+    return summary_of(dir).finished && !cairn_requeued_is_pending(dir);
 }
 
 bool contents_is_own_status(const char *dir, int status)
@@ -39,7 +40,8 @@ bool contents_is_own_status(const char *dir, int status)
     const uint32_t launches = summary_of(dir).launches;
     cairn_ending ending;
 
-    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status;
+    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status &&
+           !cairn_requeued_is_pending(dir);
 }
 
 static uint64_t newest_snapshot(const char *dir)
@@ -80,11 +82,10 @@ void contents_progress(const char *dir, cairn_pack *text)
 bool contents_awaits_job(const char *dir)
 {
     char step[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
 
     for (uint64_t number = cairn_step_count(dir); number > 0 && find_step(step, dir, number); number--) {
-        (void)cairn_rundir_child(path, step, RUNDIR_STEP_JOB, 0, NULL);
-        if (access(path, F_OK) == 0 && cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+        if (cairn_rundir_has(step, RUNDIR_SBATCH_AWAITED) &&
+            cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
             return true;
         }
     }

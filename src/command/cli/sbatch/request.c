@@ -254,6 +254,14 @@ void request_read_script(batch_request *request, const char *script)
     }
 }
 
+/* Slurm sets the count and the array only where they apply, so a job that another one submits would
+ * take that one's for its own. */
+static bool is_inherited(const char *variable)
+{
+    return cairn_starts_with(variable, "SLURM_") && !cairn_starts_with(variable, "SLURM_JWT=") &&
+           !cairn_starts_with(variable, "SLURM_RESTART_COUNT=") && !cairn_starts_with(variable, "SLURM_ARRAY_");
+}
+
 void request_read_environment(batch_request *request, char *const *variables)
 {
     for (; variables != NULL && *variables != NULL; variables++) {
@@ -274,7 +282,7 @@ void request_read_environment(batch_request *request, char *const *variables)
             if (is_read) {
                 continue;
             }
-        } else if (equals == NULL || !cairn_starts_with(name, "SLURM_") || cairn_starts_with(name, "SLURM_JWT=")) {
+        } else if (equals == NULL || !is_inherited(name)) {
             continue;
         }
         cairn_strings_add(&request->passed, "%s", *variables);

@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/submission.h"
 
 #include "command/cli/sbatch/request.h"
+#include "command/cli/sbatch/script/path.h"
 #include "command/scheduler/call.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -112,6 +113,7 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
         cairn_strings_remove(&environment, variable);
         cairn_strings_add(&environment, "%s", variable);
     }
+    script_path_pass(submission, &environment);
     submission_wrap(submission, &script);
     int input = memfd_create("script", MFD_CLOEXEC);
     const cairn_scheduler_call sbatch = {.child = {.argv = (const char *const *)argv.items,

@@ -7,7 +7,7 @@
  *   cairn      the path of this command; path: the user's PATH; cwd: where it was called
  *   name       the job's default name
  *   script     a line of the user's script; header: a line of it for sbatch
- *   argument   of the script
+ *   argument   of the script; command: its path (script/path.h)
  *   sbatch     a word for sbatch; variable: "NAME=VALUE" for it
  *   option     of `cairn run`, as "NAME" or "NAME=VALUE"
  *   parent     of DIR, which is named by the job's id; or dir: DIR, or the parent of an array's

@@ -18,8 +18,8 @@ static void check_script(const cairn_strings *submission)
         const char *pattern, *text;
     } rules[] = {
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
-        {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
-        {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {"^[^#]*(sbatch[^|;]*<[[:space:]]*\"?[$][{]?0|[$][{]?0[^;]*[|][[:space:]]*sbatch)",
+         "a job that is submitted through standard input runs without Cairn; give sbatch the script's path"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
     };

@@ -4,6 +4,8 @@
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <stdlib.h>
@@ -40,9 +42,22 @@ static const char *find_workdir(const cairn_run_options *options, char place[CAI
     return is_recorded ? place : ".";
 }
 
-static void print_changes(const cairn_input_changes *changes, bool is_refused, cairn_console *console)
+/* The jobs that a script waits for are part of its work, and their writes are not seen. */
+static bool has_awaited_job(const char *dir)
 {
-    const cairn_notify_level level = is_refused ? CAIRN_ERROR : CAIRN_WARNING;
+    char step[CAIRN_PATH_BYTES];
+    bool has = false;
+
+    for (uint64_t number = cairn_step_count(dir); number > 0 && !has; number--) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL);
+        has = cairn_rundir_has(step, RUNDIR_SBATCH_AWAITED);
+    }
+    return has;
+}
+
+static void print_changes(const cairn_input_changes *changes, cairn_notify_level level, cairn_console *console)
+{
+    const bool is_refused = level == CAIRN_ERROR;
 
     for (size_t i = 0; i < changes->count && i < NAMED_MAX; i++) {
         const cairn_input_change *const change = &changes->items[i];
@@ -86,8 +101,10 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     }
     changes.count = kept;
     is_refused = is_refused && !cairn_identity_means_to_resume(options);
-    if (is_refused || !is_trial) {
-        print_changes(&changes, is_refused, console);
+    if (is_refused) {
+        print_changes(&changes, CAIRN_ERROR, console);
+    } else if (!is_trial && changes.count > 0) {
+        print_changes(&changes, has_awaited_job(options->dir) ? CAIRN_NOTE : CAIRN_WARNING, console);
     }
     if (!is_known && (is_refused || !is_trial)) {
         cairn_console_print(console, is_refused ? CAIRN_ERROR : CAIRN_WARNING,

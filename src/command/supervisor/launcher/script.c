@@ -9,6 +9,8 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/interval.h"
 
@@ -54,6 +56,24 @@ static void pack_word(cairn_pack *words, const char *word)
     cairn_pack_bytes(words, word, strlen(word) + 1);
 }
 
+/* A script of `cairn sbatch` counts only the requeues that it has asked for. */
+static void pack_environment(cairn_pack *words, const char *dir)
+{
+    const char *const restarts = cairn_scheduler_variable_name(SCHEDULER_RESTARTS);
+    const bool counts_own = cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION) && restarts[0] != '\0';
+    cairn_requeued requeued;
+
+    for (char **variable = environ; *variable != NULL; variable++) {
+        if (!is_withheld(*variable) && !(counts_own && has_name(*variable, restarts))) {
+            pack_word(words, *variable);
+        }
+    }
+    if (counts_own && cairn_requeued_read(dir, &requeued, NULL) == CAIRN_OK && requeued.count > 0) {
+        cairn_pack_printf(words, "%s=%u", restarts, requeued.count);
+        cairn_pack_u8(words, 0);
+    }
+}
+
 /* The command bypasses mpirun, which would add variables, and split the arguments at ":". */
 static cairn_status write_command(const cairn_run_options *options, const cairn_program *program, cairn_error *error)
 {
@@ -73,11 +93,7 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
     for (size_t i = 0; i < count; i++) {
         pack_word(&words, i == 0 ? program->path : options->job[i]);
     }
-    for (char **variable = environ; *variable != NULL; variable++) {
-        if (!is_withheld(*variable)) {
-            pack_word(&words, *variable);
-        }
-    }
+    pack_environment(&words, options->dir);
     cairn_close(&command_file);
     errno = ENOMEM;
     const bool is_written = cairn_pack_ok(&words) && (command_file = memfd_create("cairn-script", MFD_CLOEXEC)) >= 0 &&

@@ -104,10 +104,12 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
         const char *const variable = task->items[i] + 1;
         const bool is_restored = field == TASK_VARIABLE && translation_restores(t, variable);
         const char *const own = is_restored ? cairn_strings_find(of_script, variable) : NULL;
-        const bool is_overlap =
-            cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP)), variable);
+        const bool is_scripts_only =
+            cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP),
+                                             cairn_scheduler_variable_name(SCHEDULER_RESTARTS)),
+                                  variable);
         /* --overcommit gives all tasks of a host one core. */
-        const bool is_dropped = is_restored ? is_overlap : field == TASK_CPUS && t->is_relaxed;
+        const bool is_dropped = is_restored ? is_scripts_only : field == TASK_CPUS && t->is_relaxed;
 
         if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);

@@ -11,6 +11,7 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
@@ -57,6 +58,9 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
     if (status != CAIRN_OK || (reading != CAIRN_OK && reading != CAIRN_E_NOT_FOUND)) {
         return status != CAIRN_OK ? status : reading;
     }
+    if (!j->is_first_start) {
+        job_log_continue(&j->submission, &j->state);
+    }
     (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
     (void)cairn_rundir_make(j->dir, NULL);
     (void)cairn_make_directories(cairn_path_parent(path, j->log), NULL);
@@ -82,6 +86,8 @@ cairn_status job_store_submission(job *j, cairn_error *error)
             contents_remove_bulk(j->dir);
             (void)(cairn_store_has_committed(j->dir) || unlink(path));
         }
+        (void)cairn_rundir_path(path, j->dir, RUNDIR_REQUEUED, NULL);
+        (void)unlink(path);
         cairn_strings_free(&j->state);
         FIELDS_EACH(line, &j->submission, "script") {
             cairn_pack_printf(&script, "%s\n", line);
@@ -119,19 +125,26 @@ void job_note_start(job *j)
 {
     const char *const nodes = getenv("SLURM_JOB_NODELIST");
     const uint64_t starts = fields_number(&j->state, "starts");
+    const bool begins_again = cairn_requeued_is_pending(j->dir);
     cairn_pack progress = {0};
 
     if (!fields_equal(&j->state, "job", j->start.id)) {
         add_ids(j);
     }
     job_log_remove_notice(fields_get(&j->state, "own-id"));
+    if (begins_again) {
+        NOTE("the script has requeued its job, and begins again");
+        job_log_begin_again(&j->submission);
+    }
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
-    const bool is_idle = fields_equal(&j->state, "progress", cairn_pack_string(&progress));
+    const bool is_idle = !begins_again && !contents_awaits_job(j->dir) &&
+                         fields_equal(&j->state, "progress", cairn_pack_string(&progress));
     fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);
     fields_set(&j->state, "own-id", "%s", getenv("SLURM_JOB_ID"));
+    fields_set(&j->state, "pid", "%d", (int)getpid());
     fields_set(&j->state, "restarts", "%" PRIu64, j->start.restarts);
     fields_set(&j->state, "starts", "%" PRIu64, starts + 1);
     for (const char *const *name = CAIRN_ARGV("next", "continues", "status"); *name != NULL; name++) {

@@ -5,6 +5,7 @@
 #include "command/cli/sbatch/index.h"
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/job.h"
+#include "command/cli/sbatch/script/wait.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 
@@ -19,6 +20,11 @@ static int run(char *const *words)
 static int gate(char *const *words)
 {
     return chain_gate(words[0], words[1]);
+}
+
+static int note_end(char *const *words)
+{
+    return script_wait_note_end(words[0], words[1]);
 }
 
 /* DIR: the job's id now leads to it. */
@@ -80,9 +86,14 @@ int cairn_cli_slurm_job(int argc, char **argv)
         const char *name;
         int count;
         int (*run)(char *const *words);
-    } verbs[] = {{"run", 1, run},           {"gate", 2, gate},       {"guard", GUARD_WORDS, guard_watch},
-                 {"watch", 2, watch},       {"requeue", 3, requeue}, {"release", GUARD_WORDS, guard_release},
-                 {"index", 1, add_to_index}};
+    } verbs[] = {{"run", 1, run},
+                 {"gate", 2, gate},
+                 {"guard", GUARD_WORDS, guard_watch},
+                 {"watch", 2, watch},
+                 {"requeue", 3, requeue},
+                 {"release", GUARD_WORDS, guard_release},
+                 {"index", 1, add_to_index},
+                 {"note-end", 2, note_end}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(verbs); i++) {
         if (argc == 2 + verbs[i].count && strcmp(argv[1], verbs[i].name) == 0) {

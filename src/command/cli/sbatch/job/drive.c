@@ -2,6 +2,7 @@
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"
+#include "command/cli/sbatch/job/again.h"
 #include "command/supervisor/launcher/allocation.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
@@ -99,7 +100,7 @@ static int ask(job *j)
         return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !slurm_job_is_active(&said);
     case JOB_REQUEUE:
         NOTE("%s; requeueing", j->course.why);
-        return (int)cairn_scheduler_requeue(&j->start, false);
+        return (int)cairn_scheduler_requeue(&j->start, job_again_holds(j->dir));
     case JOB_SUBMIT_SUCCESSOR:
         return chain_extend(j->dir, &j->submission, &j->state);
     case JOB_HAND_OVER:

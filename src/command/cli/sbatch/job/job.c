@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/job/job.h"
 
 #include "command/cli/run/remember.h"
+#include "command/cli/sbatch/job/again.h"
 #include "command/cli/sbatch/job/clock.h"
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/log.h"
@@ -11,6 +12,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/requests/script_signal.h"
+#include "foundation/rundir/steps/requeued.h"
 
 #include <math.h>
 #include <sys/wait.h>
@@ -80,6 +82,7 @@ static int supervise(job *j, job_clock *clock)
 {
     const char *const given = fields_get(&j->submission, "signal");
     batch_signal user = {0};
+    job_again again = {0};
     double due = 0;
     int status = 0;
 
@@ -87,7 +90,8 @@ static int supervise(job *j, job_clock *clock)
     clock->signal_seconds = user.seconds;
     while (waitpid(j->supervisor, &status, WNOHANG) != j->supervisor) {
         due = cairn_monotonic() >= due ? keep_time(j, clock, &user) : due;
-        const struct timespec timeout = cairn_timespec(fmin(due - cairn_monotonic(), REREAD_MAX));
+        const double next = fmin(due, job_again_follow(&again, j->dir, j->supervisor));
+        const struct timespec timeout = cairn_timespec(fmin(next - cairn_monotonic(), REREAD_MAX));
         const int number = sigtimedwait(&j->signals, NULL, &timeout);
 
         if (number == SIGTERM) {
@@ -225,6 +229,9 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     }
     clock.lead = submission_lead(&j->submission);
     j->run_status = supervise(j, &clock);
+    if (cairn_requeued_is_pending(j->dir)) { /* however the script has ended */
+        j->run_status = CAIRN_EXIT_STOPPED;
+    }
     job_drive(j, JOB_ON_RUN_ENDED);
     return CAIRN_OK;
 }

@@ -21,10 +21,15 @@ static bool asks_to_append(const cairn_strings *submission)
     return mode != NULL && strchr("aA", mode[0]) != NULL;
 }
 
+static bool has_own_log(const cairn_strings *submission)
+{
+    return fields_get(submission, "own-log") != NULL ||
+           (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+}
+
 void job_log_declare(const cairn_strings *submission)
 {
-    const bool is_own = fields_get(submission, "own-log") != NULL ||
-                        (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+    const bool is_own = has_own_log(submission);
 
     cairn_config_set(CONFIG_OWN_LOG, is_own ? "1" : NULL);
     if (is_own) {
@@ -90,6 +95,40 @@ void job_log_truncate(const cairn_strings *submission, const char *dir)
 }
 
 /* ---------------------------------------------------------------- later starts */
+
+/* Only a name with the job's id shows that no other job has opened the new file. */
+void job_log_continue(const cairn_strings *submission, const cairn_strings *state)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        const char *const first = fields_get(state, fd == STDOUT_FILENO ? "output" : "error");
+
+        if (first == NULL || !cairn_output_fd_is_file(fd) || !cairn_proc_fd_path(fd, path) ||
+            strcmp(path, first) == 0) {
+            continue;
+        }
+        int log = open(first, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+
+        if (log >= 0 && !cairn_output_fds_are_one(fd, log)) {
+            const bool is_unused = fields_get(submission, "own-log") != NULL && cairn_output_fd_size(fd) == 0;
+
+            if (dup2(log, fd) == fd && is_unused) {
+                (void)unlink(path);
+            }
+        }
+        cairn_close(&log);
+    }
+}
+
+void job_log_begin_again(const cairn_strings *submission)
+{
+    const bool empties = has_own_log(submission) && truncates(submission);
+
+    for (int fd = STDOUT_FILENO; empties && fd <= STDERR_FILENO; fd++) {
+        (void)!ftruncate(fd, 0); /* it may be no regular file */
+    }
+}
 
 /* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***"
  * may follow an incomplete line of the script. */

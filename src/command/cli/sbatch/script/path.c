@@ -1,0 +1,100 @@
+#include "command/cli/sbatch/script/path.h"
+
+#include "command/cli/sbatch/control.h"
+#include "command/cli/sbatch/fields.h"
+#include "command/supervisor/companion.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "transparent/submit/submit.h"
+
+#include <unistd.h>
+
+#define ARGUMENTS_MAX 65536 /* half of the kernel's limit for a variable */
+
+void script_path_note(cairn_strings *submission, const char *path)
+{
+    char absolute[CAIRN_PATH_BYTES];
+
+    if (path != NULL && cairn_path_absolute(absolute, path, NULL) == CAIRN_OK) {
+        fields_set(submission, "command", "%s", path[0] == '.' ? path : absolute);
+    }
+}
+
+void script_path_pass(const cairn_strings *submission, cairn_strings *environment)
+{
+    const char *const preloads = getenv("LD_PRELOAD");
+    char companion[CAIRN_PATH_BYTES];
+    char tools[CAIRN_PATH_BYTES];
+    char library[CAIRN_PATH_BYTES];
+    cairn_pack arguments = {0};
+
+    if (fields_get(submission, "command") == NULL || cairn_companion_find(companion, NULL) != CAIRN_OK ||
+        access(cairn_path_join(library, cairn_path_parent(tools, companion), CAIRN_SUBMIT_NAME), R_OK) != 0) {
+        return;
+    }
+    cairn_strings_add(environment, "LD_PRELOAD=%s%s%s", preloads != NULL ? preloads : "", preloads != NULL ? ":" : "",
+                      library);
+    cairn_strings_add(environment, CAIRN_SUBMIT_PATH "=%s", fields_get(submission, "command"));
+    FIELDS_EACH(argument, submission, "argument") {
+        cairn_pack_printf(&arguments, " %s", argument);
+    }
+    if (arguments.bytes > 0 && cairn_pack_string(&arguments) != NULL) {
+        cairn_strings_add(environment, CAIRN_SUBMIT_ARGUMENTS "=%.*s", ARGUMENTS_MAX, (char *)arguments.data + 1);
+    }
+    free(arguments.data);
+}
+
+static bool mentions(const cairn_strings *submission, const char *word)
+{
+    FIELDS_EACH(line, submission, "script") {
+        if (line[strspn(line, " \t")] != '#' && strstr(line, word) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void script_path_check(const cairn_strings *submission, const char *id)
+{
+    const bool asks = (mentions(submission, "scontrol") && mentions(submission, "Command")) ||
+                      (mentions(submission, "squeue") && mentions(submission, "%o"));
+    char *job = NULL;
+
+    if (asks && fields_get(submission, "command") != NULL &&
+        slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &job) && job != NULL &&
+        strstr(job, " Command=(null)") != NULL) {
+        fprintf(stderr,
+                "cairn: sbatch: warning: the script asks Slurm for its Command, but this site's sbatch has "
+                "left job %s without one. Cancel the job, and use SLURM_SUBMIT_DIR in the script\n",
+                id);
+    }
+    free(job);
+}
+
+static bool has_text(const cairn_strings *submission, const char *text)
+{
+    FIELDS_EACH(line, submission, "script") {
+        if (!cairn_take_text(&text, line) || (*text != '\0' && *text++ != '\n')) {
+            return false;
+        }
+    }
+    return *text == '\0';
+}
+
+bool script_path_is_own(const cairn_strings *submission, const char *path, const char *text)
+{
+    const char *const command = fields_get(submission, "command");
+    char given[CAIRN_PATH_BYTES];
+    char own[CAIRN_PATH_BYTES];
+    char other[CAIRN_PATH_BYTES];
+
+    if (has_text(submission, text)) {
+        return true;
+    }
+    if (command == NULL || realpath(path, other) == NULL) {
+        return false;
+    }
+    return realpath(command[0] == '/' ? command : cairn_path_join(given, fields_get(submission, "cwd"), command),
+                    own) != NULL &&
+           strcmp(own, other) == 0;
+}
