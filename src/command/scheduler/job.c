@@ -1,6 +1,7 @@
 #include "command/scheduler/job.h"
 
 #include "command/scheduler/driver.h"
+#include "command/scheduler/host_file.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -9,15 +10,18 @@
 #include <math.h>
 #include <stdio.h>
 
-#define REQUEUE_TRIES 6
-#define RETRY_SECONDS 5
+#define REQUEUE_TRIES    6
+#define RETRY_SECONDS    5
+#define AWAY_SECONDS_MAX (24 * 3600.0)
 
 static const cairn_scheduler_driver *driver(void)
 {
     static const cairn_scheduler_driver none = {0};
     const cairn_scheduler_driver *const *at = cairn_scheduler_drivers;
+    const cairn_scheduler *const current = cairn_scheduler_current();
+    const cairn_scheduler *const system = current->commands_of != NULL ? current->commands_of : current;
 
-    while (*at != NULL && (*at)->system != cairn_scheduler_current()) {
+    while (*at != NULL && (*at)->system != system) {
         at++;
     }
     return *at != NULL ? *at : &none;
@@ -48,10 +52,11 @@ cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *er
     uint64_t total = 0;
 
     *allocation = (cairn_allocation){0};
-    if (!cairn_scheduler_has_job() || driver()->read_hosts == NULL) {
+    if (!cairn_scheduler_has_job()) {
         return CAIRN_OK;
     }
-    const cairn_status status = driver()->read_hosts(allocation, error);
+    const cairn_status status =
+        (driver()->read_hosts != NULL ? driver()->read_hosts : cairn_host_file_read)(allocation, error);
     if (status != CAIRN_OK || allocation->nodes.count == 0) {
         return status;
     }
@@ -71,16 +76,38 @@ void cairn_allocation_free(cairn_allocation *allocation)
     allocation->tasks = NULL;
 }
 
-double cairn_allocation_seconds_left(void)
+/* The end that the system has last reported, by cairn_monotonic, or 0. */
+static double reported_end;
+
+bool cairn_allocation_end_was_reported(void)
+{
+    return reported_end != 0;
+}
+
+bool cairn_allocation_ask_seconds_left(double *seconds)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
+
+    if (start.id[0] == '\0' || driver()->read_seconds_left == NULL || !driver()->read_seconds_left(start.id, seconds)) {
+        return false;
+    }
+    reported_end = cairn_monotonic() + *seconds;
+    return true;
+}
+
+double cairn_allocation_seconds_left(void)
+{
     double left = 0;
 
-    if (start.id[0] != '\0' && driver()->read_seconds_left != NULL && driver()->read_seconds_left(start.id, &left)) {
+    if (cairn_allocation_ask_seconds_left(&left)) {
         return left;
     }
     const double end = cairn_config_end_time();
-    return end > 0 ? end - cairn_clock_seconds(CLOCK_REALTIME) : HUGE_VAL;
+
+    if (end > 0) {
+        return end - cairn_clock_seconds(CLOCK_REALTIME);
+    }
+    return cairn_allocation_end_was_reported() ? reported_end - cairn_monotonic() : HUGE_VAL;
 }
 
 bool cairn_scheduler_list_hosts(cairn_nodelist *allocated, cairn_strings *failed)
@@ -148,6 +175,16 @@ cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start,
     }
 }
 
+bool cairn_scheduler_pause(double silent_since)
+{
+    if (driver()->read_job == NULL || driver()->requeue == NULL ||
+        cairn_monotonic() - silent_since > AWAY_SECONDS_MAX) {
+        return false;
+    }
+    cairn_sleep(RETRY_SECONDS);
+    return true;
+}
+
 bool cairn_scheduler_job_runs(void)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
@@ -156,17 +193,20 @@ bool cairn_scheduler_job_runs(void)
     if (start.id[0] == '\0') {
         return false;
     }
-    return driver()->is_running != NULL ? driver()->is_running(&start)
-                                        : cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
+    if (driver()->is_running != NULL) {
+        return driver()->is_running(&start);
+    }
+    return driver()->read_job == NULL || cairn_scheduler_fate_of(&start, &job) == FATE_RUNNING;
 }
 
-void cairn_scheduler_set_comment(const char *text)
+pid_t cairn_scheduler_set_comment(const char *text)
 {
     const cairn_scheduler_start start = cairn_scheduler_this_start();
     const cairn_scheduler_driver *const own = driver();
 
-    if (start.id[0] != '\0' && own->set_comment != NULL) {
-        CAIRN_DEBUG(DEBUG_BATCH, "setting the comment of job %s: %s", start.id, text);
-        own->set_comment(start.id, text);
+    if (start.id[0] == '\0' || own->set_comment == NULL) {
+        return 0;
     }
+    CAIRN_DEBUG(DEBUG_BATCH, "setting the comment of job %s: %s", start.id, text);
+    return own->set_comment(start.id, text);
 }

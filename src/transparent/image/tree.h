@@ -55,6 +55,9 @@ typedef struct cairn_tree_options {
      * they are refused, and `is_step` chooses the message. */
     const char *script_dir;
     bool is_step;
+    /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the first
+     * of a pair gets the second instead, or loses the variable if that is only "NAME". */
+    const char *const *renewals;
     /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
     bool notes_reads;
 
@@ -64,6 +67,8 @@ typedef struct cairn_tree_options {
      * because programs name their temporary files by their ids. */
     double id_position;
     bool ignores_cpu_features;
+    /* Precedes a refusal that is due to this host's processor or kernel. May be NULL. */
+    void (*note_unfit)(void *context, const char *cause);
     /* Reports what the restored program may notice, in one line. May be NULL. */
     void (*warn)(void *context, const char *text);
 } cairn_tree_options;

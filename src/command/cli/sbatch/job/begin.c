@@ -11,7 +11,6 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/state.h"
-#include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
@@ -125,21 +124,20 @@ void job_note_start(job *j)
 {
     const char *const nodes = getenv("SLURM_JOB_NODELIST");
     const uint64_t starts = fields_number(&j->state, "starts");
-    const bool begins_again = cairn_requeued_is_pending(j->dir);
     cairn_pack progress = {0};
 
     if (!fields_equal(&j->state, "job", j->start.id)) {
         add_ids(j);
     }
     job_log_remove_notice(fields_get(&j->state, "own-id"));
-    if (begins_again) {
-        NOTE("the script has requeued its job, and begins again");
-        job_log_begin_again(&j->submission);
-    }
+    const bool begins_again = job_again_begin(j);
+
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
-    const bool is_idle = !begins_again && !contents_awaits_job(j->dir) &&
-                         fields_equal(&j->state, "progress", cairn_pack_string(&progress));
+    job_count_time(j);
+    const bool is_idle =
+        contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress)) &&
+        !begins_again;
     fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);

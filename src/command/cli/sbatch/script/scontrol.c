@@ -77,7 +77,7 @@ static void add_targets(const script_call *call, const char *list, targets *foun
 /* ---------------------------------------------------------------- requeue */
 
 /* Slurm's SIGTERM follows a requeue at once, and would stop the script before it has seen the
- * command end. So a job of `cairn sbatch` requeues itself, after the script (job/again.h). */
+ * command end. So a job of `cairn sbatch` requeues itself, after the script (job/again.c). */
 static bool is_left_to_job(const script_call *call, targets named)
 {
     cairn_scheduler_job job;
