@@ -74,6 +74,8 @@ own_path() {
 echo "waiting\$(env | grep -i 'cairn.submit')"
 until [ -L $work.gate ]; do sleep 0.5; done
 scontrol write batch_script \$SLURM_JOB_ID - | cmp - \$0
+scontrol update JobId=\$SLURM_JOB_ID JobName=renamed
+cairn sbatch --parsable --hold case/job.sh a 'b c' >inner
 sbatch -Q --dependency=afterok:\$SLURM_JOB_ID -o follower --wrap 'echo follows'
 EOF
     local plain shown
@@ -90,7 +92,25 @@ EOF
     open_gate
     expect_end COMPLETED
     expect_log waiting
+    [ "$(job_field JobName)" = renamed ] || fail "$what: the script has not reached its present job"
     await 60 "$what" has_line follows follower
+    id=$(<"$work/inner")
+    [ "$(on head squeue -ho %o -j "$id")" = "$shown" ] || fail "$what: from a script, it is $(job_field Command)"
+    on head scontrol write batch_script "$id" - | grep -q 'slurm-job run' || fail "$what: from a script, no wrapper"
+    on head scancel "$id"
+
+    # A site's wrapper of sbatch passes the library on, or drops it.
+    mkdir "$work/site" && chmod 755 "$work/site"
+    printf '#!/bin/sh\nexec env ${DROP-} %s "$@"\n' "$(user sh -c 'command -v sbatch')" >"$work/site/sbatch"
+    printf '#!/bin/sh\nscontrol show job $SLURM_JOB_ID | grep Command=\n' >"$work/asks.sh"
+    chmod 755 "$work/site/sbatch"
+    id=$(user sh -c 'PATH=$PWD/site:$PATH cairn sbatch --parsable --hold asks.sh' 2>"$work/said")
+    [ "$(job_field Command)" = "$work/asks.sh" ] || fail "$what: behind a wrapper, it is $(job_field Command)"
+    expect_no_text "$work/said" Command "$what"
+    on head scancel "$id"
+    id=$(user sh -c 'DROP=-uLD_PRELOAD PATH=$PWD/site:$PATH cairn sbatch --parsable --hold asks.sh' 2>"$work/said")
+    expect_text "$work/said" 'warning: the script asks Slurm for its Command' "$what"
+    on head scancel "$id"
     took "$what"
 }
 
@@ -121,6 +141,7 @@ EOF
     expect_end COMPLETED
     expect_log old "status 7" new new "status 4"
     log=$work/notes expect_log began end
+    grep -rq "input file state has changed" "$dir/log" || fail "$what: DIR does not list the changed input"
     took "$what"
 }
 

@@ -13,14 +13,16 @@
 #define WARNING "cairn: sbatch: warning: "
 #define COMMAND "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
-static void check_script(const cairn_strings *submission)
+static void check_script(const cairn_strings *submission, bool is_chain)
 {
-    static const struct {
-        const char *pattern, *text;
+    const struct {
+        const char *pattern, *text; /* NULL: the rule does not apply */
     } rules[] = {
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
         {"^[^#]*(sbatch[^|;]*<[[:space:]]*\"?[$][{]?0|[$][{]?0[^;]*[|][[:space:]]*sbatch)",
          "a job that is submitted through standard input runs without Cairn; give sbatch the script's path"},
+        {is_chain ? "^[^#]*(scontrol[[:space:]]+show|squeue).*SLURM_JOB_?ID" : NULL,
+         "with --no-requeue, SLURM_JOB_ID stays that of the first job, which Slurm forgets after its end"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
@@ -32,7 +34,7 @@ static void check_script(const cairn_strings *submission)
         const char *line;
         regex_t pattern;
 
-        if (regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+        if (rules[i].pattern == NULL || regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
             continue;
         }
         while ((line = fields_next(submission, "script", &at)) != NULL && regexec(&pattern, line, 0, NULL, 0) != 0) {
@@ -119,6 +121,6 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
         }
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
-    check_script(submission);
+    check_script(submission, is_chain);
     check_launchers(submission);
 }

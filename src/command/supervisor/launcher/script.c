@@ -60,7 +60,8 @@ static void pack_word(cairn_pack *words, const char *word)
 static void pack_environment(cairn_pack *words, const char *dir)
 {
     const char *const restarts = cairn_scheduler_variable_name(SCHEDULER_RESTARTS);
-    const bool counts_own = cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION) && restarts[0] != '\0';
+    const bool counts_own =
+        cairn_scheduler_current() == &cairn_slurm && cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION);
     cairn_requeued requeued;
 
     for (char **variable = environ; *variable != NULL; variable++) {

@@ -2,6 +2,44 @@
 
 #include "command/cli/sbatch/script/parts.h"
 
+#include <strings.h>
+
+/* The script knows the id of the job in which it began, which may be an earlier one of the run. The
+ * id is a whole argument, or the value of a JobId=. */
+static void renew_ids(const script_call *call, cairn_strings *arguments)
+{
+    for (char *const *word = call->request->arguments.items; *word != NULL; word++) {
+        const char *const equals = strncasecmp(*word, "job", 3) == 0 ? strchr(*word, '=') : NULL;
+        const char *const id = equals != NULL ? equals + 1 : *word;
+        const char *const before = word > call->request->arguments.items ? word[-1] : "";
+        const bool is_value = strcmp(before, "-s") == 0 || strcmp(before, "--signal") == 0;
+        bool is_earlier = false;
+
+        FIELDS_EACH(link, &call->state, "link") {
+            is_earlier = is_earlier || (strcmp(link, id) == 0 && !fields_equal(&call->state, "own-id", id));
+        }
+        cairn_strings_add(arguments, "%.*s%s", (int)(id - *word), *word, is_earlier && !is_value ? call->start.id : id);
+    }
+}
+
+static cairn_status control(script_call call, bool is_scontrol, int *result, cairn_error *error)
+{
+    cairn_step_request request = *call.request;
+    cairn_status status;
+
+    request.arguments = (cairn_strings){0};
+    renew_ids(&call, &request.arguments);
+    call.request = &request;
+    if (request.arguments.has_failed) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the arguments of %s", request.launcher);
+    } else {
+        status = is_scontrol ? script_scontrol(&call, result, error)
+                             : cairn_step_execute(call.step, &request, NULL, result, error);
+    }
+    cairn_strings_free(&request.arguments);
+    return status;
+}
+
 cairn_status script_call_execute(const char *step, const cairn_step_request *request, int *result, cairn_error *error)
 {
     const char *const name = cairn_path_base(request->launcher);
@@ -15,8 +53,8 @@ cairn_status script_call_execute(const char *step, const cairn_step_request *req
     } else {
         cairn_strings_free(&call.state);
     }
-    if (strcmp(name, "scontrol") == 0) {
-        status = script_scontrol(&call, result, error);
+    if (strcmp(name, "scontrol") == 0 || strcmp(name, "scancel") == 0) {
+        status = control(call, strcmp(name, "scontrol") == 0, result, error);
     } else if (strcmp(name, "sbatch") == 0) {
         status = script_sbatch(&call, result, error);
     } else {

@@ -73,6 +73,9 @@ static void add_cairn(const script_call *call, cairn_strings *words)
             cairn_strings_add(words, "--cairn-%s", option);
         }
     }
+    FIELDS_EACH(total, &call->submission, "total-time") {
+        cairn_strings_add(words, "--cairn-total-time=%s", total);
+    }
     if (fields_get(&call->submission, "parent") == NULL) {
         (void)cairn_path_parent(parent, call->dir);
         cairn_strings_add(words, "--cairn-dir=%s/after-%s-%" PRIx64, parent, call->start.id, cairn_wall_ns());

@@ -42,17 +42,6 @@ static bool is_id(const char *id, const char *word, size_t length)
     return id != NULL && strlen(id) == length && strncmp(id, word, length) == 0;
 }
 
-/* The script knows the id of the job in which it began, which may be an earlier one of the run. */
-static bool is_own_id(const script_call *call, const char *word, size_t length)
-{
-    FIELDS_EACH(link, &call->state, "link") {
-        if (is_id(link, word, length)) {
-            return true;
-        }
-    }
-    return is_id(call->start.id, word, length) || is_id(getenv("SLURM_JOB_ID"), word, length);
-}
-
 /* The last task of an array has the array's id, by which Slurm requeues all tasks. */
 static void add_targets(const script_call *call, const char *list, targets *found)
 {
@@ -66,7 +55,7 @@ static void add_targets(const script_call *call, const char *list, targets *foun
 
         if (is_id(array, list, stem) && (stem == length || list[stem + 1] == '[')) {
             found->has_array = true;
-        } else if (is_own_id(call, list, length)) {
+        } else if (is_id(call->start.id, list, length) || is_id(getenv("SLURM_JOB_ID"), list, length)) {
             found->has_own = true;
         } else {
             found->has_other = true;
