@@ -56,6 +56,7 @@ slurm src/command/supervisor/translation/carrier.c keeps srun's variables for a 
 slurm src/command/supervisor/translation/count.c counts tasks as srun does
 slurm src/command/supervisor/translation/streams.c expands srun's patterns of file names
 slurm src/transparent/standin/broadcast.c stands in for sbcast
+slurm src/transparent/submit/submit.c is preloaded into sbatch
 slurm src/foundation/os/rank/launcher_numbers.c knows each launcher's variables for a rank
 slurm src/transparent/companion/relay/environment.c knows each launcher's variables for a rank
 slurm src/transparent/remote/openmpi/lone.c knows each launcher's variables for a rank
