@@ -6,11 +6,12 @@
  * running job writes them.
  *
  *   token      of the submission
- *   job        the id of the newest job that has started, and its `restarts`
+ *   job        the id of the newest job that has started, its `restarts`, and its wrapper's `pid`
  *   link       each id that the run has had; array: that of the first array; task, of so many tasks
  *   next       the successor; continues: this job has ended, and the successor is to run
  *   status     the exit status, once the run has ended or was stopped
  *   input, output, error   the paths of the job's standard streams
+ *   requeued   how often the script has begun again after a requeue of its own
  *   starts     their number; idle: of those in a row that saved no work, which `progress` shows
  *   used       seconds of the total time, before the start that `began` then and has the `lead` of
  *              job/clock.h; longest: the longest time limit of all starts

@@ -70,6 +70,9 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
         return status != CAIRN_OK ? status : reading;
     }
     follow_rerun_status(j);
+    if (!j->is_first_start) {
+        job_log_continue(&j->submission, &j->state);
+    }
     (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
     (void)cairn_rundir_make(j->dir, NULL);
     (void)cairn_make_directories(cairn_path_parent(path, j->log), NULL);
@@ -95,6 +98,8 @@ cairn_status job_store_submission(job *j, cairn_error *error)
             contents_remove_bulk(j->dir);
             (void)(cairn_store_has_committed(j->dir) || unlink(path));
         }
+        (void)cairn_rundir_path(path, j->dir, RUNDIR_REQUEUED, NULL);
+        (void)unlink(path);
         cairn_strings_free(&j->state);
         FIELDS_EACH(line, &j->submission, "script") {
             cairn_pack_printf(&script, "%s\n", line);
@@ -143,11 +148,14 @@ void job_note_start(job *j)
         add_ids(j);
     }
     job_log_remove_notice(fields_get(&j->state, "own-id"));
+    const bool begins_again = job_again_begin(j);
+
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
     job_count_time(j);
     const bool is_idle =
-        contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress));
+        contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress)) &&
+        !begins_again;
     if (!job_follows_unfit_start(j)) {
         fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
     }
@@ -155,6 +163,7 @@ void job_note_start(job *j)
     fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
     fields_set(&j->state, "job", "%s", j->start.id);
     fields_set(&j->state, "own-id", "%s", cairn_scheduler_getenv(SCHEDULER_JOB_ID));
+    fields_set(&j->state, "pid", "%d", (int)getpid());
     fields_set(&j->state, "restarts", "%" PRIu64, j->start.restarts);
     fields_set(&j->state, "starts", "%" PRIu64, starts + 1);
     for (const char *const *name = CAIRN_ARGV("next", "continues", "status"); *name != NULL; name++) {

@@ -102,7 +102,7 @@ static int ask(job *j)
         if (submitter()->chains == NULL || !submitter()->chains->is_only_way) {
             NOTE("%s; requeueing", j->course.why);
         }
-        return (int)cairn_scheduler_requeue(&j->start, false);
+        return (int)cairn_scheduler_requeue(&j->start, job_again_holds(j));
     case JOB_AWAIT_SYSTEM:
         NOTE("the batch system does not respond");
         j->silent_since = j->silent_since > 0 ? j->silent_since : cairn_monotonic();

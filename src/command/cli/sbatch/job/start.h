@@ -21,7 +21,9 @@ typedef struct job {
     cairn_strings unfit; /* "HOST=CAUSE" for the hosts that it could not resume the run on */
     job_course course;
     job_clock clock;
-    double silent_since; /* when a requeue first got no reply; 0: never */
+    double silent_since;      /* when a requeue first got no reply; 0: never */
+    double asked_at;          /* when the script was found to have asked for its requeue; 0: it has not */
+    bool is_script_signalled; /* since then */
 } job;
 
 /* --- begin.c --- */
@@ -54,6 +56,15 @@ bool job_follows_unfit_start(const job *j);
 void job_exclude_nodes(const job *j);
 /* Names the first unfit node and its cause, if there is any. `log` is as for slurm_log. */
 void job_explain_unfit(const job *j, const char *log);
+
+/* --- again.c --- */
+/* Notes in the state, in memory, that the script begins again. Returns false if it does not. */
+bool job_again_begin(job *j);
+/* Whether the script has asked for its own requeue in this start, and for the held state too. */
+bool job_again_is_asked(const job *j);
+bool job_again_holds(const job *j);
+/* Ends such a script when that is due. Returns when to be called again. */
+double job_again_follow(job *j);
 
 /* --- drive.c --- */
 /* Gives the event to the job's course, and carries out what that decides. */

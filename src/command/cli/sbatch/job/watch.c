@@ -267,14 +267,15 @@ int job_watch(job *j)
     j->clock.signal_seconds = w.user.seconds;
     plan_reread(j, &w);
     while (!has_supervisor_ended(j, &status)) {
-        const double due = keep_time(j, &w);
+        const double again = job_again_follow(j);
+        const double due = fmin(again, keep_time(j, &w));
         const struct timespec timeout = cairn_timespec(fmin(due, keep_comment(j, &w)) - cairn_monotonic());
         const int number = sigtimedwait(&j->signals, NULL, &timeout);
 
         if (number > 0 && (submitter()->stop_signals & 1U << number) != 0) {
             stop(j, "asked to stop");
             job_drive(j, JOB_ON_SIGTERM);
-        } else if (number == SUBMISSION_WAKE_SIGNAL && !j->is_stopping) {
+        } else if (number == SUBMISSION_WAKE_SIGNAL && !j->is_stopping && !job_again_is_asked(j)) {
             stay_alert(j, &w, read_preemption);
             w.reread_at = 0;
         } else if (number > 0 && number != SIGCHLD && number != SUBMISSION_WAKE_SIGNAL) {
