@@ -23,9 +23,13 @@ static const char *cheapest_id(const char *id)
 {
     const char *const own = getenv("SLURM_JOB_ID");
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");
-    const bool has_own_id = own != NULL && array != NULL && strcmp(own, array) != 0 && slurm_is_id(own);
+    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
+    const char *at = id;
 
-    return has_own_id && strcmp(id, cairn_scheduler_this_start().id) == 0 ? own : id;
+    if (own == NULL || array == NULL || task == NULL || strcmp(own, array) == 0 || !slurm_is_id(own)) {
+        return id;
+    }
+    return cairn_take_text(&at, array) && cairn_take_text(&at, "_") && strcmp(at, task) == 0 ? own : id;
 }
 
 bool slurm_call(const char *const *argv, char **output)

@@ -42,6 +42,7 @@ bool job_again_begin(job *j)
     if (requeued.is_pending) {
         NOTE("the script has requeued its job, and begins again");
         job_log_begin_again(&j->submission);
+        cairn_strings_remove(&j->state, "began"); /* each beginning has the whole total time */
         fields_set(&j->state, "requeued", "%u", requeued.count);
     }
     return requeued.is_pending;

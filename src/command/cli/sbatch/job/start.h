@@ -33,12 +33,16 @@ cairn_status job_store_submission(job *j, cairn_error *error);
 /* Adds this start to the state, in memory. */
 void job_note_start(job *j);
 
-/* --- watch.c --- */
+/* --- total.c --- */
 /* Asks when the allocation ends. */
 void job_start_clock(job *j);
 /* Adds the previous start to the time that the run has used, in memory, and sets the clock by that. */
 void job_count_time(job *j);
+/* Call it when the allocation's length has changed. */
+void job_set_total_end(job *j);
 bool job_is_out_of_time(const job *j);
+
+/* --- watch.c --- */
 /* Returns the supervisor's exit status when it has ended. */
 int job_watch(job *j);
 /* Shows the last snapshot in the queue, while the job waits there. */
