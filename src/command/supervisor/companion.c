@@ -3,6 +3,8 @@
 #include "command/supervisor/launcher/inspect.h"
 #include "foundation/arch/core.h"
 #include "foundation/base/array.h"
+#include "foundation/os/rank/container_call.h"
+#include "foundation/os/rank/container_runtime.h"
 
 #include <unistd.h>
 
@@ -81,18 +83,6 @@ static cairn_status check_front(const char *executable, const cairn_inspection *
     return CAIRN_OK;
 }
 
-bool cairn_is_container_runtime(const char *name)
-{
-    static const char *const runtimes[] = {"apptainer", "singularity", "bwrap",  "ch-run",
-                                           "enroot",    "shifter",     "podman", "docker"};
-    bool found = false;
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(runtimes); i++) {
-        found = found || strcmp(name, runtimes[i]) == 0;
-    }
-    return found;
-}
-
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                     cairn_error *error)
 {
@@ -101,7 +91,8 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     char tools[CAIRN_PATH_BYTES];
     char gap[300];
 
-    if (cairn_is_container_runtime(name)) { /* the companion must be in the program's namespaces */
+    /* The companion must then be in the program's namespaces. A script runs it without snapshots. */
+    if (cairn_is_container_runtime(name) && !cairn_container_is_known(name) && !options->kind.is_part) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--transparent: a program behind %s cannot be saved. Give the container's command as an "
                           "option: --container '%s ...' -- PROGRAM",

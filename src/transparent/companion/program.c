@@ -103,6 +103,7 @@ static cairn_tree_options options_of(companion *c)
                                 .is_step = c->is_step,
                                 .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,
+                                .starts_containers = true,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,

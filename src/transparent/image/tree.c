@@ -10,6 +10,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/container/service.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/tree_parts.h"
 
@@ -96,6 +97,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     (void)snprintf(tree->control->script.dir, sizeof tree->control->script.dir, "%s",
                    options->script_dir != NULL ? options->script_dir : "");
     tree->control->notes_reads = options->notes_reads;
+    tree->control->pauses.offered = options->script_dir != NULL ? CAIRN_PAUSE_BEFORE_OBSTACLE : 0;
     tree->control->script.is_step = options->is_step;
     for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
         tree->control->externals[i].id = options->externals.items[i].id;
@@ -104,6 +106,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     publish_journal(tree->control, options->journal);
     publish_renewals(tree->control, options->renewals);
     cairn_ipc_begin(tree->control, options->system_v, cairn_place());
+    tree->containers = options->starts_containers ? cairn_container_service_start(tree, options) : NULL;
     *out = tree;
     return CAIRN_OK;
 }
@@ -306,6 +309,11 @@ cairn_reads *cairn_tree_reads(cairn_tree *tree)
     return &tree->control->reads;
 }
 
+cairn_pauses *cairn_tree_pauses(cairn_tree *tree)
+{
+    return &tree->control->pauses;
+}
+
 int cairn_tree_descriptor(const cairn_tree *tree)
 {
     return tree->socket;
@@ -499,6 +507,7 @@ void cairn_tree_free(cairn_tree *tree)
             kill_strays(tree);
         }
     }
+    cairn_container_service_stop(tree->containers);
     cairn_close(&tree->socket);
     cairn_close(&tree->control_fd);
     if (tree->control != NULL) {

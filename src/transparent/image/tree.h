@@ -60,6 +60,9 @@ typedef struct cairn_tree_options {
     const char *const *renewals;
     /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
     bool notes_reads;
+    /* Commands in containers become part of the tree (container/service.h). It needs `warn`, which
+     * another thread may then call. */
+    bool starts_containers;
 
     /* These are for a restore. */
     bool translates_ids; /* it gets no PID namespace, even if the host allows one */
@@ -147,6 +150,8 @@ int cairn_tree_refusal_status(const cairn_tree *tree);
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
 /* See image/reads.h. Any thread may use it until the tree is freed. */
 struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
+/* See image/pause.h. */
+struct cairn_pauses *cairn_tree_pauses(cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

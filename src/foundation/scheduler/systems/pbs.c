@@ -10,6 +10,7 @@ const cairn_scheduler cairn_pbs = {
                   [SCHEDULER_ARRAY_TASK] = "PBS_ARRAY_INDEX",
                   [SCHEDULER_SUBMIT_DIR] = "PBS_O_WORKDIR",
                   [SCHEDULER_HOST_FILE] = "PBS_NODEFILE"},
+    .task_brackets = {"[", "]"},
     .signs = {"PBS_JOBID"},
     .rival_sign = "PBS_VERSION", /* Torque's */
     .job_files = {"PBS_NODEFILE"},
@@ -17,6 +18,7 @@ const cairn_scheduler cairn_pbs = {
     .of_job = {"PBS_", "NCPUS="},
     .ids = {"PBS_JOBID", "PBS_O_WORKDIR"},
     .warning_signals = 1U << SIGTERM,
+    .signals_ssh = true,
     .notices = {"=>> PBS: "},
     .directive = "#PBS",
     .run_once = {{"qsub", .flags = "fGhInVxXz"}, /* with Torque's */

@@ -2,6 +2,7 @@
  * signal is ignored from just before, until the new program's agent is ready, or for good if it has
  * none. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/introduce.h"
 
@@ -35,6 +36,12 @@ int cairn_exec(long number, const long arguments[6])
     return after_failure(&old);
 }
 
+void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *environment)
+{
+    cairn_pause_before_obstacle();
+    (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
+}
+
 /* The kernel would answer EFAULT, where adding the libraries would crash. */
 static bool has_bad_pointer(char *const environment[])
 {
@@ -57,6 +64,7 @@ static int execute(const char *path, char *const argv[], char *const environment
     char buffer[CAIRN_PROC_PATH_BYTES];
     uint64_t mask = 0;
 
+    cairn_pause_before_exec(path, searches);
     path = cairn_paths_translate(path, buffer);
     cairn_reads_note_code(path); /* a static program has no agent to do so */
     environment = WITH_LIBRARIES(environment);
