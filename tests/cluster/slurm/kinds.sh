@@ -2,8 +2,6 @@
 # `cairn sbatch` in a partition with two kinds of processor. The cases close nodes to steer a job, so
 # they need the cluster for themselves.
 
-together
-
 # set_nodes STATE NODE...
 set_nodes() {
     local state=$1 IFS=,
@@ -36,46 +34,55 @@ ends_as_usual() {
     took "$what"
 }
 
-began=$SECONDS
-begin_case "a requeue onto an older processor"
-write_gated_script '#SBATCH -N1 -p kinds'
-set_nodes DRAIN "${older[@]}"
-submit_script job.sh
-await 60 "$what" says waiting
-set_nodes RESUME "${older[@]}"
-land_on_older "${names[@]}"
-comes_back "chalk flint"
-ends_as_usual
+kinds_requeue() {
+    begin_case "a requeue onto an older processor"
+    write_gated_script '#SBATCH -N1 -p kinds'
+    set_nodes DRAIN "${older[@]}"
+    submit_script job.sh
+    await 60 "$what" says waiting || return
+    set_nodes RESUME "${older[@]}"
+    land_on_older "${names[@]}" || return
+    comes_back "chalk flint" || return
+    ends_as_usual
+}
 
-begin_case "a chain whose step gets an older processor"
-write_gated_script '#SBATCH -N2 -p kinds --no-requeue --batch=new --exclude=moss'
-sed -i 's/^mpirun -n 1 sh -c .echo waiting; /mpirun -n 2 sh -c '\''[ $OMPI_COMM_WORLD_RANK = 0 ] || exec >\/dev\/null; echo waiting; /' \
-    "$work/job.sh"
-set_nodes DRAIN "${older[@]}"
-submit_script job.sh
-await 60 "$what" says waiting
-set_nodes RESUME "${older[@]}"
-land_on_older stone
-comes_back "chalk flint moss"
-await 30 "$what" noted 'start 2 on'
-near_time_limit
-await_start 3 && { [[ $(job_field ExcNodeList) == *flint* ]] || fail "$what: a later job may get the older nodes"; }
-ends_as_usual
+kinds_chain() {
+    begin_case "a chain whose step gets an older processor"
+    write_gated_script '#SBATCH -N2 -p kinds --no-requeue --batch=new --exclude=moss'
+    sed -i 's/-n 1 /-n 2 /; s,echo waiting,[ $OMPI_COMM_WORLD_RANK = 0 ] || exec >/dev/null; &,' "$work/job.sh"
+    set_nodes DRAIN "${older[@]}"
+    submit_script job.sh
+    await 60 "$what" says waiting || return
+    set_nodes RESUME "${older[@]}"
+    land_on_older stone || return
+    comes_back "chalk flint moss" || return
+    near_time_limit
+    await_start 3 && { [[ $(job_field ExcNodeList) == *flint* ]] || fail "$what: a later job may get the older nodes"; }
+    ends_as_usual
+}
 
-begin_case "no node of the job can resume the run"
-write_gated_script '#SBATCH -N1 -p kinds -C new'
-submit_script job.sh
-await 60 "$what" says waiting
-user cairn stop "$id" >/dev/null || fail "$what: it does not stop"
-expect_end FAILED
-first=$id
-id=$(user cairn sbatch --parsable --resume "$first" -C old --exclude=stone,cairn,moss)
-expect_end FAILED
-[ "$(job_field ExitCode)" = 66:0 ] || fail "$what: the status is $(job_field ExitCode)"
-expect_text "$log" 'cannot resume the run, which has last worked on .* rdtscp' "$what"
-expect_text "$log" 'no nodes that can resume the run.*--constraint.*cairn sbatch --resume' "$what"
-open_gate
-id=$(user cairn sbatch --parsable --resume "$first" -C new --exclude=flint)
-expect_end COMPLETED
-expect_text "$log" '^after$' "$what"
-took "$what"
+kinds_none() {
+    begin_case "no node of the job can resume the run"
+    write_gated_script '#SBATCH -N1 -p kinds -C new'
+    submit_script job.sh
+    await 60 "$what" says waiting || return
+    user cairn stop "$id" >/dev/null || fail "$what: it does not stop"
+    expect_end FAILED
+    local first=$id
+    id=$(user cairn sbatch --parsable --resume "$first" -C old --exclude=stone,cairn,moss)
+    expect_end FAILED
+    [ "$(job_field ExitCode)" = 66:0 ] || fail "$what: the status is $(job_field ExitCode)"
+    expect_text "$log" 'cannot resume the run, which has last worked on .* rdtscp' "$what"
+    expect_text "$log" 'no nodes that can resume the run.*--constraint.*cairn sbatch --resume' "$what"
+    open_gate
+    id=$(user cairn sbatch --parsable --resume "$first" -C new --exclude=flint)
+    expect_end COMPLETED
+    expect_text "$log" '^after$' "$what"
+    took "$what"
+}
+
+together
+for name in kinds_requeue kinds_chain kinds_none; do
+    beside "$name"
+    together
+done
