@@ -23,9 +23,13 @@ static const char *cheapest_id(const char *id)
 {
     const char *const own = getenv("SLURM_JOB_ID");
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");
-    const bool has_own_id = own != NULL && array != NULL && strcmp(own, array) != 0 && slurm_is_id(own);
+    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
+    const char *at = id;
 
-    return has_own_id && strcmp(id, cairn_scheduler_this_start().id) == 0 ? own : id;
+    if (own == NULL || array == NULL || task == NULL || strcmp(own, array) == 0 || !slurm_is_id(own)) {
+        return id;
+    }
+    return cairn_take_text(&at, array) && cairn_take_text(&at, "_") && strcmp(at, task) == 0 ? own : id;
 }
 
 bool slurm_call(const char *const *argv, char **output)
@@ -179,6 +183,7 @@ void slurm_parse_job(const char *text, cairn_scheduler_job *job)
     job->restarts = cairn_leading_u64(FIELD("Restarts", word), 0);
     job->end_time = strptime(FIELD("EndTime", word), "%Y-%m-%dT%T", &end) != NULL ? (double)timegm(&end) : 0;
     job->has_processes = slurm_job_is(job, "RUNNING") || slurm_job_is(job, "SUSPENDED") || slurm_job_is(job, "STOPPED");
+    job->is_active = slurm_job_is_active(job);
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
     job->is_serial = strcmp(FIELD("ArrayTaskThrottle", word), "1") == 0;
     job->is_held = strcmp(FIELD("Priority", word), "0") == 0;

@@ -6,17 +6,18 @@
  * running job writes them.
  *
  *   token      of the submission
- *   job        the id of the newest job that has started, and its `restarts`
+ *   job        the id of the newest job that has started, its `restarts`, and its wrapper's `pid`
  *   link       each id that the run has had; array: that of the first array; task, of so many tasks
  *   next       the successor; continues: this job has ended, and the successor is to run
  *   status     the exit status, once the run has ended or was stopped
  *   input, output, error   the paths of the job's standard streams
+ *   requeued   how often the script has begun again after a requeue of its own
  *   starts     their number; idle: of those in a row that saved no work, which `progress` shows
  *   used       seconds of the total time, before the start that `began` then and has the `lead` of
  *              job/clock.h; longest: the longest time limit of all starts
  *
- * RUNDIR_SBATCH_QUEUED has the `token` and the `job` of the newest submission, and `array` if that
- * is one. */
+ * RUNDIR_SBATCH_QUEUED has the `token`, the `system` and the `job` of the newest submission, and
+ * `array` if that is one. */
 #ifndef CAIRN_CLI_SBATCH_CHAIN_H
 #define CAIRN_CLI_SBATCH_CHAIN_H
 
@@ -26,6 +27,8 @@
 bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state);
 /* Makes the user's jobs that depend on any link wait for `next`. */
 void chain_hand_over(const char *dir, const cairn_strings *state);
+/* The exit status of a job that has left the run to another. */
+int chain_status_of_link(void);
 /* Makes them wait for `job` again, and cancels `next`. */
 void chain_end(const char *dir, const cairn_strings *state);
 
@@ -40,8 +43,8 @@ bool chain_list_tasks(const char *dir, cairn_strings *tasks);
 bool chain_translate(const char *list, cairn_pack *result);
 
 /* Waits for the end of the run in `dir`, or of all those of an array, that job `id` has begun.
- * Returns the highest exit status. */
-int chain_wait(const char *dir, const char *id);
+ * Returns the highest exit status. With `cancels`, SIGINT and SIGTERM cancel the jobs, as in qsub. */
+int chain_wait(const char *dir, const char *id, bool cancels);
 /* The body of the job that stands for a whole array, whose tasks are chains, in dependencies. */
 int chain_gate(const char *array_dir, const char *array);
 

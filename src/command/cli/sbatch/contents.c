@@ -12,6 +12,7 @@
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -35,7 +36,12 @@ static cairn_run_record summary_of(const char *dir)
 
 bool contents_is_finished(const char *dir)
 {
-    return summary_of(dir).finished;
+    return summary_of(dir).finished && !cairn_requeued_is_pending(dir);
+}
+
+uint32_t contents_launches(const char *dir)
+{
+    return summary_of(dir).launches;
 }
 
 bool contents_is_own_status(const char *dir, int status)
@@ -43,7 +49,8 @@ bool contents_is_own_status(const char *dir, int status)
     const uint32_t launches = summary_of(dir).launches;
     cairn_ending ending;
 
-    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status;
+    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status &&
+           !cairn_requeued_is_pending(dir);
 }
 
 static uint64_t newest_snapshot(const char *dir)
@@ -161,11 +168,10 @@ void contents_describe_newest(const char *dir, char *text, size_t capacity)
 bool contents_awaits_job(const char *dir)
 {
     char step[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
 
     for (uint64_t number = cairn_step_count(dir); number > 0 && find_step(step, dir, number); number--) {
-        (void)cairn_rundir_child(path, step, RUNDIR_STEP_JOB, 0, NULL);
-        if (access(path, F_OK) == 0 && cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+        if (cairn_rundir_has(step, RUNDIR_SBATCH_AWAITED) &&
+            cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
             return true;
         }
     }
