@@ -40,6 +40,7 @@ if(TARGET unit_serve)
 endif()
 target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
 target_compile_definitions(unit_sbatch PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
+target_compile_definitions(unit_qsub PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 # These are in no library.
 target_compile_definitions(unit_output PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_input_copy PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
