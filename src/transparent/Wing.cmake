@@ -86,12 +86,26 @@ cairn_without_sanitizers(cairn_guard)
 target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)
 
+# `cairn sbatch` preloads it into sbatch.
+add_library(cairn_submit MODULE transparent/submit/submit.c)
+cairn_without_sanitizers(cairn_submit)
+set_target_properties(cairn_submit PROPERTIES PREFIX "")
+target_link_libraries(cairn_submit PRIVATE ${CMAKE_DL_LIBS})
+cairn_tool(cairn_submit cairn-submit)
+
 # The agent preloads itself into it.
 file(GLOB standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
 add_executable(cairn_standin ${standin_files})
 target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_standin cairn-standin)
+
+# It runs within images, so it must need no library that the agent does not need.
+file(GLOB container_files CONFIGURE_DEPENDS transparent/container/*.c)
+add_executable(cairn_container ${container_files})
+target_link_libraries(cairn_container PRIVATE cairn_agent cairn_serial)
+target_link_options(cairn_container PRIVATE LINKER:--as-needed)
+cairn_tool(cairn_container cairn-container)
 
 add_executable(cairn_task transparent/task/main.c transparent/task/holder.c)
 target_link_libraries(cairn_task PRIVATE cairn_serial)

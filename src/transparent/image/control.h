@@ -191,6 +191,10 @@ typedef struct cairn_tree_control {
     cairn_pauses pauses;
     char renewals[CAIRN_CONTROL_RENEWAL_BYTES]; /* cairn_tree_options.renewals, each with a NUL; then "" */
     _Atomic int32_t can_accept_deaths;          /* the program's agent knows cairn_tree_accept_death */
+    struct {
+        uint32_t address_bytes; /* 0: the owner starts none */
+        char address[16];       /* the abstract socket for container/request.h */
+    } containers;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/warnings.h"
 
+#include "command/cli/sbatch/containers.h"
 #include "command/cli/sbatch/fields.h"
 #include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/translation/preview.h"
@@ -14,14 +15,16 @@
 #define WARN(format, ...) fprintf(stderr, "cairn: %s: warning: " format, submitter()->command, __VA_ARGS__)
 #define COMMAND           "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
-static void check_script(const cairn_strings *submission)
+static void check_script(const cairn_strings *submission, bool is_chain)
 {
-    static const struct {
-        const char *pattern, *text;
+    const struct {
+        const char *pattern, *text; /* NULL: the rule does not apply */
     } rules[] = {
         {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use mpirun or srun"},
-        {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
-        {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {"^[^#]*(sbatch[^|;]*<[[:space:]]*\"?[$][{]?0|[$][{]?0[^;]*[|][[:space:]]*sbatch)",
+         "a job that is submitted through standard input runs without Cairn; give sbatch the script's path"},
+        {is_chain ? "^[^#]*(scontrol[[:space:]]+show|squeue).*SLURM_JOB_?ID" : NULL,
+         "with --no-requeue, SLURM_JOB_ID stays that of the first job, which Slurm forgets after its end"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},
@@ -33,7 +36,7 @@ static void check_script(const cairn_strings *submission)
         const char *line;
         regex_t pattern;
 
-        if (regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+        if (rules[i].pattern == NULL || regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
             continue;
         }
         while ((line = fields_next(submission, "script", &at)) != NULL && regexec(&pattern, line, 0, NULL, 0) != 0) {
@@ -49,6 +52,7 @@ static void check_script(const cairn_strings *submission)
 static void check_launchers(const cairn_strings *submission)
 {
     cairn_pack joined = {0};
+    cairn_strings images = {0};
     cairn_error refusal;
     size_t number = 0;
     size_t first = 0;
@@ -66,8 +70,12 @@ static void check_launchers(const cairn_strings *submission)
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
             WARN("line %zu: %s\n", first, refusal.text);
         }
+        if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
+            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+        }
         joined.bytes = 0;
     }
+    cairn_strings_free(&images);
     free(joined.data);
 }
 
@@ -120,6 +128,6 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
         }
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
-    check_script(submission);
+    check_script(submission, is_chain);
     check_launchers(submission);
 }

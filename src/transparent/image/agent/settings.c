@@ -2,6 +2,7 @@
  * tree has changed come back at a restore, or prevent a snapshot. The others are the batch
  * system's, and the next launch has its own. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/container/holder.h"
 
 #include <fcntl.h>
 #include <linux/capability.h>
@@ -195,7 +196,23 @@ static long get_locking(const setting *which)
     return is_locked ? MCL_FUTURE | ((is_present & 1) != 0 ? 0 : LOCK_ON_FAULT) : 0;
 }
 
-/* A digest of the ids and the groups. Of very many groups only the number counts. */
+static bool can_inspect(int32_t process)
+{
+    uint64_t list[2];
+
+    return CAIRN_SYSTEM_CALL(SYS_get_robust_list, process, &list[0], &list[1]) != -EPERM;
+}
+
+/* Whether the thread has joined the user namespace of a container's holder. */
+static bool is_contained(void)
+{
+    const int32_t holder = can_inspect(cairn_self.control->keeper) ? 0 : cairn_holder_at("/proc/self/ns/mnt");
+
+    return holder != 0 && can_inspect(holder);
+}
+
+/* A digest of the ids and the groups. Of very many groups only the number counts. A container's
+ * namespace shows other groups than the host, and has only one user. */
 static long get_credentials(const setting *which)
 {
     uint32_t ids[128] = {(uint32_t)CAIRN_SYSTEM_CALL(SYS_setfsuid, -1), (uint32_t)CAIRN_SYSTEM_CALL(SYS_setfsgid, -1),
@@ -209,7 +226,7 @@ static long get_credentials(const setting *which)
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
         digest = (digest ^ ids[i]) * UINT64_C(0x100000001b3);
     }
-    return (long)(digest >> 1);
+    return is_contained() ? -1 : (long)(digest >> 1);
 }
 
 static long get_capabilities(const setting *which)
@@ -225,10 +242,8 @@ static long get_capabilities(const setting *which)
 /* No call shows a Landlock domain, but a thread in one cannot inspect a process outside it. */
 static long get_access_to_keeper(const setting *which)
 {
-    uint64_t list[2];
-
     (void)which;
-    return CAIRN_SYSTEM_CALL(SYS_get_robust_list, cairn_self.control->keeper, &list[0], &list[1]) != -EPERM;
+    return can_inspect(cairn_self.control->keeper) || is_contained();
 }
 
 /* The keys of pkey_alloc, as bits. The kernel checks a key before it finds the address unmapped. */

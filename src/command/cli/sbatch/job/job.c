@@ -141,6 +141,9 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     j->run_status = job_watch(j);
     j->has_whole_log = contents_launches(j->dir) != launches;
     cairn_unfit_read(j->dir, j->start.id, &j->unfit);
+    if (job_again_is_asked(j)) { /* however the script has ended */
+        j->run_status = CAIRN_EXIT_STOPPED;
+    }
     job_drive(j, JOB_ON_RUN_ENDED);
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
