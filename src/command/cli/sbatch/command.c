@@ -156,7 +156,7 @@ static int read_script(call *c)
         status = fail("", error.text);
     } else {
         status = take_script(c, path != NULL ? path : c->syntax != NULL ? "STDIN" : "sbatch", text, bytes);
-        script_path_note(&c->submission, path);
+        script_path_note(&c->submission, c->syntax == NULL ? path : NULL);
     }
     free(text);
     return status;

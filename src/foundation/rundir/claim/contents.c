@@ -232,7 +232,7 @@ static bool is_of_submission(cairn_rundir_entry parent, const char *path)
         (void)cairn_rundir_child(job_log, cairn_path_parent(job_log, path), RUNDIR_SBATCH_LOG, 0, NULL);
         return access(job_log, F_OK) == 0;
     }
-    return IS_ONE_OF(entry, RUNDIR_SBATCH_LOG, RUNDIR_SBATCH_SCRIPT) || is_own_file(path, entry);
+    return IS_ONE_OF(entry, RUNDIR_SBATCH_LOG, RUNDIR_SBATCH_SCRIPT, RUNDIR_UNFIT_HOSTS) || is_own_file(path, entry);
 }
 
 /* A purge of old files leaves their directories. */

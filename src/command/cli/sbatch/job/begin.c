@@ -70,7 +70,7 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
         return status != CAIRN_OK ? status : reading;
     }
     follow_rerun_status(j);
-    if (!j->is_first_start) {
+    if (!j->is_first_start && submitter()->find_log == NULL) {
         job_log_continue(&j->submission, &j->state);
     }
     (void)cairn_rundir_path(j->log, j->dir, RUNDIR_SBATCH_LOG, NULL);
