@@ -186,7 +186,9 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
         (count_values(&option) == 2 && option.values[1] == NULL)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: a value is missing", option.name);
     }
-    if (role == OPTION_WAIT && option.values[0][0] != '$' && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
+    const bool is_variable = call->step == NULL && option.values[0] != NULL && option.values[0][0] == '$';
+
+    if (role == OPTION_WAIT && !is_variable && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
         return refuse(call, option.name, "a step waits for all its tasks; -K ends them when one fails", error);
     }
     call->informs |= role == OPTION_INFORMS ||
