@@ -18,11 +18,11 @@ land_on_older() {
     set_nodes RESUME "$@"
 }
 
-# The log has nothing of the start that could not resume.
+# comes_back NODES: the third start runs, and excludes these. Only the first may have been idle.
 comes_back() {
     await_start 2 || return
     noted 'cannot resume the run, which has last worked on .*: .* rdtscp' || fail "$what: the cause is not noted"
-    grep -qx idle=0 "$dir/batch/state" || fail "$what: the start counts as idle"
+    grep -qx 'idle=[01]' "$dir/batch/state" || fail "$what: the start counts as idle"
     [ "$(on head scontrol show hostnames "$(job_field ExcNodeList)" | sort -u | xargs)" = "$1" ] ||
         fail "$what: the job excludes $(job_field ExcNodeList)"
 }
@@ -30,6 +30,7 @@ comes_back() {
 ends_as_usual() {
     open_gate
     expect_end COMPLETED
+    sed -i '/warning: check of the kernel/d' "$log" # the mounts of an older node prevent PID namespaces
     expect_log before waiting "step done" after
     took "$what"
 }
@@ -48,7 +49,7 @@ kinds_requeue() {
 
 kinds_chain() {
     begin_case "a chain whose step gets an older processor"
-    write_gated_script '#SBATCH -N2 -p kinds --no-requeue --batch=new --exclude=moss'
+    write_gated_script '#SBATCH -N2 -p kinds --no-requeue -C "new|old" --batch=new --exclude=moss'
     sed -i 's/-n 1 /-n 2 /; s,echo waiting,[ $OMPI_COMM_WORLD_RANK = 0 ] || exec >/dev/null; &,' "$work/job.sh"
     set_nodes DRAIN "${older[@]}"
     submit_script job.sh
@@ -56,6 +57,7 @@ kinds_chain() {
     set_nodes RESUME "${older[@]}"
     land_on_older stone || return
     comes_back "chalk flint moss" || return
+    on stone sh -c 'test -d /tmp/cairn-mpi-user-*' || fail "$what: the step's carrier has its files in TMPDIR"
     near_time_limit
     await_start 3 && { [[ $(job_field ExcNodeList) == *flint* ]] || fail "$what: a later job may get the older nodes"; }
     ends_as_usual

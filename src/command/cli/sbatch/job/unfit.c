@@ -150,10 +150,12 @@ static void judge(choice *c, const node_group *group)
     if (is_unfit) {
         exclude(c, group->list);
     }
-    for (uint32_t i = 0; !is_unfit && i < group->nodes.count && c->left.count < c->needed; i++) {
+    for (uint32_t i = 0; !is_unfit && i < group->nodes.count; i++) {
         const char *const name = group->nodes.names[i];
 
-        if (!has_node(&c->unfit, name) && !has_node(&c->excluded, name) && !has_node(&c->left, name)) {
+        if (has_node(&c->unfit, name)) {
+            exclude(c, name);
+        } else if (c->left.count < c->needed && !has_node(&c->excluded, name) && !has_node(&c->left, name)) {
             (void)cairn_nodelist_add(&c->left, name);
         }
     }
@@ -166,9 +168,6 @@ static bool choose(choice *c, const char *partition, const char *excluded, bool 
     c->list.bytes = 0;
     c->left.count = 0;
     exclude(c, excluded);
-    for (uint32_t i = 0; i < c->unfit.count; i++) {
-        exclude(c, c->unfit.names[i]);
-    }
     each_group(partition, c, judge);
     return c->left.count >= c->needed;
 }
