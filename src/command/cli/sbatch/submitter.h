@@ -7,8 +7,10 @@
 #ifndef CAIRN_CLI_SBATCH_SUBMITTER_H
 #define CAIRN_CLI_SBATCH_SUBMITTER_H
 
-#include "command/cli/sbatch/dependency.h"
+#include "command/cli/sbatch/control.h"
 #include "command/cli/sbatch/qsub.h"
+
+struct dependency; /* dependency.h */
 
 /* For a system on which a run may continue in another job (chain.h). Lists of dependencies, and the
  * ids of the jobs that have them, are in the system's own notation. */
@@ -20,7 +22,7 @@ typedef struct submitter_chains {
     /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or NULL. */
     char *(*list_dependents)(bool has_each_task);
     /* Like dependency_rewrite. */
-    bool (*rewrite)(const char *list, void (*change)(dependency *term, void *context), void *context,
+    bool (*rewrite)(const char *list, void (*change)(struct dependency *term, void *context), void *context,
                     cairn_pack *result);
     bool (*set_dependencies)(const char *id, const char *list);
     /* Submits a small job that runs `cairn slurm-job gate DIR ARRAY` once the jobs in `after`, which

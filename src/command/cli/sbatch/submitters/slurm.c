@@ -1,4 +1,5 @@
 /* `cairn sbatch`. */
+#include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
 #include "foundation/base/text.h"
 
