@@ -75,7 +75,7 @@ static void check_launchers(const cairn_strings *submission)
             WARN("line %zu: %s\n", first, refusal.text);
         }
         if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
-            fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
+            WARN("line %zu: %s\n", first, refusal.text);
         }
         joined.bytes = 0;
     }
