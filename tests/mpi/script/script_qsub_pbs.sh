@@ -110,6 +110,15 @@ grep -v 'cairn: ' "$work/$log" >"$work/printed"
 expect_lines printed "$first" last
 expect_lines first "$first"
 
+begin_case "an interrupted block=true deletes the job once" interrupted && write_script
+env -C "$work" cairn qsub -joe -W block=true -l walltime=3600 -o "head:$work/log" job.sh >"$work/id" &
+submitter=$!
+until_true 30 test -s "$work/id" && until_true 30 typed cairn snapshot "$(cat "$work/id")" || give_up "$what: no run"
+kill -TERM "$submitter" && wait "$submitter"
+until_true 30 is_queue_empty || give_up "$what: the job does not end"
+expect_text "$work/log" 'cancelled. To resume' "$what"
+[ "$(cat "$room/pbs/ended/$(cut -d . -f 1 "$work/id")/deletions")" = once ] || fail "$what: qdel was repeated"
+
 begin_case "what cannot be honoured is refused" refused && write_script
 for words in '-I' '-W stagein=a@head:b job.sh' '-Wgroup_list=a,sandbox=PRIVATE job.sh' 'job.sh -q long' \
     '--interval=5 job.sh'; do

@@ -335,6 +335,12 @@ typedef struct outcome {
 /* The id of an array matches each of its tasks. */
 static void note_if_active(outcome *o, const char *id)
 {
+    for (const char *at = cairn_pack_string(&o->active); id != NULL && at != NULL; at = strchr(at, ':')) {
+        at += *at == ':';
+        if (cairn_take_text(&at, id) && strchr(":", *at) != NULL) {
+            return; /* a second qdel would end the last snapshot */
+        }
+    }
     for (const char *at = o->queue; id != NULL && *at != '\0'; at += strcspn(at, "\n"), at += *at == '\n') {
         if (cairn_take_text(&at, id) && strchr("_\n", *at) != NULL) {
             cairn_pack_printf(&o->active, "%s%s", o->active.bytes > 0 ? ":" : "", id);
