@@ -160,8 +160,11 @@ static void append_cost(char *text, size_t capacity, const cairn_run *run, uint6
            ((since->kind != RUN_EVENT_SNAPSHOT && since->kind != RUN_EVENT_COMPUTING) || since->snapshot > snapshot)) {
         since--;
     }
-    (void)cairn_text_append(text, capacity, snapshot > 0 ? "; the work since snapshot %llu" : "; all work",
-                            (unsigned long long)snapshot);
+    if (snapshot > 0) {
+        (void)cairn_text_append(text, capacity, "; the work since snapshot %llu", (unsigned long long)snapshot);
+    } else {
+        (void)cairn_text_append(text, capacity, "; %s", run->options->kind.is_step ? "this step's work" : "all work");
+    }
     (void)cairn_text_append(
         text, capacity, " is lost: %s",
         cairn_format_duration((char[CAIRN_DURATION_BYTES]){0},

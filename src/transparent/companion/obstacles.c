@@ -26,7 +26,9 @@ static void publish(const companion *c, uint32_t rank, const char *cause)
 {
     char text[WARNING_BYTES] = "";
 
-    if (cause != NULL) {
+    if (cause != NULL && c->is_script) {
+        (void)snprintf(text, sizeof text, "a command of the script cannot be saved: %s", cause);
+    } else if (cause != NULL) {
         (void)snprintf(text, sizeof text, "rank %u cannot be saved: %s", rank, cause);
     }
     cairn_obstacle_write(c->process->dir, c->process->launch, text);
@@ -70,7 +72,8 @@ static void report_for_part(const companion *c, const cairn_refusal *found)
     if (c->is_script) {
         cairn_notify(CAIRN_WARNING,
                      "a command of the script cannot be saved: %s. If the job is interrupted while such a command "
-                     "runs, the script and its files return to the last snapshot before it, and it runs again",
+                     "runs, the script returns to its last snapshot before it, with its files and its log, and "
+                     "repeats what came after. The work before that is kept",
                      found->cause.text);
     } else {
         cairn_notify(CAIRN_WARNING,

@@ -193,8 +193,8 @@ bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index, 
     section_end(&s);
     if (warns) {
         cairn_notify(CAIRN_WARNING,
-                     "the job script cannot be saved, but its %s runs. Until the script is saved "
-                     "again, the run cannot be resumed",
+                     "the job script cannot be saved, but its %s runs, whose effect could not be undone. Until the "
+                     "script is saved again, the run cannot be resumed",
                      program_invocation_short_name);
     }
     return reply.result == CAIRN_REPLY_COMMITTED;

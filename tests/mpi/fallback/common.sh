@@ -74,13 +74,13 @@ interrupt() {
     local ids
     touch "$room/interrupted"
     case $1 in
-    stop) stop_and_resume ;;
+    stop) stop_and_resume 2>"$room/stop.err" ;;
     kill) kill_program 0 ;;
     power)
         mapfile -t ids < <(job_processes)
         kill -STOP "${ids[@]}" 2>/dev/null
         kill -KILL "${ids[@]}" 2>/dev/null
-        finish
+        finish 2>/dev/null
         "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
         pid=$!
         started+=("$pid")

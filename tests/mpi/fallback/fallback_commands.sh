@@ -14,8 +14,9 @@ begin_case "two commands on a GPU, with a stop and a kill" first second <<'EOF'
 "$gpu" second
 EOF
 await_command first
-await_text "$err" "a command of the script cannot be saved: .*$device.* it runs again$"
+await_text "$err" "a command of the script cannot be saved: .*$device.* The work before that is kept$"
 interrupt stop
+expect_text "$room/stop.err" "no last snapshot was taken: a command of the script cannot be saved: .*$device" "$what"
 await_again first
 open_gate first
 await_command second
@@ -50,6 +51,15 @@ EOF
     await_again first
     open_gate first
     end_case first
+
+    begin_case "a static program as a step" first <<'EOF'
+mpirun -n 1 "$static" "$change first"
+EOF
+    await_command first
+    interrupt power
+    await_again first
+    open_gate first
+    end_case first
 else
     left_out "a static program: no static C library"
 fi
@@ -78,14 +88,14 @@ open_gate second
 end_case first second
 
 # The container has its root in memory, the working directory at another path, and a file on top of
-# another one.
+# another one. Bubblewrap has the name of a runtime whose containers Cairn does not save.
 cat >"$room/box" <<'EOF'
 #!/bin/sh
-exec bwrap --unshare-user --tmpfs /scratch --dev /dev --proc /proc --ro-bind /usr /usr --ro-bind /etc /etc \
+exec "$room/ch-run" --unshare-user --tmpfs /scratch --dev /dev --proc /proc --ro-bind /usr /usr --ro-bind /etc /etc \
     --ro-bind-try /bin /bin --ro-bind-try /lib /lib --ro-bind-try /lib64 /lib64 --ro-bind "$room" "$room" "$@"
 EOF
 chmod a+rx "$room/box"
-if "${as_user[@]}" "$room/box" true 2>/dev/null; then
+if cp "$(command -v bwrap)" "$room/ch-run" 2>/dev/null && "${as_user[@]}" "$room/box" true 2>/dev/null; then
     begin_case "a container" first <<'EOF'
 echo kept >real
 echo covered >cover

@@ -76,11 +76,13 @@ for launcher in mpirun_rsh pals/mpiexec; do
     refused "$launcher" "$launcher cannot start the steps of a job script" "$site/$launcher -n 1 true"
 done
 
-what="a script that cannot be saved"
+what="a script that cannot be saved, with a step that can"
 fresh
 write_job <<'EOF'
+mpirun -n 1 sh -c "$gated" first >first.out &
+until [ -s first.out ]; do sleep 0.1; done
 "$site/static" &
-mpirun -n 1 true
+until [ /proc/$!/exe -ef "$site/static" ]; do sleep 0.1; done
 mpirun -n 1 sh -c "$gated" second
 EOF
 if cc -static -xc -o "$site/static" - <<<'int pause(void); int main(void) { return pause(); }' 2>/dev/null; then

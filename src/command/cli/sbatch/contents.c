@@ -106,6 +106,38 @@ void contents_progress(const char *dir, cairn_pack *text)
                       has_live_step ? snapshots : saved);
 }
 
+static bool describe_obstacle(const char *part, const char *name, char *text, size_t capacity)
+{
+    const uint32_t launches = summary_of(part).launches;
+    char obstacle[512] = "";
+
+    if (launches > 0) {
+        cairn_obstacle_read(part, launches - 1, obstacle, sizeof obstacle);
+    }
+    if (obstacle[0] != '\0') {
+        (void)snprintf(text, capacity, "%s%s", name, obstacle);
+    }
+    return obstacle[0] != '\0';
+}
+
+bool contents_find_obstacle(const char *dir, char *text, size_t capacity)
+{
+    char step[CAIRN_PATH_BYTES];
+    char name[48];
+
+    if (describe_obstacle(dir, "", text, capacity)) {
+        return true;
+    }
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        (void)snprintf(name, sizeof name, "step %" PRIu64 ": ", number);
+        if (cairn_step_result_read(step, &(int){0}, NULL) != CAIRN_OK &&
+            describe_obstacle(step, name, text, capacity)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool take_computed(const char *part)
 {
     char path[CAIRN_PATH_BYTES];

@@ -9,6 +9,8 @@ bool contents_is_finished(const char *dir);
 bool contents_is_own_status(const char *dir, int status);
 /* Writes a text that changes whenever the run has saved more of its work. */
 void contents_progress(const char *dir, cairn_pack *text);
+/* Whether the last start has ended in a command that cannot be saved. `text` then names it. */
+bool contents_find_obstacle(const char *dir, char *text, size_t capacity);
 /* Whether no work was saved between two such texts, of which `before` may be NULL. It removes the signs
  * of the work, so call it once for each start. */
 bool contents_take_idleness(const char *dir, const char *before, const char *now);

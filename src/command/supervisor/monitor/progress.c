@@ -138,11 +138,14 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
                : NULL;
 }
 
-static void read_obstacle(cairn_progress_display *display, const cairn_launch_plan *plan, bool has_ended)
+/* After the launch, an obstacle matters only as the reason why its last snapshot has failed. */
+static void read_obstacle(cairn_progress_display *display, const cairn_launch_plan *plan, bool has_ended,
+                          bool has_missed)
 {
-    if (has_ended) {
+    if (has_ended && !has_missed) {
         display->obstacle[0] = '\0';
-    } else if (plan->options->kind.saves_processes && cairn_news_is_due(&display->for_obstacle, OBSTACLE_SECONDS)) {
+    } else if (plan->options->kind.saves_processes &&
+               (has_ended || cairn_news_is_due(&display->for_obstacle, OBSTACLE_SECONDS))) {
         cairn_obstacle_read(plan->options->dir, plan->number, display->obstacle, sizeof display->obstacle);
     }
 }
@@ -179,7 +182,7 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
     if (!has_ended) {
         cairn_snapshot_display_announce(&display->snapshots, evidence->plan->options, display->console);
     }
-    read_obstacle(display, evidence->plan, has_ended);
+    read_obstacle(display, evidence->plan, has_ended, misses->count > 0 && !is_outdated);
     (void)snprintf(text, sizeof display->warning, "%s", idleness != NULL ? idleness : "");
     if (program->static_cure != NULL && !has_ended) {
         (void)snprintf(text, sizeof display->warning, "the program is linked statically, and cannot be saved: %s",

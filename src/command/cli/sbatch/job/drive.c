@@ -121,6 +121,18 @@ static int ask(job *j)
     }
 }
 
+/* Such a command begins again in each start, so only a longer start gets past it. */
+static void name_obstacle(const job *j)
+{
+    char obstacle[600];
+
+    if (fields_number(&j->state, "idle") > 0 && j->course.exit_status == CAIRN_EXIT_GAVE_UP &&
+        contents_find_obstacle(j->dir, obstacle, sizeof obstacle)) {
+        slurm_log(NULL, j->start.id, "%s. It has not ended within one allocation: resume with a longer --time",
+                  obstacle);
+    }
+}
+
 static int act(job *j)
 {
     const char *const why = j->course.why;
@@ -164,6 +176,7 @@ static int act(job *j)
         (void)save(j, NULL);
         return 0;
     case JOB_ANNOUNCE_END:
+        name_obstacle(j);
         NOTE("%s", why);
         slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
         return 0;
