@@ -1,6 +1,8 @@
 #include "command/cli/sbatch/warnings.h"
 
+#include "command/cli/sbatch/containers.h"
 #include "command/cli/sbatch/fields.h"
+#include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -10,20 +12,26 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define WARNING "cairn: sbatch: warning: "
-#define COMMAND "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
+#define WARN(format, ...) fprintf(stderr, "cairn: %s: warning: " format, submitter()->command, __VA_ARGS__)
+#define COMMAND           "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
-static void check_script(const cairn_strings *submission)
+static void check_script(const cairn_strings *submission, bool is_chain)
 {
-    static const struct {
-        const char *pattern, *text;
+    const struct {
+        const char *pattern, *text; /* NULL: the rule does not apply */
     } rules[] = {
-        {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use srun"},
-        {COMMAND "scontrol[[:space:]]+requeue", "after a requeue the script continues, and does not begin again"},
-        {"^[^#]*scontrol.*Command", "Slurm shows no Command for this job; SLURM_SUBMIT_DIR is as usual"},
+        {COMMAND "(ssh|pdsh|clush)[[:space:]]", "what it starts on other hosts is not saved; use mpirun or srun"},
+        {"^[^#]*(sbatch[^|;]*<[[:space:]]*\"?[$][{]?0|[$][{]?0[^;]*[|][[:space:]]*sbatch)",
+         "a job that is submitted through standard input runs without Cairn; give sbatch the script's path"},
+        {is_chain ? "^[^#]*(scontrol[[:space:]]+show|squeue).*SLURM_JOB_?ID" : NULL,
+         "with --no-requeue, SLURM_JOB_ID stays that of the first job, which Slurm forgets after its end"},
+        {submitter()->syntax != NULL ? COMMAND "qsub[[:space:]]" : NULL,
+         "the job that it submits runs without Cairn, unless you write `cairn qsub`"},
+        {COMMAND "(qrerun|qmod[[:space:]]+-rj?)[[:space:]].*JOB_?ID",
+         "after a rerun the script continues, and does not begin again"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
-         "the script is saved already: call mpirun or srun instead, or submit it with plain sbatch"},
+         "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},
     };
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
@@ -32,14 +40,14 @@ static void check_script(const cairn_strings *submission)
         const char *line;
         regex_t pattern;
 
-        if (regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+        if (rules[i].pattern == NULL || regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
             continue;
         }
         while ((line = fields_next(submission, "script", &at)) != NULL && regexec(&pattern, line, 0, NULL, 0) != 0) {
             number++;
         }
         if (line != NULL) {
-            fprintf(stderr, WARNING "line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
+            WARN("line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
         }
         regfree(&pattern);
     }
@@ -48,6 +56,7 @@ static void check_script(const cairn_strings *submission)
 static void check_launchers(const cairn_strings *submission)
 {
     cairn_pack joined = {0};
+    cairn_strings images = {0};
     cairn_error refusal;
     size_t number = 0;
     size_t first = 0;
@@ -63,10 +72,14 @@ static void check_launchers(const cairn_strings *submission)
             continue;
         }
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
+            WARN("line %zu: %s\n", first, refusal.text);
+        }
+        if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
             fprintf(stderr, WARNING "line %zu: %s\n", first, refusal.text);
         }
         joined.bytes = 0;
     }
+    cairn_strings_free(&images);
     free(joined.data);
 }
 
@@ -80,9 +93,9 @@ static void check_dir(const char *dir)
         (void)cairn_path_format(path, NULL, "%s", cairn_path_parent(parent, path));
     }
     if (access(path, W_OK) != 0) {
-        fprintf(stderr, WARNING "%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
+        WARN("%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
     } else if (cairn_fs_type_at(path) == CAIRN_FS_TMPFS) {
-        fprintf(stderr, WARNING "%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
+        WARN("%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
     }
 }
 
@@ -116,10 +129,10 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
     };
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
         if (rules[i].applies) {
-            fprintf(stderr, WARNING "%s\n", rules[i].text);
+            WARN("%s\n", rules[i].text);
         }
     }
     check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
-    check_script(submission);
+    check_script(submission, is_chain);
     check_launchers(submission);
 }

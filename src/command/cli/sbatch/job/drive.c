@@ -43,7 +43,8 @@ static bool is_superseded(const job *j)
     cairn_strings stored = {0};
     const bool is = fields_read(j->dir, RUNDIR_SBATCH_STATE, &stored, NULL) == CAIRN_OK &&
                     (!fields_equal(&stored, "job", j->start.id) || fields_get(&stored, "continues") != NULL ||
-                     fields_number(&stored, "restarts") != j->start.restarts);
+                     fields_number(&stored, "restarts") != j->start.restarts ||
+                     fields_number(&stored, "starts") != fields_number(&j->state, "starts"));
 
     cairn_strings_free(&stored);
     return is;
@@ -96,10 +97,12 @@ static int ask(job *j)
     case JOB_ASK_FATE:
         return (int)cairn_scheduler_fate_of(&j->start, &said);
     case JOB_ASK_SUCCESSOR:
-        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !slurm_job_is_active(&said);
+        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
     case JOB_REQUEUE:
-        NOTE("%s; requeueing", j->course.why);
-        return (int)cairn_scheduler_requeue(&j->start, false);
+        if (submitter()->chains == NULL || !submitter()->chains->is_only_way) {
+            NOTE("%s; requeueing", j->course.why);
+        }
+        return (int)cairn_scheduler_requeue(&j->start, job_again_holds(j));
     case JOB_AWAIT_SYSTEM:
         NOTE("the batch system does not respond");
         j->silent_since = j->silent_since > 0 ? j->silent_since : cairn_monotonic();
@@ -189,7 +192,8 @@ static int act(job *j)
         name_obstacle(j);
         job_explain_unfit(j, NULL);
         NOTE("%s", why);
-        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
+        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn %s --resume %s", why, submitter()->command,
+                  j->start.id);
         return 0;
     case JOB_RECORD_END:
         fields_set(&j->state, "status", "%d", j->course.exit_status);

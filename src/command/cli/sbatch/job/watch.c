@@ -3,7 +3,6 @@
 
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/sbatch/request.h"
-#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/time.h"
@@ -25,56 +24,6 @@ typedef struct watch {
     double reread_at, comment_at;
     char comment[COMMENT_BYTES];
 } watch;
-
-/* ---------------------------------------------------------------- the total time */
-
-static double seconds_of(const cairn_strings *fields, const char *name)
-{
-    return (double)fields_number(fields, name);
-}
-
-void job_start_clock(job *j)
-{
-    const double began = cairn_monotonic();
-    const double left = cairn_allocation_seconds_left();
-
-    j->clock = (job_clock){.began = began,
-                           .end = cairn_monotonic() + left,
-                           .length = fmax(left, 0),
-                           .total_end = HUGE_VAL,
-                           .lead = submission_lead(&j->submission)};
-}
-
-static void set_total_end(job *j)
-{
-    job_clock *const clock = &j->clock;
-    const double longest = fmax(seconds_of(&j->state, "longest"), isfinite(clock->length) ? clock->length : 0);
-    const double standard = SUBMISSION_TOTAL_LIMITS * fmax(longest, clock->length);
-
-    clock->total_end = clock->began + submission_total_time(&j->submission, standard) - seconds_of(&j->state, "used");
-    fields_set(&j->state, "longest", "%.0f", longest);
-}
-
-/* A start that was killed has recorded nothing, so each one is counted by the next, from its beginning
- * to the supervisor's last sign of life. The time that was reserved for its stop counts too. */
-void job_count_time(job *j)
-{
-    cairn_strings *const state = &j->state;
-    const bool is_first = fields_number(state, "starts") == 0 || fields_get(state, "began") == NULL;
-    const double ran = is_first ? 0 : contents_last_alive(j->dir) - seconds_of(state, "began");
-    const double previous = ran > 0 ? ran + seconds_of(state, "lead") : 0;
-
-    fields_set(state, "used", "%.0f", is_first ? 0 : seconds_of(state, "used") + previous);
-    fields_set(state, "longest", "%.0f", is_first ? 0 : fmax(seconds_of(state, "longest"), ran));
-    set_total_end(j);
-    fields_set(state, "began", "%.0f", cairn_clock_seconds(CLOCK_REALTIME) - (cairn_monotonic() - j->clock.began));
-    fields_set(state, "lead", "%.0f", job_clock_lead(&j->clock));
-}
-
-bool job_is_out_of_time(const job *j)
-{
-    return job_clock_is_last(&j->clock) && cairn_monotonic() >= job_clock_stop(&j->clock);
-}
 
 /* ---------------------------------------------------------------- signals */
 
@@ -143,7 +92,7 @@ static void read_end(job *j, watch *w)
 
         clock->end = fmin(clock->began + length, w->preempted_end);
         clock->length = isfinite(clock->length) ? fmax(clock->length, length) : length;
-        set_total_end(j);
+        job_set_total_end(j);
     }
     /* Jobs that were submitted since must not take the loss of this one for the run's end. */
     if (fields_get(&j->state, "next") != NULL && job_clock_stop(clock) - cairn_monotonic() > REREAD_MIN) {
@@ -267,14 +216,15 @@ int job_watch(job *j)
     j->clock.signal_seconds = w.user.seconds;
     plan_reread(j, &w);
     while (!has_supervisor_ended(j, &status)) {
-        const double due = keep_time(j, &w);
+        const double again = job_again_follow(j);
+        const double due = fmin(again, keep_time(j, &w));
         const struct timespec timeout = cairn_timespec(fmin(due, keep_comment(j, &w)) - cairn_monotonic());
         const int number = sigtimedwait(&j->signals, NULL, &timeout);
 
-        if (number == SIGTERM) {
+        if (number > 0 && (submitter()->stop_signals & 1U << number) != 0) {
             stop(j, "asked to stop");
             job_drive(j, JOB_ON_SIGTERM);
-        } else if (number == SUBMISSION_WAKE_SIGNAL && !j->is_stopping) {
+        } else if (number == SUBMISSION_WAKE_SIGNAL && !j->is_stopping && !job_again_is_asked(j)) {
             stay_alert(j, &w, read_preemption);
             w.reread_at = 0;
         } else if (number > 0 && number != SIGCHLD && number != SUBMISSION_WAKE_SIGNAL) {
