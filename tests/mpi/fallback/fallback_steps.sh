@@ -55,6 +55,24 @@ open_gate second
 end_case first second
 [ "$(count_steps)" -eq 2 ] || fail "$what: a step has run twice"
 
+# The first step could have used the files of the second, so that one is not undone by itself.
+begin_case "a step that a snapshot has confirmed runs beside a new one" first second <<'EOF'
+. "$monitor"
+first_monitor=$!
+mpirun -n 1 "$change" first &
+until [ -s first.d/waits ]; do sleep 0.1; done
+kill "$first_monitor"
+wait "$first_monitor"
+mv monitor.log first.log
+. "$monitor"
+mpirun -n 1 sh -c 'echo second >second.waits; sleep 1000'
+EOF
+await "the second step" test -s "$work/second.waits"
+await_text "$err" 'the job script cannot be saved, but its mpirun runs'
+interrupt stop
+finish
+expect_code 66 "$what"
+
 begin_case "a step that cannot be undone is named" first <<'EOF'
 . "$monitor"
 mpirun -n 1 "$change" first

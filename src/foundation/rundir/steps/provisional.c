@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 static const char *path_in(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry)
@@ -71,15 +72,42 @@ bool cairn_provisional_is_revoked(const char *step)
     return has(step, RUNDIR_STEP_REVOKED);
 }
 
+/* UINT64_MAX if that cannot be told. */
+static uint64_t newest_snapshot(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    uint64_t newest = 0;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOTS, NULL);
+    if (cairn_rundir_list(path, RUNDIR_SNAPSHOT, &numbers, &count, NULL) != CAIRN_OK) {
+        return UINT64_MAX;
+    }
+    for (size_t i = 0; i < count && newest == 0; i++) {
+        (void)cairn_rundir_numbered(path, dir, RUNDIR_COMMIT, numbers[i], NULL);
+        newest = access(path, F_OK) == 0 ? numbers[i] : 0;
+    }
+    free(numbers);
+    return newest;
+}
+
 bool cairn_provisional_has_firm_rival(const char *dir)
 {
+    const uint64_t saved = newest_snapshot(dir);
     char step[CAIRN_PATH_BYTES];
 
     for (uint64_t number = 1;; number++) {
         if (cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL) != CAIRN_OK || access(step, F_OK) != 0) {
             return false;
         }
-        if (!has(step, RUNDIR_STEP_RESULT) && has(step, RUNDIR_STEP_REQUEST) && !has(step, RUNDIR_STEP_PROVISIONAL)) {
+        if (has(step, RUNDIR_STEP_RESULT)) {
+            continue;
+        }
+        const bool is_requested = has(step, RUNDIR_STEP_REQUEST); /* the mark comes before the request */
+        const uint64_t attempt = cairn_provisional_attempt(step);
+
+        if (attempt == 0 ? is_requested : attempt <= saved) {
             return true;
         }
     }
