@@ -12,6 +12,7 @@
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/requeued.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -35,7 +36,12 @@ static cairn_run_record summary_of(const char *dir)
 
 bool contents_is_finished(const char *dir)
 {
-    return summary_of(dir).finished;
+    return summary_of(dir).finished && !cairn_requeued_is_pending(dir);
+}
+
+uint32_t contents_launches(const char *dir)
+{
+    return summary_of(dir).launches;
 }
 
 bool contents_is_own_status(const char *dir, int status)
@@ -43,7 +49,8 @@ bool contents_is_own_status(const char *dir, int status)
     const uint32_t launches = summary_of(dir).launches;
     cairn_ending ending;
 
-    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status;
+    return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status &&
+           !cairn_requeued_is_pending(dir);
 }
 
 static uint64_t newest_snapshot(const char *dir)
@@ -106,6 +113,38 @@ void contents_progress(const char *dir, cairn_pack *text)
                       has_live_step ? snapshots : saved);
 }
 
+static bool describe_obstacle(const char *part, const char *name, char *text, size_t capacity)
+{
+    const uint32_t launches = summary_of(part).launches;
+    char obstacle[512] = "";
+
+    if (launches > 0) {
+        cairn_obstacle_read(part, launches - 1, obstacle, sizeof obstacle);
+    }
+    if (obstacle[0] != '\0') {
+        (void)snprintf(text, capacity, "%s%s", name, obstacle);
+    }
+    return obstacle[0] != '\0';
+}
+
+bool contents_find_obstacle(const char *dir, char *text, size_t capacity)
+{
+    char step[CAIRN_PATH_BYTES];
+    char name[48];
+
+    if (describe_obstacle(dir, "", text, capacity)) {
+        return true;
+    }
+    for (uint64_t number = 1; find_step(step, dir, number); number++) {
+        (void)snprintf(name, sizeof name, "step %" PRIu64 ": ", number);
+        if (cairn_step_result_read(step, &(int){0}, NULL) != CAIRN_OK &&
+            describe_obstacle(step, name, text, capacity)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool take_computed(const char *part)
 {
     char path[CAIRN_PATH_BYTES];
@@ -161,11 +200,10 @@ void contents_describe_newest(const char *dir, char *text, size_t capacity)
 bool contents_awaits_job(const char *dir)
 {
     char step[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
 
     for (uint64_t number = cairn_step_count(dir); number > 0 && find_step(step, dir, number); number--) {
-        (void)cairn_rundir_child(path, step, RUNDIR_STEP_JOB, 0, NULL);
-        if (access(path, F_OK) == 0 && cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+        if (cairn_rundir_has(step, RUNDIR_SBATCH_AWAITED) &&
+            cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
             return true;
         }
     }

@@ -106,13 +106,15 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
         const char *const variable = task->items[i] + 1;
         const bool is_restored = field == TASK_VARIABLE && translation_restores(t, variable);
         const char *const own = is_restored ? cairn_strings_find(of_script, variable) : NULL;
-        const bool is_overlap =
-            cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP)), variable);
+        const bool is_scripts_only =
+            cairn_scheduler_lists(CAIRN_ARGV(cairn_scheduler_variable_name(SCHEDULER_OVERLAP),
+                                             cairn_scheduler_variable_name(SCHEDULER_RESTARTS)),
+                                  variable);
         /* --overcommit gives all tasks of a host one core. */
         const bool is_confining = (field == TASK_CPUS || field == TASK_HOLDER) && t->is_relaxed;
         const char *const of_survey = t->call.dialect->survey_variable;
         const bool is_dropped =
-            is_restored ? is_overlap || (of_survey != NULL && strcmp(variable, of_survey) == 0) : is_confining;
+            is_restored ? is_scripts_only || (of_survey != NULL && strcmp(variable, of_survey) == 0) : is_confining;
 
         if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);

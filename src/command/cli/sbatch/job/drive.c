@@ -43,7 +43,8 @@ static bool is_superseded(const job *j)
     cairn_strings stored = {0};
     const bool is = fields_read(j->dir, RUNDIR_SBATCH_STATE, &stored, NULL) == CAIRN_OK &&
                     (!fields_equal(&stored, "job", j->start.id) || fields_get(&stored, "continues") != NULL ||
-                     fields_number(&stored, "restarts") != j->start.restarts);
+                     fields_number(&stored, "restarts") != j->start.restarts ||
+                     fields_number(&stored, "starts") != fields_number(&j->state, "starts"));
 
     cairn_strings_free(&stored);
     return is;
@@ -96,10 +97,12 @@ static int ask(job *j)
     case JOB_ASK_FATE:
         return (int)cairn_scheduler_fate_of(&j->start, &said);
     case JOB_ASK_SUCCESSOR:
-        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !slurm_job_is_active(&said);
+        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
     case JOB_REQUEUE:
-        NOTE("%s; requeueing", j->course.why);
-        return (int)cairn_scheduler_requeue(&j->start, false);
+        if (submitter()->chains == NULL || !submitter()->chains->is_only_way) {
+            NOTE("%s; requeueing", j->course.why);
+        }
+        return (int)cairn_scheduler_requeue(&j->start, job_again_holds(j));
     case JOB_AWAIT_SYSTEM:
         NOTE("the batch system does not respond");
         j->silent_since = j->silent_since > 0 ? j->silent_since : cairn_monotonic();
@@ -124,6 +127,18 @@ static int ask(job *j)
         return 0;
     default:
         cairn_broken("no action \"%s\" in a start", job_action_text(j->course.action));
+    }
+}
+
+/* Such a command begins again in each start, so only a longer start gets past it. */
+static void name_obstacle(const job *j)
+{
+    char obstacle[600];
+
+    if (fields_number(&j->state, "idle") > 0 && j->course.exit_status == CAIRN_EXIT_GAVE_UP &&
+        contents_find_obstacle(j->dir, obstacle, sizeof obstacle)) {
+        slurm_log(NULL, j->start.id, "%s. It has not ended within one allocation: resume with a longer --time",
+                  obstacle);
     }
 }
 
@@ -174,9 +189,11 @@ static int act(job *j)
         (void)save(j, NULL);
         return 0;
     case JOB_ANNOUNCE_END:
+        name_obstacle(j);
         job_explain_unfit(j, NULL);
         NOTE("%s", why);
-        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn sbatch --resume %s", why, j->start.id);
+        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn %s --resume %s", why, submitter()->command,
+                  j->start.id);
         return 0;
     case JOB_RECORD_END:
         fields_set(&j->state, "status", "%d", j->course.exit_status);

@@ -12,7 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAIL_BYTES 512
+#define TAIL_BYTES         512
+#define COPY_BYTES         65536
+#define MESSAGES_BYTES_MAX ((size_t)1 << 20)
 
 static bool asks_to_append(const cairn_strings *submission)
 {
@@ -21,10 +23,15 @@ static bool asks_to_append(const cairn_strings *submission)
     return mode != NULL && strchr("aA", mode[0]) != NULL;
 }
 
+static bool has_own_log(const cairn_strings *submission)
+{
+    return fields_get(submission, "own-log") != NULL ||
+           (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+}
+
 void job_log_declare(const cairn_strings *submission)
 {
-    const bool is_own = fields_get(submission, "own-log") != NULL ||
-                        (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+    const bool is_own = has_own_log(submission);
 
     cairn_config_set(CONFIG_OWN_LOG, is_own ? "1" : NULL);
     if (is_own) {
@@ -91,6 +98,40 @@ void job_log_truncate(const cairn_strings *submission, const char *dir)
 
 /* ---------------------------------------------------------------- later starts */
 
+/* Only a name with the job's id shows that no other job has opened the new file. */
+void job_log_continue(const cairn_strings *submission, const cairn_strings *state)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        const char *const first = fields_get(state, fd == STDOUT_FILENO ? "output" : "error");
+
+        if (first == NULL || !cairn_output_fd_is_file(fd) || !cairn_proc_fd_path(fd, path) ||
+            strcmp(path, first) == 0) {
+            continue;
+        }
+        int log = open(first, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+
+        if (log >= 0 && !cairn_output_fds_are_one(fd, log)) {
+            const bool is_unused = fields_get(submission, "own-log") != NULL && cairn_output_fd_size(fd) == 0;
+
+            if (dup2(log, fd) == fd && is_unused) {
+                (void)unlink(path);
+            }
+        }
+        cairn_close(&log);
+    }
+}
+
+void job_log_begin_again(const cairn_strings *submission)
+{
+    const bool empties = has_own_log(submission) && truncates(submission);
+
+    for (int fd = STDOUT_FILENO; empties && fd <= STDERR_FILENO; fd++) {
+        (void)!ftruncate(fd, 0); /* it may be no regular file */
+    }
+}
+
 /* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***"
  * may follow an incomplete line of the script. */
 size_t job_log_find_notice(const char *text, const char *id)
@@ -144,8 +185,46 @@ void job_log_note_paths(cairn_strings *state)
     char path[CAIRN_PATH_BYTES];
 
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-        if (cairn_proc_fd_path(fd, path) && path[0] == '/') {
+        const bool is_found = submitter()->find_log != NULL ? fd != STDIN_FILENO && submitter()->find_log(fd, path)
+                                                            : cairn_proc_fd_path(fd, path) && path[0] == '/';
+        if (is_found) {
             fields_set(state, names[fd], "%s", path);
         }
+    }
+}
+
+/* ---------------------------------------------------------------- a spooled log */
+
+static void prepend(int fd, int earlier)
+{
+    int own = cairn_output_fd_reopen(fd);
+    char *messages = NULL;
+    size_t bytes = 0;
+    char buffer[COPY_BYTES];
+
+    if (own >= 0 && cairn_file_read_fd(own, "the log", MESSAGES_BYTES_MAX, &messages, &bytes, NULL) == CAIRN_OK &&
+        ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0) {
+        for (ssize_t count; (count = cairn_read_all(earlier, buffer, sizeof buffer)) > 0;) {
+            (void)cairn_write_all(fd, buffer, (size_t)count);
+        }
+        (void)cairn_write_all(fd, messages, bytes);
+    }
+    free(messages);
+    cairn_close(&own);
+}
+
+void job_log_keep_earlier(void)
+{
+    const int last = cairn_output_fds_are_one(STDOUT_FILENO, STDERR_FILENO) ? STDOUT_FILENO : STDERR_FILENO;
+    char path[CAIRN_PATH_BYTES];
+
+    for (int fd = STDOUT_FILENO; fd <= last && submitter()->find_log != NULL; fd++) {
+        const char *const local = submitter()->find_log(fd, path) ? strchr(path, '/') : NULL;
+        int earlier = local != NULL ? open(local, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+
+        if (cairn_output_fd_is_file(earlier) && !cairn_output_fds_are_one(fd, earlier)) {
+            prepend(fd, earlier);
+        }
+        cairn_close(&earlier);
     }
 }
