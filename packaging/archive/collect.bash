@@ -103,7 +103,7 @@ set_paths() {
         readelf -d "$file" | grep -q NEEDED || continue
         path=\$ORIGIN/$(realpath --relative-to="${file%/*}" "$tree/$carrier/lib")
         case ${file#"$tree"/libexec/cairn/} in
-        transparent/*.so | transparent/cairn-fabric) path=\$ORIGIN ;;
+        transparent/*.so | transparent/cairn-fabric | transparent/cairn-container) path=\$ORIGIN ;;
         transparent/cairn-standin | carrier/lib/ucx/*) path=\$ORIGIN:$path ;;
         esac
         patchelf --force-rpath --set-rpath "$path" "$file"

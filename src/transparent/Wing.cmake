@@ -105,6 +105,8 @@ file(GLOB container_files CONFIGURE_DEPENDS transparent/container/*.c)
 add_executable(cairn_container ${container_files})
 target_link_libraries(cairn_container PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_container PRIVATE LINKER:--as-needed)
+set_property(TARGET cairn_container APPEND PROPERTY BUILD_RPATH $ORIGIN)
+set_property(TARGET cairn_container APPEND PROPERTY INSTALL_RPATH $ORIGIN)
 cairn_tool(cairn_container cairn-container)
 
 add_executable(cairn_task transparent/task/main.c transparent/task/holder.c)

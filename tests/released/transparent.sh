@@ -4,7 +4,8 @@
 # "incomplete", and keeps overwriting a file. The copies of the program and its libraries are left
 # out, so a resumed run reads everything else, and is then refused. A second sample has an image of
 # version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one. A third
-# has version 3, with a forked child, a System V segment and a memfd.
+# has version 3, with a forked child, a System V segment and a memfd. A fourth has version 4, with
+# a container of bubblewrap.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"
@@ -19,7 +20,7 @@ resume() {
     run "$cairn" run --transparent -n "${1:-1}" --dir transparent -- ./tiny
 }
 
-for sample in '' -2 -3; do
+for sample in '' -2 -3 -4; do
     echo "- the parts, the journal and the lists of mapped files of transparent$sample"
     unpack "$sample"
     run "$cairn" list transparent
@@ -33,7 +34,7 @@ for sample in '' -2 -3; do
     expect_code 0 "cairn verify without the lists"
 done
 
-for version in 2 3; do
+for version in 2 3 4; do
     echo "- an image of version $version"
     unpack "-$version"
     resume
