@@ -147,11 +147,13 @@ write_job <<JOB
 printf '%s\n' a b | while read -r word; do $in_directory sh -c 'echo "\$0"' "\$word"; done
 echo input | $in_directory cat - <(echo substituted) >results/piped
 $in_directory env | grep -Ev '^(LD_PRELOAD|UCX_VFS_ENABLE|_)=' | sort >results/environment
+echo 'echo "no interpreter line"' >results/plain && chmod +x results/plain && $in_directory /data/plain
 $in_directory missing 2>/dev/null; echo "status \$?"
 JOB
 run_plainly "streams, variables and statuses are those of the runtime"
 run_transparent --script --interval off -- "$job"
 expect_reference
+[ "$(grep -c warning "$err")" = 1 ] || fail "$what: not only the missing program is reported"
 
 write_job <<JOB
 $in_directory phases other >results/other &
@@ -213,7 +215,7 @@ expect_code 85 "$what"
 expect_no_text "$err" 'no last snapshot' "$what"
 open_gates
 run_transparent --script --interval off -- "$job"
-expect_text "$err" 'ids are emulated .it has a container' "$what"
+expect_no_text "$err" 'warning|from the beginning' "$what"
 expect_reference
 
 write_job <<JOB

@@ -6,6 +6,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
@@ -233,7 +234,8 @@ static int run_command(const cairn_container_call *call, char **argv, const cont
     }
     errno = ENOMEM;
     if (!words.has_failed && !variables.has_failed) {
-        (void)execvpe(report[CAIRN_REPORT_PROGRAM], words.items, variables.items);
+        environ = variables.items;
+        (void)cairn_exec(report[CAIRN_REPORT_PROGRAM], words.items, NULL);
     }
     return fail("cannot execute", report[CAIRN_REPORT_PROGRAM]);
 }

@@ -1,6 +1,7 @@
 #include "transparent/image/container/paths.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/mount_table.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -30,11 +31,14 @@ const char *cairn_container_path(pid_t holder, const char *shown, uint64_t inode
     char inside[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (holder == 0 || shown[0] != '/' || cairn_path_is_within(shown, "/proc") || cairn_path_is_within(shown, "/sys")) {
+    if (holder == 0 || shown[0] != '/') {
         return shown;
     }
     (void)cairn_path_format(inside, NULL, PREFIX "%d/root%s", (int)holder, shown);
     if (lstat(inside, &about) != 0 || about.st_ino != inode || (!S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode))) {
+        return shown;
+    }
+    if (cairn_fs_kind_of(cairn_fs_type_at(inside)) == CAIRN_FS_VIRTUAL) {
         return shown;
     }
     /* The paths that begin at an open directory must lead to the container's files. */

@@ -121,11 +121,26 @@ void cairn_restore_executable(cairn_image_restore *restore, size_t index)
     cairn_close(&executable);
 }
 
+/* Go is known by its handler for this signal. */
+static bool has_go(const cairn_image_restore *restore)
+{
+    bool is_found = false;
+
+    for (size_t i = 0; i < restore->image.process_count && !is_found; i++) {
+        is_found = cairn_proc_catches(restore->processes[i].pid, SIGURG);
+    }
+    return is_found;
+}
+
+/* With a container every resume translates the ids, so only a program that will notice is told. */
 static void warn_of_translation(const cairn_image_restore *restore)
 {
     const cairn_tree_control_namespace *request = &restore->tree->control->namespace;
     char cause[128] = "an earlier resume has translated them";
 
+    if (restore->container_count > 0 && !has_go(restore)) {
+        return;
+    }
     if (restore->container_count > 0) {
         (void)snprintf(cause, sizeof cause, "it has a container");
     } else if (request->parent_id != 0) {
