@@ -2,10 +2,10 @@
 # timeout: 900
 # long
 # covers: src/command/cli/sbatch src/command/supervisor/steps tests/cluster/centres
-# Job scripts in the styles of computing centres' examples, on a real Slurm. An ordinary user submits
-# each of centres/NAME.sbatch with plain sbatch, and unchanged with `cairn sbatch`. The second job
-# meets a time limit, a preemption and a lost node, each while its program waits at a gate. Its
-# files, its log and its exit status must be those of the first. All scripts run side by side.
+# Job scripts in the styles of computing centres' examples, on a real Slurm. A user submits each of
+# centres/NAME.sbatch with plain sbatch, and unchanged with `cairn sbatch`. The second job meets a
+# time limit, a preemption and a lost node, each while its program waits at a gate. Its files, its
+# log and its exit status must be those of the first. All scripts run side by side.
 #
 #   centres.sh [NAME...]    only these scripts; KEEP names a directory for the files of failed ones
 # shellcheck source-path=SCRIPTDIR source=../mpi/common.sh

@@ -1,4 +1,5 @@
 #!/bin/tcsh
+# shellcheck disable=SC1071 # it is not a Bourne shell
 # The C shell, as weather and climate models use it.
 #SBATCH -J cshell
 #SBATCH -n 2

@@ -34,14 +34,15 @@ install_software() {
     export PATH=$bin:$PATH OMP_NUM_THREADS=1
 }
 
-# Makes the image, which has only the program, and lets users mount it on the nodes, as udev would.
+# Makes the image, which has only a shell and the program, and lets users mount it on the nodes, as udev would.
 install_apptainer() {
     local host root=$room/image
     conda_install apptainer || return
     PATH=$PATH:$mpi_prefix/bin
     export APPTAINER_QUIET=true # srun would mix its notices with the program's output in any order
     mkdir -p "$root"/{bin,data,etc} "$room/apptainer" && touch "$root"/etc/{passwd,group} &&
-        gcc -O1 -static -Wno-unknown-pragmas "$here/solver.c" -o "$root/bin/solver" &&
+        cp -L /bin/sh "$room/home/bin/solver" "$root/bin" &&
+        ldd /bin/sh | grep -o '/[^ ]*' | xargs cp -L --parents -t "$root" &&
         HOME=$room/apptainer apptainer --silent build "$room/home/solver.sif" "$root" ||
         give_up "the image cannot be built"
     for host in "${nodes[@]}"; do
