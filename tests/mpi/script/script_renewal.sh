@@ -2,8 +2,8 @@
 # After a requeue, steps and serial commands get the variables of the present allocation. Those of
 # the user and of the script stay, also if the run is resumed from another shell.
 # wide
-# covers: src/foundation/rundir/steps/renewal src/transparent/image/agent/renewal.c
-# covers: src/command/supervisor/translation/present
+# covers: src/foundation/rundir/steps/renewal.c src/transparent/image/agent/renewal.c
+# covers: src/command/supervisor/translation/present.c
 # shellcheck source=tests/mpi/script/phases.bash
 . "$(dirname "$0")/phases.bash"
 
