@@ -1,4 +1,5 @@
-/* What `cairn qsub` reads: the options and directives of Grid Engine and PBS, ids and dependencies. */
+/* What `cairn qsub` reads: the options and directives of Grid Engine and PBS, ids and
+ * dependencies. */
 #include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
 #include "foundation/base/text.h"

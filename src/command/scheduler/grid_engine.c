@@ -223,8 +223,8 @@ static bool is_overdue(void)
     return read_seconds_left("", &seconds) && seconds < 1;
 }
 
-/* Many sites allow no qstat on their compute nodes. A job that cannot ask counts as running: at worst
- * it asks in vain to be requeued, since Grid Engine ignores that after qdel. */
+/* Many sites allow no qstat on their compute nodes. A job that cannot ask counts as running: at
+ * worst it asks in vain to be requeued, since Grid Engine ignores that after qdel. */
 static bool read_job(const char *id, cairn_scheduler_job *job)
 {
     char plain[CAIRN_JOB_ID_BYTES] = "";
@@ -250,8 +250,8 @@ static bool read_job(const char *id, cairn_scheduler_job *job)
     return true;
 }
 
-/* The exit status has no effect after h_rt, or with FORBID_RESCHEDULE. qmod needs a job with -r y, and
- * the next start may begin before this one has ended. */
+/* The exit status has no effect after h_rt, or with FORBID_RESCHEDULE. qmod needs a job with -r y,
+ * and the next start may begin before this one has ended. */
 static cairn_requeue_reply requeue(const char *id, bool holds)
 {
     char path[CAIRN_PATH_BYTES];

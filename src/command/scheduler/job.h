@@ -60,8 +60,8 @@ cairn_scheduler_start cairn_scheduler_this_start(void);
 
 /* Makes the functions of this header ask that system, or with NULL that of this job. */
 void cairn_scheduler_choose(const cairn_scheduler *system);
-/* Writes an id of any system, such as "123[4].server" or "123.4", as "123_4", or as "123" if it is no
- * task. Returns false, and writes nothing, if the text is no id. Drivers take both forms. */
+/* Writes an id of any system, such as "123[4].server" or "123.4", as "123_4", or as "123" if it is
+ * no task. Returns false, and writes nothing, if the text is no id. Drivers take both forms. */
 bool cairn_scheduler_plain_id(const char *text, char id[CAIRN_JOB_ID_BYTES]);
 /* Writes and returns an id as the system's commands take it. */
 const char *cairn_scheduler_own_id(const char *id, char own[CAIRN_JOB_ID_BYTES]);

@@ -14,8 +14,8 @@
 #define UNKNOWN_JOB  153
 #define FINISHED_JOB 35
 
-/* The value in the line "    NAME = VALUE" of `qstat -f`, with the lines after it; or NULL. An empty
- * line ends a job. */
+/* The value in the line "    NAME = VALUE" of `qstat -f`, with the lines after it; or NULL. An
+ * empty line ends a job. */
 static const char *find_attribute(const char *text, const char *name)
 {
     for (const char *line = strchr(text, '\n'); line != NULL && line[1] != '\n'; line = strchr(line + 1, '\n')) {
@@ -95,8 +95,8 @@ static bool read_seconds_left(const char *id, double *seconds)
     return has_responded;
 }
 
-/* A job has the state R until its processes have ended. Only its comment shows a qdel, and only the time
- * shows that it has reached its limit. */
+/* A job has the state R until its processes have ended. Only its comment shows a qdel, and only the
+ * time shows that it has reached its limit. */
 static bool read_job(const char *id, cairn_scheduler_job *job)
 {
     char *const text = pbs_describe(CAIRN_ARGV(id));

@@ -8,11 +8,11 @@
 
 extern const cairn_scheduler cairn_pbs;
 
-/* The output of `qstat -f` for these jobs, to be freed. It lacks those that are over. NULL: the server
- * does not respond. */
+/* The output of `qstat -f` for these jobs, to be freed. It lacks those that are over. NULL: the
+ * server does not respond. */
 char *pbs_describe(const char *const *ids);
-/* Copies an attribute of the first job in such a text, which may be NULL. Returns false, with the value
- * "", if it has none or the value is too long. */
+/* Copies an attribute of the first job in such a text, which may be NULL. Returns false, with the
+ * value "", if it has none or the value is too long. */
 bool pbs_attribute(const char *text, const char *name, char value[CAIRN_PATH_BYTES]);
 
 #endif

@@ -102,7 +102,8 @@ expect_text "$work/$log" "cancelled. To resume the run: cairn qsub --resume ${id
 held=$(typed cairn qsub -h --resume "$id") || give_up "$what: --resume"
 typed cairn stop "$held" >/dev/null && typed qrls "$held"
 until_true 30 is_queue_empty || give_up "$what: the stopped job does not end"
-[ "$(grep -cx "$first" "$work/$log")" -eq 1 ] || show=$work/$log fail "$what: a job that did not run has changed the log"
+[ "$(grep -cx "$first" "$work/$log")" -eq 1 ] ||
+    show=$work/$log fail "$what: a job that did not run has changed the log"
 ln -s open "$work/gate"
 typed timeout "$patience" cairn qsub -W block=true --resume run >/dev/null
 [ $? -eq 3 ] || fail "$what: block=true has not returned the script's status"

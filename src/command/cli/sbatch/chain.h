@@ -43,7 +43,8 @@ bool chain_list_tasks(const char *dir, cairn_strings *tasks);
 bool chain_translate(const char *list, cairn_pack *result);
 
 /* Waits for the end of the run in `dir`, or of all those of an array, that job `id` has begun.
- * Returns the highest exit status. With `cancels`, SIGINT and SIGTERM cancel the jobs, as in qsub. */
+ * Returns the highest exit status. With `cancels`, SIGINT and SIGTERM cancel the jobs, as in
+ * qsub. */
 int chain_wait(const char *dir, const char *id, bool cancels);
 /* The body of the job that stands for a whole array, whose tasks are chains, in dependencies. */
 int chain_gate(const char *array_dir, const char *array);

@@ -33,7 +33,8 @@ static void refuse(batch_request *request, const char *word, const char *why)
 
 /* ---------------------------------------------------------------- options */
 
-/* A site's version may have more options. The word after such a one is its value, unless it is a file. */
+/* A site's version may have more options. The word after such a one is its value, unless it is a
+ * file. */
 static size_t count_values(const qsub_syntax *syntax, const char *word, const char *next)
 {
     struct stat file;
@@ -87,7 +88,8 @@ static void take_option(reader *r, const char *word, const char *const *values, 
     }
 }
 
-/* In "depend=afterok:1,afterany:2,block=true", only a comma before NAME= begins another attribute. */
+/* In "depend=afterok:1,afterany:2,block=true", only a comma before NAME= begins another
+ * attribute. */
 static void take_attributes(reader *r, const char *list)
 {
     cairn_strings attributes = {0};
@@ -168,8 +170,8 @@ size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const 
 
 /* ---------------------------------------------------------------- directives */
 
-/* Returns whether the line stays as it is. Only qsub knows exactly how it reads a line, so the others
- * are not rewritten: their remaining options go to the command line. */
+/* Returns whether the line stays as it is. Only qsub knows exactly how it reads a line, so the
+ * others are not rewritten: their remaining options go to the command line. */
 static bool read_directive(batch_request *request, const qsub_syntax *syntax, const char *text)
 {
     char **const words = request_split_directive(text);

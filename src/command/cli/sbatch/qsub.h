@@ -18,8 +18,8 @@ typedef struct qsub_option {
     const char *word;
     qsub_value value;
     qsub_use use;
-    /* Its name in `seen`, which is that of sbatch's option with the same meaning if there is one; or
-     * why it is refused; or NULL. */
+    /* Its name in `seen`, which is that of sbatch's option with the same meaning if there is one;
+     * or why it is refused; or NULL. */
     const char *meaning;
     const char *part; /* the row matches only a value that has this text, and notes what follows it */
 } qsub_option;
@@ -28,15 +28,16 @@ typedef struct qsub_syntax {
     const char *directive;
     const qsub_option *options; /* ends with a row of zeros */
     const char *flags, *others; /* the options without a row, with a space before and after each */
-    /* POSIX has options of one letter, which may be joined; directives only before the first command;
-     * and no arguments for a script. Its -W takes a list of attributes. */
+    /* POSIX has options of one letter, which may be joined; directives only before the first
+     * command; and no arguments for a script. Its -W takes a list of attributes. */
     bool is_posix;
 } qsub_syntax;
 
 /* Reads options up to the first other word, and returns its index. */
 size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const char *const *words);
-/* Reads the directives, which begin with `prefix` unless that is NULL, and the lines #CAIRN. `passed`
- * gets the lines that stay as they are, and `moved` the options for each job from the other lines. */
+/* Reads the directives, which begin with `prefix` unless that is NULL, and the lines #CAIRN.
+ * `passed` gets the lines that stay as they are, and `moved` the options for each job from the
+ * other lines. */
 void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *script);
 /* Adds an option for each job to a submission, unless `seen` has `meaning`. */
 void qsub_add_default(cairn_strings *submission, const cairn_strings *seen, const char *meaning, const char *word,

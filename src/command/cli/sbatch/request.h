@@ -31,8 +31,8 @@ void request_discard(batch_request *request);
 size_t request_read_own(batch_request *request, const char *const *words);
 /* Reads the rest of a line #CAIRN. */
 void request_read_own_directive(batch_request *request, const char *text);
-/* Splits the rest of a line into words, up to a # that is not quoted. One free() releases them. NULL: a
- * quote is not closed. */
+/* Splits the rest of a line into words, up to a # that is not quoted. One free() releases them.
+ * NULL: a quote is not closed. */
 char **request_split_directive(const char *text);
 
 /* Returns why sbatch would refuse a script, or NULL. */

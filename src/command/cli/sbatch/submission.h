@@ -1,6 +1,6 @@
-/* A submission is all that `cairn sbatch` or `cairn qsub` was given, as fields (fields.h). It travels
- * inside the script that the batch system gets, which only calls `cairn slurm-job run`. The job stores
- * it in DIR, from where later jobs of the run are submitted.
+/* A submission is all that `cairn sbatch` or `cairn qsub` was given, as fields (fields.h). It
+ * travels inside the script that the batch system gets, which only calls `cairn slurm-job run`. The
+ * job stores it in DIR, from where later jobs of the run are submitted.
  *
  *   token      tells it from other submissions; all jobs of a chain share it
  *   system     the key of its batch system; without one, Slurm
@@ -47,8 +47,8 @@ double submission_total_time(const cairn_strings *submission, double standard);
 void submission_wrap(const cairn_strings *submission, cairn_pack *text);
 cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error);
 
-/* Calls sbatch or qsub, with `words` after the submission's own, and returns its exit status. Its errors go
- * to the descriptor `errors`. The caller frees *output, which may be NULL. */
+/* Calls sbatch or qsub, with `words` after the submission's own, and returns its exit status. Its
+ * errors go to the descriptor `errors`. The caller frees *output, which may be NULL. */
 int submission_send(const cairn_strings *submission, const cairn_strings *words, int errors, char **output);
 
 #endif

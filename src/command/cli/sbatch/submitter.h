@@ -19,17 +19,19 @@ typedef struct submitter_chains {
     bool has_single_tasks; /* the successor of a task is an array that has only this task */
     /* Adds the options of a job that starts when the one in `state` has ended. */
     void (*add_predecessor)(const cairn_strings *state, cairn_strings *words);
-    /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or NULL. */
+    /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or
+     * NULL. */
     char *(*list_dependents)(bool has_each_task);
     /* Like dependency_rewrite. */
     bool (*rewrite)(const char *list, void (*change)(struct dependency *term, void *context), void *context,
                     cairn_pack *result);
     bool (*set_dependencies)(const char *id, const char *list);
-    /* Submits a small job that runs `cairn slurm-job gate DIR ARRAY` once the jobs in `after`, which
-     * colons separate, have ended. */
+    /* Submits a small job that runs `cairn slurm-job gate DIR ARRAY` once the jobs in `after`,
+     * which colons separate, have ended. */
     bool (*submit_gate)(const char *name, const char *dir, const char *array, const char *after,
                         char id[CAIRN_JOB_ID_BYTES]);
-    /* The exit status of this job once another has taken its place, if that is not always 85. May be NULL. */
+    /* The exit status of this job once another has taken its place, if that is not always 85. May
+     * be NULL. */
     int (*status_of_link)(void);
 } submitter_chains;
 
@@ -41,8 +43,8 @@ typedef struct cairn_scheduler_submitter {
     bool (*read_cluster)(char name[CAIRN_JOB_WORD_BYTES]);
 
     const qsub_syntax *syntax; /* NULL: that of sbatch (request.h) */
-    /* Adds to a new submission what follows from the options in `seen`, and prints warnings. Returns
-     * why it is refused, or NULL. Only a system with a `syntax` has it. */
+    /* Adds to a new submission what follows from the options in `seen`, and prints warnings.
+     * Returns why it is refused, or NULL. Only a system with a `syntax` has it. */
     const char *(*complete)(const cairn_strings *seen, cairn_strings *submission);
     /* Adds the first options of each call of the command, and the changes of its environment. */
     void (*prepare_call)(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment);
@@ -50,7 +52,8 @@ typedef struct cairn_scheduler_submitter {
     void (*continue_job)(const cairn_strings *state, cairn_strings *submission, cairn_strings *words);
     /* Finds the id in the command's output, and the cluster if that names one. */
     bool (*parse_submitted)(const char *output, char id[CAIRN_JOB_ID_BYTES], char cluster[CAIRN_JOB_WORD_BYTES]);
-    /* The ids of the user's jobs, one a line, to be freed; or NULL. An array may stand for its tasks. */
+    /* The ids of the user's jobs, one a line, to be freed; or NULL. An array may stand for its
+     * tasks. */
     char *(*list_jobs)(void);
     void (*cancel)(const char *id);
     const submitter_chains *chains; /* NULL: a run has only one job */
@@ -72,15 +75,15 @@ extern const cairn_scheduler_submitter *const cairn_scheduler_submitters[];
 const cairn_scheduler_submitter *submitter(void);
 /* Whether a job's id that the user gives may be one of this system. */
 bool submitter_may_be(const cairn_scheduler_submitter *one);
-/* Chooses the system that has this command, also for command/scheduler/job.h. Returns NULL if there are
- * several and none is installed. */
+/* Chooses the system that has this command, also for command/scheduler/job.h. Returns NULL if there
+ * are several and none is installed. */
 const cairn_scheduler_submitter *submitter_choose(const char *command);
 /* The system for which a submission was made. */
 const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission);
 /* The command with which the run in DIR was submitted. */
 const char *submitter_command_of(const char *dir);
-/* Asks the system to which DIR was last submitted about a job. Returns its name, or NULL if it does not
- * respond. */
+/* Asks the system to which DIR was last submitted about a job. Returns its name, or NULL if it does
+ * not respond. */
 const char *submitter_read_job(const char *dir, const char *id, cairn_scheduler_job *job);
 /* cairn_scheduler_this_start, with the id in the notation of this directory. */
 cairn_scheduler_start submitter_this_start(void);

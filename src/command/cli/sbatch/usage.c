@@ -1,5 +1,5 @@
-/* The help of `cairn sbatch` and `cairn qsub`. Their options are read by request.c and qsub.c, since
- * most of them are the batch system's. */
+/* The help of `cairn sbatch` and `cairn qsub`. Their options are read by request.c and qsub.c,
+ * since most of them are the batch system's. */
 #include "command/cli/cli.h"
 
 static const cairn_usage_row rows[] = {

@@ -20,8 +20,8 @@ void job_log_begin_again(const cairn_strings *submission);
 void job_log_remove_notice(const char *id);
 /* The offset of that line in a text; the text's length if it has none. */
 size_t job_log_find_notice(const char *text, const char *id);
-/* Where the system replaces a log by this job's at its end: puts the present contents before this job's
- * messages. */
+/* Where the system replaces a log by this job's at its end: puts the present contents before this
+ * job's messages. */
 void job_log_keep_earlier(void);
 /* Notes the paths of the standard streams in a state (chain.h). */
 void job_log_note_paths(cairn_strings *state);

@@ -1,5 +1,5 @@
-/* `cairn qsub` on Grid Engine. A job that is requeued keeps its id and its logs, and what depends on it
- * goes on waiting, so a run needs no chain. */
+/* `cairn qsub` on Grid Engine. A job that is requeued keeps its id and its logs, and what depends
+ * on it goes on waiting, so a run needs no chain. */
 #include "command/scheduler/grid_engine.h"
 #include "command/cli/sbatch/submission.h"
 #include "command/scheduler/call.h"
@@ -90,8 +90,8 @@ static bool is_own_log(const char *pattern, bool is_array)
            (strstr(pattern, "$JOB_ID") != NULL && (!is_array || strstr(pattern, "$TASK_ID") != NULL));
 }
 
-/* The shell of -S runs only the script, so that its profile is read once, and under Cairn. env starts
- * the wrapper. Shells for single hosts are left to Grid Engine. */
+/* The shell of -S runs only the script, so that its profile is read once, and under Cairn. env
+ * starts the wrapper. Shells for single hosts are left to Grid Engine. */
 static void take_shell(const char *shell, const char *configuration, cairn_strings *submission)
 {
     const bool is_plain = strpbrk(shell, ":,$") == NULL;

@@ -1,5 +1,5 @@
-/* `cairn qsub` on OpenPBS and PBS Professional. Only operators may requeue a job there, so a run is a
- * chain of jobs. */
+/* `cairn qsub` on OpenPBS and PBS Professional. Only operators may requeue a job there, so a run is
+ * a chain of jobs. */
 #include "command/cli/sbatch/dependency.h"
 #include "command/scheduler/pbs.h"
 #include "command/cli/sbatch/submission.h"
@@ -357,9 +357,9 @@ static bool have_moved(char *dependents, const char *id)
     return have;
 }
 
-/* After qalter has given a job another predecessor, the former one still deletes it: with afterok if
- * it fails, and with afternotok if it succeeds. So a job that others have awaited with afterok exits
- * with 0, unless that would start one of them. A task has the dependents of its array. */
+/* After qalter has given a job another predecessor, the former one still deletes it: with afterok
+ * if it fails, and with afternotok if it succeeds. So a job that others have awaited with afterok
+ * exits with 0, unless that would start one of them. A task has the dependents of its array. */
 static int status_of_link(void)
 {
     const char *const array = getenv("PBS_ARRAY_ID");
