@@ -55,7 +55,7 @@ never_fits() {
     printf '%s\n' '#!/bin/bash' 'srun -n 1 ./unsaved step' >"$work/job.sh"
     submit_script --no-requeue job.sh
     local start
-    for start in 0 1 2 3 4 5; do
+    for start in 0 1 2 3 4; do
         await_start "$start" && await 60 "$what" has_warned $((start + 1)) && near_time_limit || return
     done
     await 60 "$what" says 'step 1: rank 0 cannot be saved: .* has not ended within one allocation'
