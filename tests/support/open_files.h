@@ -252,7 +252,7 @@ static inline cairn_status bed_save(bed *b, bool disturbs_nothing)
 {
     static const int hidden[] = {BED_CONTROL};
     const size_t count = b->in_second != NULL ? 2 : 1;
-    cairn_descriptors_process processes[2] = {{0, hidden, 1}, {0, hidden, 1}};
+    cairn_descriptors_process processes[2] = {{0, hidden, 1, 0}, {0, hidden, 1, 0}};
     cairn_tree_external externals[4];
     int first[2];
     int second[2];

@@ -83,7 +83,7 @@ static void add_cairn(const script_call *call, cairn_strings *words)
 }
 
 /* The options that request.h withholds follow the others. */
-static void add_options(const submitting *s, bool drops_quiet, const char *dependency, cairn_strings *words)
+static void add_options(const submitting *s, bool drops_quiet, const char *after, cairn_strings *words)
 {
     for (size_t i = 0; i < s->line.passed.count; i++) {
         cairn_strings_add(words, "%s", s->line.passed.items[i]);
@@ -99,8 +99,8 @@ static void add_options(const submitting *s, bool drops_quiet, const char *depen
             cairn_strings_add(words, "--%s=%s", *name, fields_get(&s->line.seen, *name));
         }
     }
-    if (dependency != NULL) {
-        cairn_strings_add(words, "--dependency=%s", dependency);
+    if (after != NULL) {
+        cairn_strings_add(words, "--dependency=%s", after);
     }
     words->has_failed |= s->line.passed.has_failed || s->line.seen.has_failed;
 }
@@ -116,7 +116,7 @@ static void add_words(char *const *words, cairn_strings *list)
 static cairn_status submit(submitting *s, int *result, cairn_error *error)
 {
     const script_call *const call = s->call;
-    const char *const dependency = fields_get(&s->line.seen, "dependency");
+    const char *const after = fields_get(&s->line.seen, "dependency");
     const bool is_unread = s->text == NULL && !has_option(s, "wrap");
     const bool is_own = s->text != NULL && call->submission.count > 0 && !s->line.is_heterogeneous &&
                         script_path_is_own(&call->submission, s->path, s->text);
@@ -127,7 +127,7 @@ static cairn_status submit(submitting *s, int *result, cairn_error *error)
                                     .omitted = "cairn: sbatch: warning: "}; /* the user has had them */
     cairn_pack translated = {0};
     const bool is_translated =
-        dependency != NULL && !s->line.is_heterogeneous && chain_translate(dependency, &translated);
+        after != NULL && !s->line.is_heterogeneous && chain_translate(after, &translated);
     cairn_step_request request = *call->request;
 
     request.arguments = (cairn_strings){0};
@@ -137,7 +137,7 @@ static cairn_status submit(submitting *s, int *result, cairn_error *error)
         cairn_strings_add(&request.arguments, "%s", call->request->arguments.items[0]);
     }
     if (watch.is_quiet || is_translated) {
-        add_options(s, watch.is_quiet, is_translated ? (const char *)translated.data : dependency, &request.arguments);
+        add_options(s, watch.is_quiet, is_translated ? (const char *)translated.data : after, &request.arguments);
         add_words(s->operands, &request.arguments);
     } else {
         add_words(call->request->arguments.items + 1, &request.arguments);
