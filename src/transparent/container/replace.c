@@ -203,6 +203,25 @@ static void add_variable(cairn_strings *variables, const char *variable, const c
     }
 }
 
+/* As in the runtimes, a text without an interpreter line is a shell's. Returns with errno set. */
+static void execute(const char *program, char *const *words)
+{
+    static cairn_strings of_shell;
+
+    (void)cairn_exec(program, words, NULL);
+    if (errno != ENOEXEC) {
+        return;
+    }
+    cairn_strings_add(&of_shell, "/bin/sh");
+    cairn_strings_add(&of_shell, "%s", program);
+    for (words++; *words != NULL; words++) {
+        cairn_strings_add(&of_shell, "%s", *words);
+    }
+    if (!of_shell.has_failed) {
+        (void)cairn_exec(of_shell.items[0], of_shell.items, NULL);
+    }
+}
+
 /* The agent adds Cairn's libraries to the environment. */
 static int run_command(const cairn_container_call *call, char **argv, const container *joined)
 {
@@ -235,7 +254,7 @@ static int run_command(const cairn_container_call *call, char **argv, const cont
     errno = ENOMEM;
     if (!words.has_failed && !variables.has_failed) {
         environ = variables.items;
-        (void)cairn_exec(report[CAIRN_REPORT_PROGRAM], words.items, NULL);
+        execute(report[CAIRN_REPORT_PROGRAM], words.items);
     }
     return fail("cannot execute", report[CAIRN_REPORT_PROGRAM]);
 }
