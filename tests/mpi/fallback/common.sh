@@ -93,7 +93,7 @@ end_case() {
     local name file
     finish
     expect_code 0 "$what"
-    printf '%s begins\n%s ends\n' $(printf '%s\n' "$@" | sed p) | diff - "$out" || fail "$what: the log differs"
+    printf '%s\n' "$@" | sed 's/.*/& begins\n& ends/' | diff - "$out" || fail "$what: the log differs"
     printf '%s\n' "$@" | diff - "$work/results" || fail "$what: the results differ"
     for name; do
         [ "$(cat "$work/$name.d"/*)" = new ] || fail "$what: $name has left other files"
