@@ -9,10 +9,11 @@ enum { DAYS = 2, DAY = 86400, COUNT = 2 };
 
 static unsigned published;
 
-static void publish(const char *text)
+static pid_t publish(const char *text)
 {
     CU_ASSERT(strchr(text, '%') != NULL);
     published++;
+    return 0;
 }
 
 static void show(cairn_progress_display *display, cairn_ranks *ranks, double now)
