@@ -17,10 +17,12 @@ step_devices() {
 #!/bin/bash
 tell='echo "$SLURM_PROCID with $CUDA_VISIBLE_DEVICES:" $(cat "$0"/gpu* 2>&1 | sed "s/.*: //")'
 srun --gpus-per-task=1 sh -c "$tell" "$1" | sort
-srun sh -c 'grep -c ":memory:.*/step_$SLURM_STEP_ID/task_$SLURM_LOCALID\$" /proc/self/cgroup'
+# Which of its numbers names a task's group depends on the version of Slurm.
+srun sh -c 'grep -Ec ":memory:.*/step_$SLURM_STEP_ID/task_($SLURM_LOCALID|$SLURM_PROCID)\$" /proc/self/cgroup'
 SCRIPT
     run_both --nodes=2 --ntasks-per-node=2 --gres=gpu:2
     expect_text "$log" '^3 with 0: Operation not permitted No such device' "$what"
+    expect_no_text "$log" '^0$' "$what"
     expect_no_text "$work/errors" 'outside' "$what"
     took "$what"
 }
