@@ -16,7 +16,7 @@ command -v patchelf >/dev/null || skip "there is no patchelf here (./dev test wi
 export TEST_SLURM_ROOT=$build/debian13-slurm
 unpack_debian13_slurm "$TEST_SLURM_ROOT" || skip "the packages of Debian 13 cannot be fetched, see above"
 
-[ $# -gt 0 ] || set -- site sbatch chain launchers killed
+[ $# -gt 0 ] || set -- sbatch killed chain job_steps launchers
 if [ "$1" = -- ]; then shift; else set -- bash "$top/tests/cluster/slurm.sh" "$@"; fi
 "$@" &
 running=$!
