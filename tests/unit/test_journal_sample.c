@@ -16,8 +16,7 @@ static jn_table old_inodes; /* by the present ones */
 static int read_payload(void *context, const jn_item *item, void *data)
 {
     (void)context;
-    return jn_read_payload(sources.directory, sources.origins[item->source].name, item->place, &item->entry,
-                           data);
+    return jn_read_payload(sources.directory, sources.origins[item->source].name, item->place, &item->entry, data);
 }
 
 static jn_reach reach(void *context, const jn_entry *root)

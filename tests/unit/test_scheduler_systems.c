@@ -83,8 +83,9 @@ static void pbs_and_torque(void)
     enter_job(CAIRN_ARGV("PBS_JOBID", "7[2].server", "PBS_NODEFILE", "nodes", "TZ", "EAST-9"));
     CU_ASSERT_STRING_EQUAL(cairn_scheduler_current()->name, "PBS");
     expect_hosts("b.site\na\nb.site\nb.site\n");
-    write_file("qstat", "#!/bin/sh\nprintf '%s\\n' 'Job Id: 7' '    job_state = R' ${limit:+\"$limit\"} ${left:+\"$left\"} "
-                        "\"    stime = $(/bin/date -d '1 hour ago' '+%a %b %e %T %Y')\"\n");
+    write_file("qstat",
+               "#!/bin/sh\nprintf '%s\\n' 'Job Id: 7' '    job_state = R' ${limit:+\"$limit\"} ${left:+\"$left\"} "
+               "\"    stime = $(/bin/date -d '1 hour ago' '+%a %b %e %T %Y')\"\n");
     CU_ASSERT_TRUE(isinf(cairn_allocation_seconds_left()));
     (void)setenv("limit", "    Resource_List.walltime = 100:00:00", 1);
     CU_ASSERT_TRUE(has_seconds_left(99 * 3600));

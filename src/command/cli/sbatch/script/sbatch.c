@@ -126,8 +126,7 @@ static cairn_status submit(submitting *s, int *result, cairn_error *error)
                                     .is_quiet = may_wait && has_option(s, "quiet") && !s->line.is_heterogeneous,
                                     .omitted = "cairn: sbatch: warning: "}; /* the user has had them */
     cairn_pack translated = {0};
-    const bool is_translated =
-        after != NULL && !s->line.is_heterogeneous && chain_translate(after, &translated);
+    const bool is_translated = after != NULL && !s->line.is_heterogeneous && chain_translate(after, &translated);
     cairn_step_request request = *call->request;
 
     request.arguments = (cairn_strings){0};

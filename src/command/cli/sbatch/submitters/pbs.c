@@ -1,7 +1,7 @@
 /* `cairn qsub` on OpenPBS and PBS Professional. Only operators may requeue a job there, so a run is
  * a chain of jobs. */
-#include "command/cli/sbatch/dependency.h"
 #include "command/scheduler/pbs.h"
+#include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
 #include "command/scheduler/call.h"
 #include "command/supervisor/launcher/program.h"
