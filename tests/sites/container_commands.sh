@@ -135,7 +135,8 @@ if [ "${1-}" = apptainer ]; then
 else
     command -v bwrap >/dev/null || skip "bwrap is not installed (.ci/install sites)"
     box="bwrap --unshare-user --ro-bind $image / --dev-bind /dev /dev --bind /proc /proc --bind /tmp /tmp"
-    box+=" --ro-bind /sys /sys --bind $room $room --bind results /data --setenv ORIGIN image"
+    # The bind covers a tmpfs, as one at /tmp does with Apptainer's --contain.
+    box+=" --ro-bind /sys /sys --bind $room $room --tmpfs /data --bind results /data --setenv ORIGIN image"
     in_directory=$box
     with_pid="$box --unshare-pid"
     in_memory="$box --tmpfs /opt --dir /opt/own"

@@ -9,7 +9,9 @@
 #include "transparent/image/container/holder.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define LINE_BYTES 80
@@ -19,12 +21,27 @@ static bool is_in_memory(const cairn_mount *mount)
     return strcmp(mount->type, "tmpfs") == 0 || strcmp(mount->type, "ramfs") == 0;
 }
 
+/* The point of a mount that another covers leads to the other's files. */
+static bool leads_to(const char *path, const cairn_mount *mount)
+{
+    char device[LINE_BYTES];
+    struct stat about;
+
+    if (stat(path, &about) != 0) {
+        return false;
+    }
+    (void)snprintf(device, sizeof device, "%u:%u", major(about.st_dev), minor(about.st_dev));
+    return strcmp(device, mount->device) == 0;
+}
+
 static const char *describe(pid_t process, const cairn_mount *mount, char line[static LINE_BYTES])
 {
     char path[CAIRN_PATH_BYTES];
     struct statvfs about = {0};
 
-    (void)statvfs(cairn_proc_path(path, process, "root%s", mount->point), &about);
+    if (leads_to(cairn_proc_path(path, process, "root%s", mount->point), mount)) {
+        (void)statvfs(path, &about);
+    }
     (void)snprintf(line, LINE_BYTES, "<%s %llu %llu>\n", mount->device,
                    (unsigned long long)(about.f_files - about.f_ffree),
                    (unsigned long long)(about.f_blocks - about.f_bfree));
