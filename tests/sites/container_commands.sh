@@ -257,6 +257,7 @@ srun -n 2 singularity exec --containall \$image program
 apptainer exec \$image mpirun program
 podman run image program
 apptainer exec $image static
+apptainer exec --writable-tmpfs \$image program
 JOB
 run "${as_user[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$room/slurm" "$cairn" sbatch --test-only "$job"
 expect_no_text "$err" 'line [23]:' "$what"
@@ -264,4 +265,5 @@ expect_text "$err" 'line 4: .* the option --containall' "$what"
 expect_text "$err" 'line 5: .* put mpirun before apptainer' "$what"
 expect_text "$err" 'line 6: .* only those of apptainer' "$what"
 [ -z "${1-}" ] || expect_text "$err" 'line 7: .* has no glibc' "$what"
+expect_text "$err" 'line 8: .* the option --writable-tmpfs' "$what"
 report

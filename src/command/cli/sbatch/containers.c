@@ -59,6 +59,14 @@ static cairn_status check_call(char *const *words, cairn_strings *tried, cairn_e
         return cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "it contains the launcher; put %s before %s",
                           words[call.command], words[0]);
     }
+    for (size_t i = 1; i < call.prefix; i++) {
+        if (strcmp(words[i], "--writable-tmpfs") == 0) {
+            return cairn_fail(obstacle, CAIRN_E_STATE,
+                              UNSAVED "it has the option %s. If it changes a file of the image, a resume needs "
+                                      "--force; bind the directories that it writes to instead",
+                              words[i]);
+        }
+    }
     if (is_new_local_image(call.image, tried) && lacks_c_library(words[0], call.image)) {
         return cairn_fail(obstacle, CAIRN_E_STATE,
                           UNSAVED "%s has no glibc, or an older one than Cairn needs. Under a launcher, an MPI program "
