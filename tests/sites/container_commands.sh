@@ -135,7 +135,8 @@ if [ "${1-}" = apptainer ]; then
 else
     command -v bwrap >/dev/null || skip "bwrap is not installed (.ci/install sites)"
     box="bwrap --unshare-user --ro-bind $image / --dev-bind /dev /dev --bind /proc /proc --bind /tmp /tmp"
-    box+=" --ro-bind /sys /sys --bind $room $room --bind results /data --setenv ORIGIN image"
+    # The bind covers a tmpfs, as one at /tmp does with Apptainer's --contain.
+    box+=" --ro-bind /sys /sys --bind $room $room --tmpfs /data --bind results /data --setenv ORIGIN image"
     in_directory=$box
     with_pid="$box --unshare-pid"
     in_memory="$box --tmpfs /opt --dir /opt/own"
@@ -256,6 +257,7 @@ srun -n 2 singularity exec --containall \$image program
 apptainer exec \$image mpirun program
 podman run image program
 apptainer exec $image static
+apptainer exec --writable-tmpfs \$image program
 JOB
 run "${as_user[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$room/slurm" "$cairn" sbatch --test-only "$job"
 expect_no_text "$err" 'line [23]:' "$what"
@@ -263,4 +265,5 @@ expect_text "$err" 'line 4: .* the option --containall' "$what"
 expect_text "$err" 'line 5: .* put mpirun before apptainer' "$what"
 expect_text "$err" 'line 6: .* only those of apptainer' "$what"
 [ -z "${1-}" ] || expect_text "$err" 'line 7: .* has no glibc' "$what"
+expect_text "$err" 'line 8: .* the option --writable-tmpfs' "$what"
 report
