@@ -4,9 +4,10 @@
 # covers: slurm src/command/cli/sbatch src/command/site src/command/supervisor/launcher
 # covers: src/command/supervisor/steps tests/cluster/slurm tests/cluster/hosts
 # main: sbatch
-# The batch scripts of slurm/ on a real Slurm of eight hosts: whatever happens to a job, it comes to the same answer, or stops for good when
-# it is told to. The cluster is started once; what is tested stands in slurm/NAME.sh. `bash slurm.sh NAME...` runs only those. hosts.sh says
-# what the hosts are; only root can make them.
+# The batch scripts of slurm/ on a real Slurm of eight hosts: whatever happens to a job, it comes to
+# the same answer, or stops for good when it is told to. The cluster is started once; what is tested
+# stands in slurm/NAME.sh. `bash slurm.sh NAME...` runs only those. hosts.sh says what the hosts
+# are; only root can make them.
 . "$(dirname "$0")/../mpi/common.sh"
 . "$(dirname "$0")/hosts.sh"
 require_cluster

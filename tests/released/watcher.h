@@ -1,5 +1,5 @@
-/* The section DESCRIPTORS of an image with one inotify instance, as descriptor 10. Its watch 7 is on
- * /dev, for IN_MOVE_SELF, and it has one unread event. */
+/* The section DESCRIPTORS of an image with one inotify instance, as descriptor 10. Its watch 7 is
+ * on /dev, for IN_MOVE_SELF, and it has one unread event. */
 #ifndef CAIRN_TESTS_RELEASED_WATCHER_H
 #define CAIRN_TESTS_RELEASED_WATCHER_H
 

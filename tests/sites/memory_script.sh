@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # covers: src/transparent/companion/crash.c src/transparent/companion/program.c
 # covers: src/transparent/image/agent/shield.c
-# A job script whose commands exceed the limit of a real control group every time. Each is tried twice,
-# and then the script sees the status that it would see without Cairn.
+# A job script whose commands exceed the limit of a real control group every time. Each is tried
+# twice, and then the script sees the status that it would see without Cairn.
 # shellcheck source=tests/sites/memory_common.sh
 . "$(dirname "$0")/memory_common.sh"
 

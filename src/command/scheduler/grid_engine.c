@@ -96,7 +96,8 @@ static bool read_queue_limit(const char *qstat, double *limit)
     return has_responded;
 }
 
-/* Both the job and its queue may have limits. sge_execd writes the file `config` at the job's start. */
+/* Both the job and its queue may have limits. sge_execd writes the file `config` at the job's
+ * start. */
 static bool read_seconds_left(const char *id, double *seconds)
 {
     const char *const spool = getenv("SGE_JOB_SPOOL_DIR");

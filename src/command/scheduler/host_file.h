@@ -4,8 +4,9 @@
 
 #include "command/scheduler/job.h"
 
-/* Fills `nodes` and `tasks` from SCHEDULER_HOST_FILE, with each host once. A job without that variable
- * has this host. Only the job's first host has the file, so elsewhere the allocation stays empty. */
+/* Fills `nodes` and `tasks` from SCHEDULER_HOST_FILE, with each host once. A job without that
+ * variable has this host. Only the job's first host has the file, so elsewhere the allocation stays
+ * empty. */
 cairn_status cairn_host_file_read(cairn_allocation *allocation, cairn_error *error);
 
 #endif

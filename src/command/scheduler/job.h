@@ -100,8 +100,9 @@ cairn_scheduler_fate cairn_scheduler_fate_of(const cairn_scheduler_start *start,
 cairn_scheduler_fate cairn_scheduler_requeue(const cairn_scheduler_start *start, bool holds);
 /* The status with which a job must exit in place of `status`, if its requeue depends on that. */
 int cairn_scheduler_exit_status(int status);
-/* Pauses before another try, after the system has not responded since that value of cairn_monotonic.
- * Returns false at once if there is no point in trying: Cairn cannot ask it, or it is away for good. */
+/* Pauses before another try, after the system has not responded since that value of
+ * cairn_monotonic. Returns false at once if there is no point in trying: Cairn cannot ask it, or it
+ * is away for good. */
 bool cairn_scheduler_pause(double silent_since);
 /* Whether the system responds soon, and says that this start is running. One that cannot be asked
  * is taken to say so. */

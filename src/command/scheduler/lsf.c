@@ -7,8 +7,8 @@
 
 extern const cairn_scheduler cairn_lsf;
 
-/* "HOURS:MINUTES L" is the time until the run limit. Another letter marks an estimate, which ends no
- * job, and "-" means that there is neither. */
+/* "HOURS:MINUTES L" is the time until the run limit. Another letter marks an estimate, which ends
+ * no job, and "-" means that there is neither. */
 static bool read_seconds_left(const char *id, double *seconds)
 {
     char *const output = cairn_scheduler_query(CAIRN_ARGV("bjobs", "-noheader", "-o", "time_left", id));

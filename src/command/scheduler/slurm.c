@@ -17,8 +17,8 @@
 static const char *const without_defaults[] = {"SQUEUE_*",           "SINFO_*", "SLURM_TIME_FORMAT",
                                                "SLURM_BITSTR_LEN=0", "TZ=UTC0", NULL};
 
-/* Asked about "ARRAY_TASK", slurmctld packs the records of all tasks. So a task asks about itself by
- * its own id, unless that is the id of the array. */
+/* Asked about "ARRAY_TASK", slurmctld packs the records of all tasks. So a task asks about itself
+ * by its own id, unless that is the id of the array. */
 static const char *cheapest_id(const char *id)
 {
     const char *const own = getenv("SLURM_JOB_ID");

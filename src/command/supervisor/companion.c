@@ -91,7 +91,8 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     char tools[CAIRN_PATH_BYTES];
     char gap[300];
 
-    /* The companion must then be in the program's namespaces. A script runs it without snapshots. */
+    /* The companion must then be in the program's namespaces. A script runs it without
+     * snapshots. */
     if (cairn_is_container_runtime(name) && !cairn_container_is_known(name) && !options->kind.is_part) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--transparent: a program behind %s cannot be saved. Give the container's command as an "

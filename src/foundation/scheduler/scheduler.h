@@ -116,8 +116,8 @@ bool cairn_scheduler_array_task(uint64_t *task);
 bool cairn_scheduler_is_seen_by_mpi(const char *variable);
 /* Whether a script has a line with options for any system. */
 bool cairn_scheduler_has_directive(const char *script);
-/* Whether a command of any system, whose executable has this name, takes its job's script from standard
- * input. `errors` is what it has printed without any, or NULL before it has been run. */
+/* Whether a command of any system, whose executable has this name, takes its job's script from
+ * standard input. `errors` is what it has printed without any, or NULL before it has been run. */
 bool cairn_scheduler_needs_input(const char *name, const char *const *argv, const char *errors);
 
 /* Finds a command of any system by its executable's name, or returns NULL. It is inline for the agent,

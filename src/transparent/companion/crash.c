@@ -6,8 +6,9 @@
  * A program may also be killed at one place, by the kernel for its memory or by itself. --restarts
  * limits that for relaunches. In place, it is counted here while no snapshot is committed.
  *
- * A kill for lack of memory may be due to a snapshot's copy, and no copies are made after it. So in a
- * script or a step it counts as a crash does: the second is the program's own, and the script sees it.
+ * A kill for lack of memory may be due to a snapshot's copy, and no copies are made after it. So in
+ * a script or a step it counts as a crash does: the second is the program's own, and the script
+ * sees it.
  *
  * RUNDIR_CRASH holds the last death, as a line:
  *   cairn-crash 1 launch L incarnation I signal S snapshot N count C until MILLISECONDS */

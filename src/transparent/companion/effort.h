@@ -1,5 +1,5 @@
-/* Tells a program that computes from one that only waits. `cairn sbatch` ends a job in which neither
- * the script nor any step creates RUNDIR_COMPUTED for several starts. */
+/* Tells a program that computes from one that only waits. `cairn sbatch` ends a job in which
+ * neither the script nor any step creates RUNDIR_COMPUTED for several starts. */
 #ifndef CAIRN_COMPANION_EFFORT_H
 #define CAIRN_COMPANION_EFFORT_H
 

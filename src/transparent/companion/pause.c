@@ -14,7 +14,8 @@
 #define GUESS_SECONDS      10.0
 #define SHARE              0.05
 #define CREDIT_MAX_SECONDS 10.0
-/* Most children that end are not the obstacle. Their pauses leave this much for the next command. */
+/* Most children that end are not the obstacle. Their pauses leave this much for the next
+ * command. */
 #define RESERVE_SECONDS 1.0
 
 static void end_pause(pauses *p, cairn_pauses *shared)

@@ -1,5 +1,5 @@
-/* Saves a job script just before a command that cannot be saved, and just after one, while a process
- * waits for that (image/pause.h). A failure then repeats only that command. */
+/* Saves a job script just before a command that cannot be saved, and just after one, while a
+ * process waits for that (image/pause.h). A failure then repeats only that command. */
 #ifndef CAIRN_COMPANION_PAUSE_H
 #define CAIRN_COMPANION_PAUSE_H
 

@@ -55,8 +55,8 @@ static bool join_tree(pid_t member)
 }
 
 /* A batch system signals all processes of a job, and the image must stay mounted for the last
- * snapshot. The runtime would reset the signals for its FUSE server, so a filter makes the calls that
- * change their actions do nothing. */
+ * snapshot. The runtime would reset the signals for its FUSE server, so a filter makes the calls
+ * that change their actions do nothing. */
 static void ignore_batch_signals(void)
 {
     struct sock_filter rules[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),

@@ -66,7 +66,8 @@ typedef struct cairn_image_header {
 } cairn_image_header;
 
 /* In version 4 the containers follow it in its section: for each process a u32, which is the id of
- * its holder or 0, and then for each holder that id and its recipe as a text (container/request.h). */
+ * its holder or 0, and then for each holder that id and its recipe as a text
+ * (container/request.h). */
 typedef struct cairn_image_tree {
     cairn_digest vdso; /* of the kernel's vDSO and its layout */
     int32_t keeper;    /* its stable id */

@@ -55,8 +55,8 @@ typedef struct cairn_tree_options {
      * they are refused, and `is_step` chooses the message. */
     const char *script_dir;
     bool is_step;
-    /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the first
-     * of a pair gets the second instead, or loses the variable if that is only "NAME". */
+    /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the
+     * first of a pair gets the second instead, or loses the variable if that is only "NAME". */
     const char *const *renewals;
     /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
     bool notes_reads;

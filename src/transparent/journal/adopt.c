@@ -20,7 +20,8 @@ static cairn_status find_generation(const char *directory, uint64_t *generation,
     return status;
 }
 
-/* The step's own rollbacks have given files new inodes, in an order that the script's undo lacks. */
+/* The step's own rollbacks have given files new inodes, in an order that the script's undo
+ * lacks. */
 static cairn_status check_step(const cairn_adoption *adoption, cairn_error *why)
 {
     uint64_t generation = 0;

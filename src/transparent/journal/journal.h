@@ -54,7 +54,8 @@ typedef struct cairn_journal_options {
     void (*before_change)(void *context, const char *path, bool exists);
     /* Follows that if the call is a write with O_APPEND. */
     void (*before_append)(void *context, const char *path);
-    /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be NULL. */
+    /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
+     * NULL. */
     void (*before_watch)(const char *path, uint32_t mask);
     /* Whether the owner notices foreign changes of this file, which is open for writing but has only
      * been read, so that it needs no guard. It may be NULL, and must not call the journal. */

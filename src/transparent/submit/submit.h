@@ -10,7 +10,8 @@
 
 /* It is the last item of LD_PRELOAD. The stand-in would drop a name that begins with libcairn. */
 #define CAIRN_SUBMIT_NAME "cairn-submit.so"
-/* Variables with the path, and with the script's arguments as one text. The job inherits neither. */
+/* Variables with the path, and with the script's arguments as one text. The job inherits
+ * neither. */
 #define CAIRN_SUBMIT_PATH      "cairn_submit_path"
 #define CAIRN_SUBMIT_ARGUMENTS "cairn_submit_arguments"
 

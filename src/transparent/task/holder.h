@@ -3,8 +3,8 @@
  * Slurm limits, binds and books the descendants of a step's tasks, and gives them its devices. No
  * user can move a process there. So the reporter, which is such a task, stays as the *holder* and
  * starts the rank. The carrier starts a *proxy* in the rank's place. The proxy sends its command,
- * environment and descriptors to the holder, passes signals on, and ends as the rank does. If either
- * of the two is killed, so is the rank. */
+ * environment and descriptors to the holder, passes signals on, and ends as the rank does. If
+ * either of the two is killed, so is the rank. */
 #ifndef CAIRN_TASK_HOLDER_H
 #define CAIRN_TASK_HOLDER_H
 

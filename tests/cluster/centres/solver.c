@@ -3,7 +3,8 @@
  *   solver OUTPUT SEED FIRST LAST [STATUS]     with no arguments, it reads them from standard input
  *
  * Each step from FIRST to LAST appends lines to OUTPUT and prints one. Before step N ends, it waits
- * while the link $SLURM_SUBMIT_DIR.gate-N exists, and meanwhile has the process name "N JOBNAME". */
+ * while the link $SLURM_SUBMIT_DIR.gate-N exists, and meanwhile has the process name "N
+ * JOBNAME". */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

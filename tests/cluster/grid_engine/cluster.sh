@@ -83,7 +83,8 @@ grid_start_master() {
         with_spooling sge_qmaster && until_true 30 on head qconf -sh
 }
 
-# grid_load OPTION NAME=VALUE...: gives qconf the configuration on standard input, with these values.
+# grid_load OPTION NAME=VALUE...: gives qconf the configuration on standard input, with these
+# values.
 grid_load() {
     with_settings "${@:2}" >"$SGE_ROOT/object" && on head qconf "$1" "$SGE_ROOT/object"
 }

@@ -2,7 +2,8 @@
 # The ranks of an srun are inside its job step: they have its memory limit and its GPUs, and Slurm
 # books them to it.
 
-# run_both OPTION...: submits $work/job.sh with sbatch and with cairn sbatch. The outputs must agree.
+# run_both OPTION...: submits $work/job.sh with sbatch and with cairn sbatch. The outputs must
+# agree.
 run_both() {
     user sbatch --quiet --wait --output=plain --error=/dev/null "$@" job.sh "$room/dev"
     submit_script --error=errors "$@" job.sh "$room/dev"

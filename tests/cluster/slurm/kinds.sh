@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
-# `cairn sbatch` in a partition with two kinds of processor. The cases close nodes to steer a job, so
-# they need the cluster for themselves.
+# `cairn sbatch` in a partition with two kinds of processor. The cases close nodes to steer a job,
+# so they need the cluster for themselves.
 
 # set_nodes STATE NODE...
 set_nodes() {

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with the tests
-# Read by the tests of commands that cannot be saved, instead of ../script/common.sh, which it includes.
+# Read by the tests of commands that cannot be saved, instead of ../script/common.sh, which it
+# includes.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../script/common.sh"
 

@@ -1,6 +1,7 @@
 #!/bin/bash
-# An srun whose site diverts the tasks' output, or does not keep them. The step runs nevertheless, and
-# ranks outside their job step are reported. `cairn sbatch` names an option that a step would refuse.
+# An srun whose site diverts the tasks' output, or does not keep them. The step runs nevertheless,
+# and ranks outside their job step are reported. `cairn sbatch` names an option that a step would
+# refuse.
 # wide
 # covers: src/command/supervisor/translation src/transparent/task
 # covers: src/foundation/rundir/steps/outside.c

@@ -1,5 +1,6 @@
 #!/bin/bash
-# A script finds none of Cairn's files in its TMPDIR, and may empty or remove that while a step runs.
+# A script finds none of Cairn's files in its TMPDIR, and may empty or remove that while a step
+# runs.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -60,7 +60,8 @@ static uint64_t newest_snapshot(const char *dir)
     return record.launches > 0 ? cairn_restart_point_of(dir, record.run).snapshot : 0;
 }
 
-/* The time and the snapshot of the newest event of a kind, or zeros. RUN_EVENT_KINDS stands for any. */
+/* The time and the snapshot of the newest event of a kind, or zeros. RUN_EVENT_KINDS stands for
+ * any. */
 static cairn_run_event last_event(const char *dir, cairn_run_event_kind kind)
 {
     cairn_run_events events = {0};

@@ -12,8 +12,8 @@ bool contents_is_own_status(const char *dir, int status);
 void contents_progress(const char *dir, cairn_pack *text);
 /* Whether the last start has ended in a command that cannot be saved. `text` then names it. */
 bool contents_find_obstacle(const char *dir, char *text, size_t capacity);
-/* Whether no work was saved between two such texts, of which `before` may be NULL. It removes the signs
- * of the work, so call it once for each start. */
+/* Whether no work was saved between two such texts, of which `before` may be NULL. It removes the
+ * signs of the work, so call it once for each start. */
 bool contents_take_idleness(const char *dir, const char *before, const char *now);
 /* Appends "snapshot 4 of step 2 at TIME", or the like. */
 void contents_describe_newest(const char *dir, char *text, size_t capacity);

@@ -30,8 +30,8 @@ double submission_lead(const cairn_strings *submission)
     return grace + REQUEUE_SECONDS;
 }
 
-/* A plain number would be minutes for sbatch and seconds for Cairn, and Slurm's forms with one colon
- * are as ambiguous. */
+/* A plain number would be minutes for sbatch and seconds for Cairn, and Slurm's forms with one
+ * colon are as ambiguous. */
 bool submission_parse_total_time(const char *text, double *seconds)
 {
     if (strcasecmp(text, "unlimited") == 0) {

@@ -1,6 +1,6 @@
-/* The node file of a batch job, and the other `job_files` of its system's row. They are removed with
- * the job, while a resumed script still has their paths. So a script gets paths in DIR instead, which
- * in each job lead to a copy of that job's files. */
+/* The node file of a batch job, and the other `job_files` of its system's row. They are removed
+ * with the job, while a resumed script still has their paths. So a script gets paths in DIR
+ * instead, which in each job lead to a copy of that job's files. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_JOB_FILES_H
 #define CAIRN_SUPERVISOR_LAUNCHER_JOB_FILES_H
 

@@ -213,8 +213,8 @@ static void list_hosts_left(const cairn_translation *t, uint32_t program, char s
     cairn_strings_free(&named);
 }
 
-/* Without an allocation, mpirun knows only the hosts that it is told of. A node file still has those
- * that are lost. */
+/* Without an allocation, mpirun knows only the hosts that it is told of. A node file still has
+ * those that are lost. */
 static bool needs_hosts(const cairn_present *present)
 {
     return !present->is_allocated || (present->lost.count > 0 && cairn_scheduler_getenv(SCHEDULER_HOST_FILE) != NULL);

@@ -98,8 +98,8 @@ const cairn_dialect cairn_dialect_srun = {
     /* The companions find each other without Slurm. If one task cannot report, the others must not
      * wait. The ranks in the job step must outlive the loss of another host. */
     .always = (const char *const[]){"--no-kill", "--mpi=none", "--kill-on-bad-exit=1", NULL},
-    /* The companion must outlive a kill of its program, to tell the cause. An older srun would refuse
-     * the option, but ignores the variable. */
+    /* The companion must outlive a kill of its program, to tell the cause. An older srun would
+     * refuse the option, but ignores the variable. */
     .survey_variable = "SLURM_OOM_KILL_STEP=0",
     .relaxed = (const char *const[]){"--overcommit", NULL},
     .uses_getopt = true,

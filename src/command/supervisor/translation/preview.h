@@ -1,4 +1,5 @@
-/* Finds the options that a step would refuse in the text of a job script, before it is submitted. */
+/* Finds the options that a step would refuse in the text of a job script, before it is
+ * submitted. */
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_PREVIEW_H
 #define CAIRN_SUPERVISOR_TRANSLATION_PREVIEW_H
 

@@ -202,8 +202,9 @@ static cairn_survey_outcome read_reports(cairn_launcher_survey *survey)
     return SURVEY_DONE;
 }
 
-/* A site's wrapper or plugin may divert or hold back the launcher's output, and with it the notices.
- * Only files that are listed are opened, since a file system may remember that one was missing. */
+/* A site's wrapper or plugin may divert or hold back the launcher's output, and with it the
+ * notices. Only files that are listed are opened, since a file system may remember that one was
+ * missing. */
 static bool has_all_reports(cairn_launcher_survey *survey, const cairn_dialect *dialect)
 {
     char path[CAIRN_PATH_BYTES];

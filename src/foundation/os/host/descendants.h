@@ -21,7 +21,8 @@ pid_t *cairn_descendants(pid_t pid, size_t *count);
 bool cairn_proc_shares_file(pid_t pid, int fd);
 /* The process's resident memory that no file backs, in bytes; 0 if that is unknown. */
 uint64_t cairn_proc_private_bytes(pid_t pid);
-/* The processor time of the process, and of the children that it has waited for; 0 if that is unknown. */
+/* The processor time of the process, and of the children that it has waited for; 0 if that is
+ * unknown. */
 double cairn_proc_processor_seconds(pid_t pid);
 
 #endif

@@ -1,4 +1,5 @@
-/* Telling the user of a rank that runs outside the job step of its srun (transparent/task/holder.h). */
+/* Telling the user of a rank that runs outside the job step of its srun
+ * (transparent/task/holder.h). */
 #ifndef CAIRN_RUNDIR_STEPS_OUTSIDE_H
 #define CAIRN_RUNDIR_STEPS_OUTSIDE_H
 

@@ -1,7 +1,7 @@
-/* A step is provisional if the script could not be saved before it began. Its mark has the number of
- * that failed attempt, so exactly the snapshots from that number on know the step. Such a snapshot
- * confirms it. If the script returns to an older one, the step is revoked: its files roll back with
- * the script's, and the script starts it anew (docs/internals/fallback.md).
+/* A step is provisional if the script could not be saved before it began. Its mark has the number
+ * of that failed attempt, so exactly the snapshots from that number on know the step. Such a
+ * snapshot confirms it. If the script returns to an older one, the step is revoked: its files roll
+ * back with the script's, and the script starts it anew (docs/internals/fallback.md).
  *
  * The provisional floor is the highest mark. It is the script's floor until the steps are revoked.
  * `dir` is the script's DIR, and `step` that of a step. */

@@ -31,10 +31,11 @@ pid_t cairn_agent_owner(void);
 int cairn_agent_open_memfd(pid_t pid, int fd);
 /* The same for the external with this id (image/tree.h). */
 int cairn_agent_open_external(uint64_t id);
-/* Returns a connection to the owner for image/container/request.h, or -1 with errno set. Keep it only
- * between cairn_agent_defer and cairn_agent_allow. */
+/* Returns a connection to the owner for image/container/request.h, or -1 with errno set. Keep it
+ * only between cairn_agent_defer and cairn_agent_allow. */
 int cairn_agent_connect_for_container(void);
-/* Executes a program without adding Cairn's libraries. Returns only after a failure, with errno set. */
+/* Executes a program without adding Cairn's libraries. Returns only after a failure, with errno
+ * set. */
 void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *environment);
 /* Tells the owner that this process is about to end for a failure of Cairn's, not the program's. */
 void cairn_agent_note_failure(void);

@@ -1,5 +1,5 @@
-/* A resumed script still has the variables of an earlier allocation, such as the numbers of its GPUs.
- * The programs that it starts get the present ones (cairn_tree_options.renewals). */
+/* A resumed script still has the variables of an earlier allocation, such as the numbers of its
+ * GPUs. The programs that it starts get the present ones (cairn_tree_options.renewals). */
 #include "transparent/image/agent/parts.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* `tail -f` takes a file that has become shorter for a new one, and prints it from its start. A file
- * that a running step has rolled back will get its lines again. So to a job script's tail, it keeps
- * the size up to which tail has read it. */
+/* `tail -f` takes a file that has become shorter for a new one, and prints it from its start. A
+ * file that a running step has rolled back will get its lines again. So to a job script's tail, it
+ * keeps the size up to which tail has read it. */
 #include "foundation/rundir/steps/shortened.h"
 #include "transparent/image/agent/parts.h"
 

@@ -37,7 +37,8 @@ typedef struct cairn_container_request {
 
 /* Sends the request on request->connection, and waits for the container to start. Close the request
  * after a failure too, and otherwise only once a process has joined the container. CAIRN_E_STATE:
- * it has not started, and the error has the last line that the runtime or the holder has printed. */
+ * it has not started, and the error has the last line that the runtime or the holder has
+ * printed. */
 cairn_status cairn_container_ask(cairn_container_request *request, const void *recipe, size_t bytes,
                                  const char *program, cairn_error *error);
 void cairn_container_request_close(cairn_container_request *request);

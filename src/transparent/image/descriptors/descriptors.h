@@ -31,8 +31,8 @@ typedef struct cairn_descriptors_tree {
  * a state that usually passes. */
 cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree,
                                         cairn_error *error);
-/* Precedes each inotify_add_watch of any tree of this process, with the real path, and with NULL each
- * inotify_rm_watch (inotify/inotify.h). Thread-safe. */
+/* Precedes each inotify_add_watch of any tree of this process, with the real path, and with NULL
+ * each inotify_rm_watch (inotify/inotify.h). Thread-safe. */
 void cairn_descriptors_note_watch(const char *path, uint32_t mask);
 /* Appends the section DESCRIPTORS. */
 void cairn_descriptors_pack(const cairn_descriptors *descriptors, cairn_pack *section);

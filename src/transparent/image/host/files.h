@@ -21,8 +21,8 @@ cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, u
 /* The file is mapped shared and writable. Its contents are the owner's to roll back, and a restore
  * opens whatever has its path. */
 void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index);
-/* Closes a descriptor when the list is freed, which is after the files have been copied. Returns false
- * if it is -1, or had to be closed at once for lack of memory. */
+/* Closes a descriptor when the list is freed, which is after the files have been copied. Returns
+ * false if it is -1, or had to be closed at once for lack of memory. */
 bool cairn_mapped_files_adopt(cairn_tree_files *files, int fd);
 /* Appends the section. No file is added afterwards. */
 void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack);

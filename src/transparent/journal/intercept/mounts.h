@@ -6,7 +6,8 @@
 
 /* `link` leads to the node place->state, which the caller knows by a path that this process lacks.
  * Sets place->path if this process has the node under another path. Otherwise it sets the node's
- * links to 0 if it need not roll back, since it is read-only or ends with the caller's namespace. */
+ * links to 0 if it need not roll back, since it is read-only or ends with the caller's
+ * namespace. */
 void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link, jn_place *place);
 
 #endif

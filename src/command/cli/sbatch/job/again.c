@@ -1,5 +1,5 @@
-/* A script that has asked for its own requeue (foundation/rundir/steps/requeued.h) is ended as Slurm
- * would end it. Its job is then requeued like that of any stopped run. */
+/* A script that has asked for its own requeue (foundation/rundir/steps/requeued.h) is ended as
+ * Slurm would end it. Its job is then requeued like that of any stopped run. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/job/log.h"

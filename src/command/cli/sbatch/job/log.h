@@ -13,7 +13,8 @@ void job_log_truncate(const cairn_strings *submission, const char *dir);
 /* At a later one: if Slurm has opened other files than the state names, as for a name with %N,
  * puts those of the state in their place. */
 void job_log_continue(const cairn_strings *submission, const cairn_strings *state);
-/* When the script begins again: empties them if plain sbatch would, unless other jobs share them. */
+/* When the script begins again: empties them if plain sbatch would, unless other jobs share
+ * them. */
 void job_log_begin_again(const cairn_strings *submission);
 /* At a later start: removes the line with which Slurm has announced the end of job `id`, if that is
  * the last one, and no other job can append meanwhile. */

@@ -36,7 +36,8 @@ void job_note_start(job *j);
 /* --- total.c --- */
 /* Asks when the allocation ends. */
 void job_start_clock(job *j);
-/* Adds the previous start to the time that the run has used, in memory, and sets the clock by that. */
+/* Adds the previous start to the time that the run has used, in memory, and sets the clock by
+ * that. */
 void job_count_time(job *j);
 /* Call it when the allocation's length has changed. */
 void job_set_total_end(job *j);

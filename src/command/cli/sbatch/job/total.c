@@ -33,8 +33,9 @@ void job_set_total_end(job *j)
     fields_set(&j->state, "longest", "%.0f", longest);
 }
 
-/* A start that was killed has recorded nothing, so each one is counted by the next, from its beginning
- * to the supervisor's last sign of life. The time that was reserved for its stop counts too. */
+/* A start that was killed has recorded nothing, so each one is counted by the next, from its
+ * beginning to the supervisor's last sign of life. The time that was reserved for its stop counts
+ * too. */
 void job_count_time(job *j)
 {
     cairn_strings *const state = &j->state;

@@ -2,8 +2,8 @@
  * with them all nodes that Slurm shows to be of their kind.
  *
  * A node's traits are each of its features, their whole list, and its numbers of sockets, cores and
- * threads. A node is taken to be of an unfit one's kind if the two share a trait that no node has on
- * which the run has last worked. So those nodes always stay. */
+ * threads. A node is taken to be of an unfit one's kind if the two share a trait that no node has
+ * on which the run has last worked. So those nodes always stay. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/supervisor/launcher/hosts.h"
@@ -172,7 +172,8 @@ static bool choose(choice *c, const char *partition, const char *excluded, bool 
     return c->left.count >= c->needed;
 }
 
-/* A rank may know its node only by the host's name, and Slurm refuses a name that is not its own. */
+/* A rank may know its node only by the host's name, and Slurm refuses a name that is not its
+ * own. */
 static void name_nodes(const job *j, const cairn_nodelist *allocated, cairn_nodelist *unfit)
 {
     const char *const own = getenv("SLURMD_NODENAME");

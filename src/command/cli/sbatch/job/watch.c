@@ -111,7 +111,8 @@ static void read_preemption(job *j, watch *w)
     }
 }
 
-/* The last look comes shortly before the stop, which thus sees an extension and waits for no reply. */
+/* The last look comes shortly before the stop, which thus sees an extension and waits for no
+ * reply. */
 static void plan_reread(const job *j, watch *w)
 {
     const double now = cairn_monotonic();
@@ -209,7 +210,8 @@ int job_watch(job *j)
     watch w = {.preempted_end = HUGE_VAL, .comment_at = j->clock.began + REREAD_MIN};
     int status = 0;
 
-    /* A script may take the signal for its end, so the default of the total time must not send it. */
+    /* A script may take the signal for its end, so the default of the total time must not send
+     * it. */
     if (signal != NULL && fields_get(&j->submission, "total-time") != NULL) {
         (void)request_parse_signal(signal, &w.user);
     }

@@ -1,5 +1,5 @@
-/* The calls of sbatch in a script. Its own script is submitted by `cairn sbatch`, a dependency on an
- * earlier job of a run is moved to the present one, and --wait outlasts a stop (wait.h). */
+/* The calls of sbatch in a script. Its own script is submitted by `cairn sbatch`, a dependency on
+ * an earlier job of a run is moved to the present one, and --wait outlasts a stop (wait.h). */
 #include "command/cli/sbatch/script/parts.h"
 
 #include "command/cli/run/remember.h"

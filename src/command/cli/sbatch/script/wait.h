@@ -1,5 +1,5 @@
-/* The job for which a script's `sbatch --wait` waits. The real sbatch waits until it is interrupted.
- * In later starts of the step, Cairn asks Slurm for the job's end instead.
+/* The job for which a script's `sbatch --wait` waits. The real sbatch waits until it is
+ * interrupted. In later starts of the step, Cairn asks Slurm for the job's end instead.
  *
  * RUNDIR_SBATCH_AWAITED is in the step's directory, and has these fields (../fields.h):
  *

@@ -338,8 +338,8 @@ static void add_several_hosts(const builder *b)
     add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
     add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");
     add_launcher_parameter(b, "oob_tcp_keepalive_probes", "5");
-    /* mpirun ends the job when the ssh of a daemon is killed. Another remote shell may be there to keep
-     * the daemons under the batch system's control, which they must not leave. */
+    /* mpirun ends the job when the ssh of a daemon is killed. Another remote shell may be there to
+     * keep the daemons under the batch system's control, which they must not leave. */
     if (b->plan->traits->blocks_sigterm && cairn_scheduler_current()->signals_ssh &&
         !user_sets(b, b->openmpi->remote_shell)) {
         add_launcher_parameter(b, b->openmpi->no_tree, "1");

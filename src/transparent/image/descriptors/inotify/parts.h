@@ -2,8 +2,8 @@
  *
  * The content of FD_WATCHER is a u32 count of events, each with a u32 watch number, mask and cookie
  * and a text; and then the watches, each with a u32 number and mask, a node, and a text of further
- * nodes. Those are the entries of a directory, in the order of strcmp. A node is a text and the five
- * u64 of watch_node. */
+ * nodes. Those are the entries of a directory, in the order of strcmp. A node is a text and the
+ * five u64 of watch_node. */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_INOTIFY_PARTS_H
 #define CAIRN_IMAGE_DESCRIPTORS_INOTIFY_PARTS_H
 
@@ -58,8 +58,8 @@ size_t watch_event_bytes(const watch_event *event);
 bool watch_add_as(int fd, int number, const char *path, uint32_t mask);
 /* The next watch gets the first free number from this one on. */
 bool watch_set_next_number(int fd, int number);
-/* For a new instance, which does not block, and has no watches afterwards either. Returns false with
- * errno set. */
+/* For a new instance, which does not block, and has no watches afterwards either. Returns false
+ * with errno set. */
 bool watch_fill_queue(int fd, const watch_list *watches, const watch_events *events);
 /* One of the kernel's limits in /proc/sys/fs/inotify. */
 uint64_t watch_limit(const char *name, uint64_t fallback);
@@ -69,9 +69,11 @@ uint64_t watch_limit(const char *name, uint64_t fallback);
 int watch_mirror_add(const char *path, uint32_t mask);
 /* The same for a file that has lost its name. */
 int watch_mirror_find(uint64_t inode);
-/* The newest path under which the program has watched this inode, on this device if there is one. */
+/* The newest path under which the program has watched this inode, on this device if there is
+ * one. */
 bool watch_mirror_recall(dev_t device, uint64_t inode, char path[static CAIRN_PATH_BYTES]);
-/* Appends the events of these watches since the last moment at which the mirror may have missed one. */
+/* Appends the events of these watches since the last moment at which the mirror may have missed
+ * one. */
 void watch_mirror_read(const watch_list *watches, watch_events *events);
 /* The mirror forgets its events, and has these instead. */
 void watch_mirror_reset(const watch_list *watches, const watch_events *events);
