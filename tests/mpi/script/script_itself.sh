@@ -150,4 +150,11 @@ what="a job that Slurm has forgotten"
 tell accounting accounting_storage/none
 await_stage 'slurm_load_jobs error: Invalid job id specified' '' 1
 expect_text "$err" 'Slurm has forgotten its exit status' "$what"
+
+what="a requeue from within a step"
+write_job <<<'mpirun -n 1 scontrol requeue 5'
+run "${as_user[@]}" "$cairn" sbatch --test-only "$job"
+expect_text "$err" 'warning: line 2 .*a requeue from within a step' "$what"
+run_transparent --script --start-over -- "$job"
+expect_text "$err" 'warning: .*a step has called `scontrol requeue`' "$what"
 report

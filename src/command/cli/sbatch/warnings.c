@@ -29,6 +29,8 @@ static void check_script(const cairn_strings *submission, bool is_chain)
          "the job that it submits runs without Cairn, unless you write `cairn qsub`"},
         {COMMAND "(qrerun|qmod[[:space:]]+-rj?)[[:space:]].*JOB_?ID",
          "after a rerun the script continues, and does not begin again"},
+        {"^[^#]*(srun|mpirun|mpiexec)[[:space:]][^;&|]*scontrol[[:space:]]+requeue",
+         "after a requeue from within a step the script continues, and does not begin again"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},

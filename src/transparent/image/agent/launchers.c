@@ -18,6 +18,7 @@
 #include <limits.h>
 #include <link.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND, RUNTIME } launcher_kind;
@@ -207,6 +208,26 @@ static void start_container_tool(char *executable, int argc, char **argv)
     free((void *)words);
 }
 
+/* Only the script's own call is recorded (rundir/steps/requeued.h). The owner passes on what its
+ * socket for containers gets as text. */
+static void warn_of_requeue(const char *path, char **argv)
+{
+    static const char text[] = "a step has called `scontrol requeue`. If that names this job, the step continues "
+                               "where it was, and the script does not begin again as it would under sbatch. To "
+                               "have it begin again, call scontrol in the script itself";
+
+    while (argv[1] != NULL && argv[1][0] == '-') {
+        argv++;
+    }
+    if (strcmp(basename(path), "scontrol") != 0 || argv[1] == NULL || strncasecmp(argv[1], "req", 3) != 0) {
+        return;
+    }
+    const int connection = cairn_agent_connect_for_container();
+
+    (void)CAIRN_SYSTEM_CALL(SYS_sendto, connection, text, strlen(text), MSG_NOSIGNAL, NULL, 0);
+    (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
+}
+
 /* Makes a system call on CAIRN_GUESS_FILE, without flags. Returns whether that has succeeded. */
 static bool call_on_guess(long number)
 {
@@ -236,6 +257,9 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
 
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(path, argc > 1 ? argv[1] : "") : NO_LAUNCHER;
+    if (kind == COMMAND && argc > 1 && control->script.is_step) {
+        warn_of_requeue(path, argv);
+    }
     if (!is_replaced(kind, path, argc, argv)) {
         return;
     }

@@ -142,6 +142,12 @@ static void name_obstacle(const job *j)
     }
 }
 
+/* A plain resume would be refused again. */
+static bool is_refused(const job *j)
+{
+    return j->course.exit_status == CAIRN_EXIT_NO_SNAPSHOT && j->unfit.count == 0;
+}
+
 static int act(job *j)
 {
     const char *const why = j->course.why;
@@ -192,8 +198,9 @@ static int act(job *j)
         name_obstacle(j);
         job_explain_unfit(j, NULL);
         NOTE("%s", why);
-        slurm_log(NULL, j->start.id, "%s. To resume the run: cairn %s --resume %s", why, submitter()->command,
-                  j->start.id);
+        slurm_log(NULL, j->start.id, "%s. %s: cairn %s --resume %s", why,
+                  is_refused(j) ? "Follow the advice above before you resume it" : "To resume the run",
+                  submitter()->command, j->start.id);
         return 0;
     case JOB_RECORD_END:
         fields_set(&j->state, "status", "%d", j->course.exit_status);
