@@ -1,6 +1,6 @@
-/* The library that submit.h describes. It does nothing in other programs than sbatch, such as the
- * shell that runs a site's wrapper of that name. */
-#include "transparent/submit/submit.h"
+/* The library that scheduler/submit.h describes. It does nothing in programs but sbatch, such as
+ * the shell that runs a site's wrapper of that name. */
+#include "foundation/scheduler/submit.h"
 
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -63,6 +63,10 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --send-libs --signal --test-only --time --try-toolchain --unix-socket --variable --viscosity --wait
 --with-ft --wrap
 --check-contrib --fetch --foreground --output-dir --override-channels --preserve-status
+--app --bind --cleanenv --cwd --die-with-parent --env --env-file --fakeroot --home --mount --net
+--no-eval --no-home --no-init --no-mount --no-umask --nv --overlay --pwd --rocm --scratch
+--unshare-user --unsquash --userns --writable-tmpfs
+--leg --nodelist --overlap --partition
 TEXT
 options_in "$room/help" >"$room/offered"
 options_in "${for_users[@]}" >"$room/documented"

@@ -20,9 +20,10 @@ static const cairn_usage_row rows[] = {
     USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
     USAGE_FLAG("cairn-verbose", 0, 'v', "write each decision of Cairn and its reason to DIR/log/debug"),
     USAGE_HELP('h'),
-    USAGE_PARAGRAPH("Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line "
-                    "`#CAIRN OPTIONS` among the script's #SBATCH lines. Those that a refusal advises, such as "
-                    "`--start-over`, need no prefix. All other options are sbatch's."),
+    USAGE_PARAGRAPH(
+        "Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line such as "
+        "`#CAIRN --total-time 3d` among the script's #SBATCH lines. Those that a refusal advises, such as "
+        "`--start-over`, need no prefix. All other options are sbatch's."),
     USAGE_END,
 };
 

@@ -5,7 +5,7 @@
 #include "command/supervisor/companion.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
-#include "transparent/submit/submit.h"
+#include "foundation/scheduler/submit.h"
 
 #include <unistd.h>
 

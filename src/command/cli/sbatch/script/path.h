@@ -1,5 +1,5 @@
 /* The path of the user's script, which a submission has as `command`. Slurm shows it as the job's
- * Command (transparent/submit/submit.h). */
+ * Command (foundation/scheduler/submit.h). */
 #ifndef CAIRN_CLI_SBATCH_SCRIPT_PATH_H
 #define CAIRN_CLI_SBATCH_SCRIPT_PATH_H
 
