@@ -210,7 +210,7 @@ static void start_container_tool(char *executable, int argc, char **argv)
 
 /* Only the script's own call is recorded (rundir/steps/requeued.h). The owner passes on what its
  * socket for containers gets as text. */
-static void warn_of_requeue(const char *path, char **argv)
+static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
 {
     static const char text[] = "a step has called `scontrol requeue`. If that names this job, the step continues "
                                "where it was, and the script does not begin again as it would under sbatch. To "
@@ -219,7 +219,7 @@ static void warn_of_requeue(const char *path, char **argv)
     while (argv[1] != NULL && argv[1][0] == '-') {
         argv++;
     }
-    if (strcmp(basename(path), "scontrol") != 0 || argv[1] == NULL || strncasecmp(argv[1], "req", 3) != 0) {
+    if (command == NULL || command->subcommands == NULL || argv[1] == NULL || strncasecmp(argv[1], "req", 3) != 0) {
         return;
     }
     const int connection = cairn_agent_connect_for_container();
@@ -258,7 +258,7 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     path[length > 0 ? length : 0] = '\0';
     const launcher_kind kind = control != NULL ? kind_of(path, argc > 1 ? argv[1] : "") : NO_LAUNCHER;
     if (kind == COMMAND && argc > 1 && control->script.is_step) {
-        warn_of_requeue(path, argv);
+        warn_of_requeue(cairn_scheduler_find_command(basename(path)), argv);
     }
     if (!is_replaced(kind, path, argc, argv)) {
         return;
