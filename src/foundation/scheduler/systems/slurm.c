@@ -40,5 +40,5 @@ const cairn_scheduler cairn_slurm = {
     .directive = "#SBATCH",
     .run_once = {{"sbatch", .without_input = "Batch script is empty"},
                  {.name = "scancel"},
-                 {"scontrol", scontrol_changes, "show"}},
+                 {.name = "scontrol", .subcommands = scontrol_changes, .query = "show"}},
 };
