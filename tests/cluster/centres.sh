@@ -43,7 +43,7 @@ look() {
         [ "$state" != RUNNING ] || running_jobs[${directory#"$room"/}]+=$rest$'\n'
     done <"$room/queue"
     waiting=$'\n'$(for host in "${nodes[@]}"; do
-        grep -sh '^[1-3] ' "/proc/${host_of[$host]}/root/proc/"[0-9]*/comm
+        (cd "/proc/${host_of[$host]}/root" && grep -sh '^[1-3] ' proc/[0-9]*/comm) 2>/dev/null
     done)$'\n'
 }
 

@@ -84,6 +84,7 @@ await_again first
 interrupt stop
 finish
 expect_code 66 "$what"
-expect_text "$err" 'step 1, begun .* cannot be undone: it has been restarted .* No file was touched. Add --force' "$what"
+expect_text "$err" 'step 1, begun .* cannot be undone: it has been restarted .* No file was touched. Add --force' \
+    "$what"
 [ -s "$work/first.d/waits" ] || fail "$what: the files were touched"
 report

@@ -34,8 +34,7 @@ void job_set_total_end(job *j)
 }
 
 /* A start that was killed has recorded nothing, so each one is counted by the next, from its
- * beginning to the supervisor's last sign of life. The time that was reserved for its stop counts
- * too. */
+ * beginning to the supervisor's last heartbeat. The time reserved for its stop counts too. */
 void job_count_time(job *j)
 {
     cairn_strings *const state = &j->state;
