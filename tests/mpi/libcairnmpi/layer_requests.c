@@ -167,6 +167,20 @@ static void use_buffers(void)
     MPI_Comm_free(&copy);
 }
 
+/* MPI_PROC_NULL stands for the lowest rank that has memory, which only that rank can reach. */
+static void query_private_window(void)
+{
+    MPI_Win window;
+    MPI_Aint bytes = -1;
+    int unit = 0;
+    void *own, *found;
+
+    MPI_Win_allocate(100 + rank, 1, MPI_INFO_NULL, WORLD, (void *)&own, &window);
+    MPI_Win_shared_query(window, MPI_PROC_NULL, &bytes, &unit, (void *)&found);
+    CHECK(rank == 0 ? bytes == 100 && found == own : bytes == 0 && found == NULL);
+    MPI_Win_free(&window);
+}
+
 int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
@@ -180,6 +194,7 @@ int main(int argc, char **argv)
     exchange(LONG);
     inspect_requests();
     use_buffers();
+    query_private_window();
     in[0] = rank; /* the two forms of a collective call match each other */
     (void)(rank == 0 ? MPI_Bcast(in, 1, MPI_INT, 1, WORLD) : MPI_Bcast_c(in, 1, MPI_INT, 1, WORLD));
     CHECK(in[0] == 1);

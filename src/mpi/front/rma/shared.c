@@ -92,6 +92,17 @@ char *shared_base(const window *w, int rank)
     return address_of(w->shared, &w->shared->segments[rank]);
 }
 
+/* The rank that MPI_PROC_NULL stands for in a query. */
+static int first_with_memory(const window *w)
+{
+    for (int rank = 0; rank < w->all->size; rank++) {
+        if (w->memories[rank].size > 0) {
+            return rank;
+        }
+    }
+    return 0;
+}
+
 static int query(const char *call, MPI_Win handle, int rank, MPI_Aint *size, void *unit, size_t unit_bytes, void *base)
 {
     const window *w = window_of(handle, call);
@@ -104,21 +115,17 @@ static int query(const char *call, MPI_Win handle, int rank, MPI_Aint *size, voi
     if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size))) {
         return window_error(w, w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, call);
     }
+    const int meant = rank == MPI_PROC_NULL ? first_with_memory(w) : rank;
+
     if (w->shared == NULL) { /* MPI 4.1: memory that this rank cannot reach has the size 0 */
-        const bool is_own = rank == w->all->rank || rank == MPI_PROC_NULL;
+        const bool is_own = meant == w->all->rank;
 
         *size = is_own ? w->size : 0;
-        large_store(unit, unit_bytes, is_own ? w->whole_unit : w->memories[rank].unit);
+        large_store(unit, unit_bytes, w->memories[meant].unit);
         *(void **)base = is_own ? w->base : NULL;
         return MPI_SUCCESS;
     }
-    found = &w->shared->segments[rank == MPI_PROC_NULL ? 0 : rank];
-    for (int i = 0; rank == MPI_PROC_NULL && i < w->shared->count; i++) { /* the first that has any */
-        if (w->shared->segments[i].size > 0) {
-            found = &w->shared->segments[i];
-            break;
-        }
-    }
+    found = &w->shared->segments[meant];
     at = address_of(w->shared, found);
     *size = (MPI_Aint)found->size;
     large_store(unit, unit_bytes, (int64_t)found->unit);
