@@ -22,7 +22,8 @@ CAIRN_API_BEGIN
 typedef struct cairn_region cairn_region;
 
 /* An array private to this process, contiguous and row-major, with `rank` dimensions (0: a scalar).
- * It can be restored only on the same number of processes. */
+ * It can be restored only on the same number of processes. This and the next two functions return
+ * CAIRN_E_INVALID for an array whose first or last byte cannot be read, such as one on a GPU. */
 CAIRN_MUST_CHECK cairn_status cairn_protect_array(cairn_process *process, const char *name, cairn_type type,
                                                   uint32_t rank, const uint64_t *shape, void *data,
                                                   cairn_region **region);

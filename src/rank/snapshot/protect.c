@@ -2,6 +2,7 @@
 #include "rank/snapshot/captured/parts.h"
 
 #include "foundation/base/checksum.h"
+#include "foundation/os/host/peek.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -245,6 +246,13 @@ static cairn_status set_shape(cairn_state *s, const char *name, const uint64_t *
         return cairn_fail(error, CAIRN_E_INVALID,
                           "protect: %s: unknown type, more than %d dimensions, no data or too large", name,
                           CAIRN_DIMENSIONS_MAX);
+    }
+    if (bytes > 0 && !(cairn_peek_is_readable(data) && cairn_peek_is_readable((const char *)data + bytes - 1))) {
+        return cairn_fail(
+            error, CAIRN_E_INVALID,
+            "protect: %s: the array cannot be read: it is in the memory of a GPU, or its address or shape "
+            "is wrong. Of an array on a GPU, protect a copy on the host",
+            name);
     }
     for (uint32_t i = 0; is_slab && i < s->rank; i++) {
         if (offset[i] > global_shape[i] || shape[i] > global_shape[i] - offset[i]) {

@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -92,6 +93,21 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
 enum { MANY = 400000, STORED = 2000 };
 static uint64_t cells[MANY];
 
+/* To the processor, the memory of a GPU is a range of addresses without any access. */
+static void refuse_unreadable(void)
+{
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    char *const host = mmap(NULL, 2 * page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    cairn_region *readable = NULL;
+
+    MUST(host != MAP_FAILED && mprotect(host, page, PROT_READ | PROT_WRITE) == 0 ? CAIRN_OK : CAIRN_E_NOMEM);
+    GIVES(cairn_protect_array(process, "device", CAIRN_U8, 1, &page, host + page, NULL), CAIRN_E_INVALID);
+    GIVES(cairn_protect_replicated(process, "long", CAIRN_U8, 1, &(uint64_t){page + 1}, host, NULL), CAIRN_E_INVALID);
+    MUST(cairn_protect_array(process, "host", CAIRN_U8, 1, &page, host, &readable));
+    GIVES(cairn_region_resize(readable, &page, host + page), CAIRN_E_INVALID);
+    cairn_region_drop(readable);
+}
+
 static void protect_many(void)
 {
     static cairn_region *regions[MANY];
@@ -102,6 +118,7 @@ static void protect_many(void)
         MUST(cairn_protect_array(process, name, CAIRN_U64, 0, NULL, &cells[i], &regions[i]));
     }
     GIVES(cairn_protect_array(process, "block.777", CAIRN_U64, 0, NULL, cells, NULL), CAIRN_E_INVALID);
+    refuse_unreadable();
     for (size_t i = MANY; i-- > STORED;) {
         cairn_region_drop(regions[i]);
     }

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 int cairn_peek_direct(pid_t thread, uint64_t address, void *data, size_t bytes)
 {
@@ -12,6 +13,22 @@ int cairn_peek_direct(pid_t thread, uint64_t address, void *data, size_t bytes)
     const ssize_t got = process_vm_readv(thread, &(struct iovec){data, bytes}, 1, &there, 1, 0);
 
     return got < 0 ? errno : (size_t)got == bytes ? 0 : EFAULT;
+}
+
+/* The fast way also fails for memory that a driver has mapped, such as a GPU's buffers on the host.
+ * A write to a pipe reads as the process itself does. */
+bool cairn_peek_is_readable(const void *byte)
+{
+    int ends[2];
+
+    if (cairn_peek_direct(getpid(), (uintptr_t)byte, &(char){0}, 1) == 0 || pipe2(ends, O_CLOEXEC) != 0) {
+        return true;
+    }
+    const bool is_readable = write(ends[1], byte, 1) == 1 || errno != EFAULT;
+
+    cairn_close(&ends[0]);
+    cairn_close(&ends[1]);
+    return is_readable;
 }
 
 int cairn_peek_open_own(void)

@@ -11,6 +11,8 @@
 int cairn_peek_direct(pid_t thread, uint64_t address, void *data, size_t bytes);
 /* The same, but through /proc where the fast way is forbidden. */
 int cairn_peek(pid_t thread, uint64_t address, void *data, size_t bytes);
+/* Returns false only if this process would get a signal when it reads that byte of its own. */
+bool cairn_peek_is_readable(const void *byte);
 /* Opens the memory of this process as a file, where a bad address is an error and no signal. */
 int cairn_peek_open_own(void);
 /* The same for another process. Only the opening needs the permission. */
