@@ -79,7 +79,9 @@ void back_finalize(void);
 _Noreturn void back_abort(int exit_status, const char *format, ...) CAIRN_PRINTF(2, 3);
 /* The same when an allocation has failed, which is no error of the program's. */
 _Noreturn void back_out_of_memory(void);
-/* Comes before back_abort if the program calls an MPI function that the front lacks. */
+/* The same with CAIRN_EXIT_JOB_USAGE, if a correct program has asked for what Cairn cannot do. */
+_Noreturn void back_refuse(const char *format, ...) CAIRN_PRINTF(1, 2);
+/* Comes before back_refuse if the program calls an MPI function that the front lacks. */
 void back_report_missing(const char *function);
 
 typedef enum back_watch { BACK_WATCH_NOTHING, BACK_WATCH_DEADLOCK, BACK_WATCH_MPI } back_watch;

@@ -301,6 +301,13 @@ expect_no_text() {
     fi
 }
 
+# expect_count FILE PATTERN COUNT
+expect_count() {
+    local lines
+    lines=$(grep -Ec -- "$2" "$1")
+    [ "$lines" -eq "$3" ] || fail "$what: '$2' is in ${1##*/} $lines times instead of $3"
+}
+
 # --- deaths: a test that kills nobody proves nothing ---
 
 # With all of its threads: until the last one has ended, its sockets and locks live on.

@@ -101,6 +101,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
     program->may_be_serial = !found.uses_mpi;
+    program->uses_gpu = found.uses_gpu;
     if (options->kind.is_script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
         return found.is_static && !cairn_is_launcher_name(name)
@@ -134,10 +135,9 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                             name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
         return CAIRN_OK;
     }
-    if (found.missing > 0 || found.uses_gpu) {
+    if (found.missing > 0) {
         cairn_inspection_describe_gap(&found, gap, sizeof gap);
-        cairn_console_print(console, CAIRN_NOTE, "%s; %s", gap,
-                            found.missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
+        cairn_console_print(console, CAIRN_NOTE, "%s; such a call ends the job", gap);
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;
     return CAIRN_OK;

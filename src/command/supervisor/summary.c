@@ -3,6 +3,7 @@
 #include "command/client/run_account.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/display/price.h"
+#include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -308,6 +309,7 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
     const bool has_joined = evidence->ranks.joined > 0;
     const cairn_run_event event = cairn_summary_failure(evidence, failure, RUN_RECOVERY_NONE);
     char log[CAIRN_PATH_BYTES];
+    char function[100];
 
     cairn_console_write_err(run->console, report->mpi_error, strlen(report->mpi_error));
     /* The launcher's last message is shown only where it adds to the supervisor's. */
@@ -315,7 +317,9 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
                    : report->exit_status < 0) {
         cairn_console_write_err(run->console, report->last_message, strlen(report->last_message));
     }
-    if (has_joined) {
+    if (has_joined && cairn_preload_read_missing(run->options->dir, function, sizeof function)) {
+        cairn_console_event(run->console, &event, "%s, since Cairn does not have %s; not restarted", failure, function);
+    } else if (has_joined) {
         cairn_console_event(run->console, &event, "%s%s not restarted", failure,
                             run->options->kind.saves_processes ? ";" : ": the job's own failure,");
     } else {

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/check/check.h"
 #include "command/supervisor/companion.h"
+#include "command/supervisor/gpu.h"
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/logind.h"
@@ -108,6 +109,9 @@ static int examine(supervisor *s)
     /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
         options->survive = false;
+    }
+    if (!resumes_images) {
+        cairn_gpu_warn(&s->program, options, &s->console);
     }
     if (cairn_input_consider(&s->input, options, &s->console, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));

@@ -276,6 +276,17 @@ void back_abort(int exit_status, const char *format, ...)
     exit(exit_status);
 }
 
+void back_refuse(const char *format, ...)
+{
+    char why[1000];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(why, sizeof why, format, arguments);
+    va_end(arguments);
+    back_abort(CAIRN_EXIT_JOB_USAGE, "%s", why);
+}
+
 void back_out_of_memory(void)
 {
     back_abort(CAIRN_EXIT_FAILURE, "out of memory");

@@ -79,7 +79,7 @@ void back_report_missing(const char *name)
     char path[CAIRN_PATH_BYTES];
     FILE *file = NULL;
 
-    if (is_preloaded() && dir != NULL && cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) == CAIRN_OK) {
+    if (dir != NULL && cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) == CAIRN_OK) {
         file = fopen(path, "we");
     }
     if (file != NULL) {

@@ -319,7 +319,7 @@ const layout *layout_of(MPI_Datatype type)
     const layout *found = find(type, INT64_MAX);
 
     if (found == NULL) {
-        back_abort(CAIRN_EXIT_JOB_USAGE, "libcairnmpi does not know the constructor of a datatype");
+        back_refuse("libcairnmpi does not know the constructor of a datatype");
     }
     return found;
 }

@@ -5,7 +5,13 @@
  * Their arguments do not matter, and mpi.h, which declares them, is not read here. What is
  * neither here nor in another file of this folder is left to MPI: tests/mpi/libcairnmpi/layer.sh has that
  * list. */
+#include "mpi/front/missing.h"
+
+#include "foundation/base/array.h"
 #include "mpi/back.h"
+
+#include <dlfcn.h>
+#include <fnmatch.h>
 
 /* Without their MPI_. */
 // clang-format off
@@ -40,10 +46,38 @@
     X(Win_get_notify) X(Win_get_notify_request) X(Win_set_notify)
 // clang-format on
 
-_Noreturn static void stop(const char *name)
+static const char *cure_for(const char *name)
+{
+    static const struct {
+        const char *pattern;
+        const char *symbol; /* only a process that has it gets this cure; or NULL */
+        const char *cure;
+    } cures[] = {
+        {"MPI_Comm_spawn*", "Py_IsInitialized",
+         "Start the workers as ranks. With mpi4py.futures, that is: mpiexec -n N python -m mpi4py.futures SCRIPT"},
+        {"MPI_Comm_spawn*", NULL, "Start the workers as ranks, as in: mpiexec -n 1 MANAGER : -n N WORKER"},
+        {"MPI_@(Comm_accept|Comm_connect|Comm_join|*_port|Lookup_name|Publish_name|Unpublish_name)", NULL,
+         "Start both programs with one launcher, and join them with MPI_Intercomm_create"},
+        {"MPI_*[Ss]ession_*", NULL, "Use MPI_Init and MPI_COMM_WORLD instead of a session"},
+        {"MPI_P@(arrived|ready*|recv_init|send_init)", NULL,
+         "Use MPI_Send_init and MPI_Recv_init instead of partitioned messages"},
+        {"MPIX_Comm_@(*fail*|*agree|*revoke*|*shrink)", NULL,
+         "Switch off the program's own recovery from failed ranks, since Cairn does that"},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(cures); i++) {
+        if (fnmatch(cures[i].pattern, name, FNM_EXTMATCH) == 0 &&
+            (cures[i].symbol == NULL || dlsym(RTLD_DEFAULT, cures[i].symbol) != NULL)) {
+            return cures[i].cure;
+        }
+    }
+    return "If the program needs it, it can only run with its own MPI: cairn run --mpi=no, without --transparent";
+}
+
+void missing_function(const char *name)
 {
     back_report_missing(name);
-    back_abort(CAIRN_EXIT_JOB_USAGE, "%s: libcairnmpi does not have this function", name);
+    back_refuse("Cairn does not have the function %s. %s", name, cure_for(name));
 }
 
 /* `cairn run --mpi` tells by the section that a function is missing. */
@@ -51,7 +85,7 @@ _Noreturn static void stop(const char *name)
     __attribute__((visibility("default"), section("cairn_missing"))) void name(void);                                  \
     void name(void)                                                                                                    \
     {                                                                                                                  \
-        stop(#name);                                                                                                   \
+        missing_function(#name);                                                                                       \
     }
 #define DEFINE_MPI(name)  DEFINE(MPI_##name)
 #define DEFINE_MPIX(name) DEFINE(MPIX_##name)

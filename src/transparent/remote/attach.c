@@ -78,6 +78,22 @@ void back_abort(int exit_status, const char *format, ...)
     _exit(exit_status); /* as Open MPI does: an exit handler might wait for other ranks */
 }
 
+void back_refuse(const char *format, ...)
+{
+    char why[1000] = "";
+    va_list arguments;
+    const int begun = size > 0 ? snprintf(why, sizeof why, "rank %u: ", rank) : 0;
+
+    va_start(arguments, format);
+    (void)vsnprintf(why + begun, sizeof why - (size_t)begun, format, arguments);
+    va_end(arguments);
+    if (cairn_agent_owner() == 0) {
+        back_abort(CAIRN_EXIT_JOB_USAGE, "%s", why + begun);
+    }
+    (void)fflush(NULL);
+    cairn_agent_end_run(CAIRN_EXIT_JOB_USAGE, why);
+}
+
 void remote_fail(const char *what, int cause)
 {
     cairn_agent_note_failure();

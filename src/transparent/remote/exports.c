@@ -1,5 +1,5 @@
-#include "mpi/back.h"
 #include "mpi/front/fortran/redirect.h"
+#include "mpi/front/missing.h"
 #include "transparent/chooser/front.h"
 
 void cairn_front_rebind(const struct dl_phdr_info *object)
@@ -9,5 +9,5 @@ void cairn_front_rebind(const struct dl_phdr_info *object)
 
 void cairn_front_lacks(const char *function)
 {
-    back_abort(CAIRN_EXIT_JOB_USAGE, "%s: libcairnmpi does not have this function", function);
+    missing_function(function);
 }

@@ -132,7 +132,7 @@ bool back_trace_unmatched(const back_match *message, bool is_unmatched)
     return false;
 }
 
-/* back_abort follows, and names the function. */
+/* back_refuse follows, and names the function. */
 void back_report_missing(const char *function)
 {
     (void)function;

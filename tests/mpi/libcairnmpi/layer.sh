@@ -66,7 +66,8 @@ expect_text "$err" '^cairn: rank 0: MPI_Wait: .*[Rr]equest' "a request that was 
 echo "- what is missing stops the program"
 run_mpirun -n 1 "$tools/layer_calls" missing
 expect_code 3 "a missing function"
-expect_text "$err" '^cairn: rank 0: MPI_Comm_spawn: libcairnmpi does not have this function$' "a missing function"
+expect_text "$err" '^cairn: rank 0: Cairn does not have the function MPI_Comm_spawn\. Start the workers as ranks, as' \
+    "a missing function"
 
 echo "- an error of MPI has the same exit status"
 for program in plain_calls layer_calls; do

@@ -53,6 +53,11 @@ void back_abort(int exit_status, const char *format, ...)
     exit(exit_status);
 }
 
+void back_refuse(const char *format, ...)
+{
+    back_abort(CAIRN_EXIT_JOB_USAGE, "%s", format);
+}
+
 void back_out_of_memory(void)
 {
     back_abort(CAIRN_EXIT_FAILURE, "out of memory");

@@ -108,7 +108,9 @@ expect_text "$err" 'sh uses MPI without Cairn, and would use the spares as ranks
 (sleep 5 && open_gate) & # `cairn run` looks three times, once a second
 launch 0 --spares 1 -- env "LD_PRELOAD=$tools/preload_gate.so" "GATE=$room/gate" GATE_AT=loading "$jobs/heat" --steps 10
 launch 3 --mpi=yes -- "$tools/plain_lacks" join
-expect_text "$err" '^cairn: rank [01]: MPI_Comm_join: libcairnmpi does not have this function$' "$what"
+expect_text "$err" '^cairn: rank [01]: Cairn does not have the function MPI_Comm_join\. Start both programs' "$what"
+expect_text "$err" ', since Cairn does not have MPI_Comm_join; not restarted$' "$what"
+expect_no_text "$err" 'own failure' "$what"
 launch 3 --mpi=yes -- "$tools/plain_lacks" type
 expect_text "$err" '^cairn: rank [01]: MPI_Type_size: MPI_ERR_TYPE: invalid datatype$' "$what"
 expect_no_text "$err" '; restart ' "$what"

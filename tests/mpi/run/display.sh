@@ -44,10 +44,6 @@ expect_tidy() {
     sed 's/\r[^\r]*\x1b\[K//g; s/\r$//' "$screen" >"$room/left"
 }
 
-expect_count() {
-    [ "$(grep -Ec -- "$2" "$1")" -eq "$3" ] || fail "$what: '$2' is not there $3 times"
-}
-
 request_snapshot() {
     kill -USR1 "$(sed -n 's/^process \([0-9]*\) on .*/\1/p' "$dir/lock")"
 }

@@ -56,10 +56,3 @@ expect_completion() {
     diff -rq "$room/reference" "$work" || fail "$what: the files differ"
     expect_none_left "$what"
 }
-
-# expect_count FILE PATTERN COUNT
-expect_count() {
-    local lines
-    lines=$(grep -Ec -- "$2" "$1")
-    [ "$lines" -eq "$3" ] || fail "$what: '$2' is in ${1##*/} $lines times instead of $3"
-}

@@ -97,7 +97,8 @@ fresh
 run_transparent -n 1 -- "$room/novel"
 expect_code 3 "an unknown function"
 expect_text "$err" 'libcairnmpi does not have MPIX_Novelty; such a call ends the job' "an unknown function"
-expect_text "$err" '^cairn: rank 0: MPIX_Novelty: libcairnmpi does not have this function' "an unknown function"
+expect_text "$err" '^cairn: run: rank 0: Cairn does not have the function MPIX_Novelty\. If' "an unknown function"
+expect_no_text "$err" 'own failure|MPI_Abort' "an unknown function"
 
 echo "- an installation without the front"
 mkdir -p partial/bin partial/libexec && cp "$cairn" partial/bin/ && cp -R "$build/libexec/cairn" partial/libexec/

@@ -201,6 +201,7 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
                           "or build Cairn from source with the program's MPI",
                           program->name);
     }
+    program->uses_gpu = found.uses_gpu;
     program->may_be_serial = fits == FIT_UNKNOWN || fits == FIT_STATIC;
     program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced || is_presumed);
     cairn_status status =
@@ -223,19 +224,25 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
     return list_libraries(program, options) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "LD_PRELOAD");
 }
 
+bool cairn_preload_read_missing(const char *dir, char *function, size_t capacity)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL);
+    return cairn_file_read_line(path, function, capacity);
+}
+
 bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
                         cairn_console *console)
 {
-    char path[CAIRN_PATH_BYTES];
     char function[100];
 
     if (!program->is_preloaded) {
         return false;
     }
-    (void)cairn_rundir_path(path, options->dir, RUNDIR_LACKS, NULL);
     if (load_error != NULL && options->preload != CAIRN_PRELOAD_YES && !is_required(options)) {
         cairn_console_print(console, CAIRN_NOTE, "%s; restarting without libcairnmpi", load_error);
-    } else if (program->may_drop_preload && cairn_file_read_line(path, function, sizeof function)) {
+    } else if (program->may_drop_preload && cairn_preload_read_missing(options->dir, function, sizeof function)) {
         cairn_console_print(console, CAIRN_NOTE,
                             "%s has called %s, which libcairnmpi does not have; restarting without libcairnmpi",
                             program->name, function);

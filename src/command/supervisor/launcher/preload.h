@@ -11,6 +11,10 @@
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error);
 
+/* Reads the name of the function that a rank of the last launch has called and that libcairnmpi
+ * lacks. Returns false if there is none. */
+bool cairn_preload_read_missing(const char *dir, char *function, size_t capacity);
+
 /* After a failed launch: if the library was the cause and the run can do without it, stops
  * preloading, prints why and returns true. `load_error` says why a host cannot load it, or is
  * NULL. */

@@ -22,6 +22,7 @@ typedef struct cairn_program {
     /* Set by preload.h. */
     cairn_program_kind kind;
     bool may_be_serial;             /* nothing shows that it uses MPI */
+    bool uses_gpu;                  /* it is linked with the library of one */
     bool is_preloaded;              /* with libcairnmpi */
     bool has_guard;                 /* src/transparent/guard is preloaded */
     bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */

@@ -1,6 +1,7 @@
 #include "command/supervisor/translation/parts.h"
 
 #include "command/supervisor/companion.h"
+#include "command/supervisor/gpu.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/supply.h"
@@ -275,6 +276,7 @@ static cairn_status check_programs(const cairn_translation *t, const cairn_run_o
             program.name = cairn_task_get(task, TASK_ARGUMENT);
             own.job = (const char *const *)words.items;
             status = words.has_failed ? CAIRN_OK : cairn_companion_choose(&program, &own, &console, error);
+            cairn_gpu_warn(&program, &own, &console);
         }
         cairn_strings_free(&words);
     }

@@ -79,7 +79,7 @@ bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function)
     static const char left_to_open_mpi[] =
         "@(T_*|Type_*|Info_*|Pack*|Unpack*|Status_*|Errhandler_*|Error_*|Add_error_*|*_errhandler|*_c2f|*_f2c|Address|"
         "Get_@(address|count|elements|elements_x|processor_name)|Alloc_mem|Free_mem|Wtime|Wtick|Pcontrol|Dims_create|"
-        "Is_thread_main|Op_create|Op_commutative|Reduce_local|Buffer_@(attach|detach)|Test_cancelled|Query_*_support|"
+        "Is_thread_main|Op_create|Op_commutative|Reduce_local|Buffer_@(attach|detach)|Test_cancelled|"
         "File_@(delete|seek|set_info|get_@(byte_offset|info|position|size|type_extent|view))|Register_datarep|"
         "Win_[gs]et_@(info|name)|Aint_*)";
     const char *const plain = function + (function[0] == 'P');

@@ -101,8 +101,8 @@ void file_require_locks(const file *f, cairn_lock_reach reach, const char *purpo
     static bool has_warned;
 
     if (reach == CAIRN_LOCKS_ABSENT || (reach == CAIRN_LOCKS_ONE_HOST && spans_hosts(f))) {
-        back_abort(CAIRN_EXIT_JOB_USAGE, "%s: %s: %s needs file locks, and this mount has none%s", f->call, f->name,
-                   purpose, reach == CAIRN_LOCKS_ABSENT ? "" : " between hosts");
+        back_refuse("%s: %s: %s needs file locks, and this mount has none%s", f->call, f->name, purpose,
+                    reach == CAIRN_LOCKS_ABSENT ? "" : " between hosts");
     }
     if (reach == CAIRN_LOCKS_UNKNOWN && !has_warned && spans_hosts(f)) {
         has_warned = true;

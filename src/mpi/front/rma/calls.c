@@ -168,8 +168,7 @@ static order *make_order(const window *w, const call *c, const layout *element)
         runs->length *= c->to.count;
         o->elements = 1;
     } else if (c->to.count > UINT32_MAX) {
-        back_abort(
-            CAIRN_EXIT_JOB_USAGE,
+        back_refuse(
             "%s: one element of the origin covers 2^32 or more of the target's with gaps: use a shorter datatype",
             c->name);
     }

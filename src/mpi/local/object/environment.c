@@ -131,29 +131,3 @@ LOCAL(Free_mem, void *memory)
     free(memory);
     return MPI_SUCCESS;
 }
-
-/* No buffer may lie in the memory of a GPU. */
-LOCAL_EXTENSION(Query_cuda_support, void)
-{
-    return 0;
-}
-
-LOCAL_EXTENSION(Query_hip_support, void)
-{
-    return 0;
-}
-
-LOCAL_EXTENSION(Query_ze_support, void)
-{
-    return 0;
-}
-
-LOCAL_EXTENSION(GPU_query_support, int kind, int *is_supported)
-{
-    (void)kind;
-    if (is_supported == NULL) {
-        return local_error(MPI_ERR_ARG, LOCAL_CALL);
-    }
-    *is_supported = 0;
-    return MPI_SUCCESS;
-}

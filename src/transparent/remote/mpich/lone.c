@@ -12,7 +12,7 @@ void lone_begin(int *argc, char ***argv, bool threads)
 
     /* That library changes the meaning of datatypes and callbacks inside libmpi. */
     if (cairn_loaded_symbol("MPIR_FILP64_NeedInit") != NULL) {
-        back_abort(CAIRN_EXIT_JOB_USAGE, "Intel MPI's libmpi_ilp64 (8-byte INTEGER) is not supported");
+        back_refuse("Intel MPI's libmpi_ilp64 (8-byte INTEGER) is not supported");
     }
     local_begin_bindings();
     (void)PMPI_Init_thread(argc, argv, threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED, &provided);
