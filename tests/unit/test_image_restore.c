@@ -142,7 +142,7 @@ static void with_few_calls(void)
     bed_refuse_call(SYS_vmsplice, EPERM);
     bed_refuse_call(SYS_ioctl, ENOTTY);
     sparse();
-    bed_start_with(&bed, SUBJECT("memory"), "NO_GUARDS=1", false);
+    bed_start(&bed, SUBJECT("memory"));
     bed_cycle(&bed);
     /* What Yama would make necessary. */
     BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));

@@ -141,10 +141,15 @@ static inline bool cairn_mapping_is_private(uint32_t kind)
 }
 
 /* The bits of `advice`, lowest first: the name in /proc/PID/smaps, and the argument of madvise. The
- * last stands for mlock. */
+ * last three stand for mlock, MAP_DROPPABLE and mseal. */
 #define CAIRN_ADVICE_LIST(X)                                                                                           \
-    X("sr", 2) X("rr", 1) X("dc", 10) X("mg", 12) X("hg", 14) X("nh", 15) X("dd", 16) X("wf", 18) X("lo", -1)
-#define CAIRN_ADVICE_COUNT      9
+    X("sr", 2)                                                                                                         \
+    X("rr", 1)                                                                                                         \
+    X("dc", 10) X("mg", 12) X("hg", 14) X("nh", 15) X("dd", 16) X("wf", 18) X("lo", -1) X("dp", -1) X("sl", -1)
+#define CAIRN_ADVICE_COUNT      11
+#define CAIRN_ADVICE_LOCKED     (1U << 8)
+#define CAIRN_ADVICE_DROPPABLE  (1U << 9)
+#define CAIRN_ADVICE_SEALED     (1U << 10)
 #define CAIRN_ADVICE_HUGE_PAGES (3U << 4) /* "hg" and "nh" */
 
 typedef struct cairn_image_mapping {
@@ -163,6 +168,8 @@ enum {
     CAIRN_RUN_GUARD,    /* none, and an access faults */
     CAIRN_RUN_INHERITED /* plus the offset of a page in the section INHERITED */
 };
+
+#define CAIRN_MADV_GUARD_INSTALL 102 /* of Linux 6.13, which makes such pages */
 
 static inline cairn_image_run cairn_inherited_run(uint64_t start, uint64_t bytes, uint64_t offset)
 {

@@ -1,3 +1,4 @@
+#include "foundation/arch/core.h"
 #include "subject.h"
 #include "transparent/image/tree.h"
 
@@ -8,6 +9,7 @@
 
 #define READ_WRITE           (PROT_READ | PROT_WRITE)
 #define ADVICE_GUARD_INSTALL 102
+#define MAPPING_DROPPABLE    0x08
 
 static char *map(size_t bytes, int protection, int flags, int fd)
 {
@@ -78,6 +80,8 @@ void case_memory(void)
     char *advised = map(2 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
     char *guarded = map(3 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
     char *striped = map(6000 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
+    char *sealed = map(PAGE, READ_WRITE, MAP_PRIVATE, -1);
+    char *droppable = mmap(NULL, PAGE, READ_WRITE, MAPPING_DROPPABLE | MAP_ANONYMOUS, -1, 0);
     char *named = map_file("named");
     char *deleted = map_file("deleted");
 
@@ -90,7 +94,9 @@ void case_memory(void)
     }
     CHECK(mprotect(hidden, 2 * PAGE, PROT_NONE) == 0 && mprotect(hidden + (2 * PAGE), 2 * PAGE, PROT_READ) == 0);
     CHECK(madvise(advised, PAGE, MADV_DONTDUMP) == 0 && madvise(advised + PAGE, PAGE, MADV_WIPEONFORK) == 0);
-    const bool has_guard = getenv("NO_GUARDS") == NULL && madvise(guarded + PAGE, PAGE, ADVICE_GUARD_INSTALL) == 0;
+    const bool has_guard = madvise(guarded + PAGE, PAGE, ADVICE_GUARD_INSTALL) == 0;
+    sealed[0] = 's';
+    const bool has_seal = mprotect(sealed, PAGE, PROT_READ) == 0 && syscall(CAIRN_SYS_MSEAL, sealed, PAGE, 0) == 0;
     CHECK(unlink("deleted") == 0);
     char *end = sbrk(0);
     gate();
@@ -100,6 +106,8 @@ void case_memory(void)
     CHECK(mprotect(hidden, 2 * PAGE, PROT_READ) == 0 && hidden[0] == 0 && hidden[PAGE] == 'n');
     CHECK(has_flag(advised, "dd") && !has_flag(advised, "wf") && has_flag(advised + PAGE, "wf"));
     CHECK(is_readable(guarded + PAGE) != has_guard && guarded[2 * PAGE] == 'g');
+    CHECK(sealed[0] == 's' && (munmap(sealed, PAGE) != 0) == has_seal);
+    CHECK(droppable == MAP_FAILED || has_flag(droppable, "dp"));
     for (size_t i = 0; i < 6000; i++) {
         CHECK(striped[i * PAGE] == (char)(i % 2 == 0 ? i % 101 : 0));
     }

@@ -352,7 +352,7 @@ cairn_status cairn_capture_mappings(cairn_image_capture *capture, size_t index, 
         .capture = capture,
         .index = index,
         .pid = member->pid,
-        .pages = {open(cairn_proc_path(path, member->live, "pagemap"), O_RDONLY | O_CLOEXEC), true, true}};
+        .pages = {open(cairn_proc_path(path, member->live, "pagemap"), O_RDONLY | O_CLOEXEC), true, true, index}};
     char *text = from.pages.fd >= 0 ? cairn_proc_read(member->live, "smaps", NULL) : NULL;
     const cairn_status status =
         text != NULL ? add_all(&from, text, process) : cairn_capture_fail_reading(capture, index, "mappings");

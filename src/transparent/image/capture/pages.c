@@ -6,12 +6,12 @@
 
 #include <errno.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 
 /* The bits of an entry of pagemap. */
 #define ENTRY_PRESENT   (UINT64_C(1) << 63)
 #define ENTRY_SWAPPED   (UINT64_C(1) << 62)
 #define ENTRY_FILE      (UINT64_C(1) << 61)
-#define ENTRY_GUARD     (UINT64_C(1) << 58)
 #define ENTRY_EXCLUSIVE (UINT64_C(1) << 56)
 
 /* PAGEMAP_SCAN, which older headers lack. Its time depends on the pages in use, not on the
@@ -53,11 +53,20 @@ typedef struct page_search {
     bool may_share; /* with another process of the tree */
 } page_search;
 
-static uint64_t contents_of(const page_search *search, uint64_t entry)
+/* The first kernels with guard pages show them only as swapped. From glibc 2.42 on, the stack of
+ * every thread has one. */
+static bool hides_guards(const cairn_page_map *map)
+{
+    return !map->can_scan_guards && madvise(NULL, 0, CAIRN_MADV_GUARD_INSTALL) == 0;
+}
+
+static uint64_t contents_of(const page_search *search, uint64_t address, uint64_t entry)
 {
     const bool may_be_zeros = (entry & ENTRY_PRESENT) != 0 && !cairn_mapping_is_private_file(search->mapping->kind);
+    char byte = 0;
 
-    if ((entry & ENTRY_GUARD) != 0) {
+    if ((entry & ENTRY_SWAPPED) != 0 && (search->mapping->protection & PROT_READ) != 0 && hides_guards(search->map) &&
+        !cairn_tree_read(search->capture->tree, search->map->process, &byte, address, 1)) {
         return CAIRN_RUN_GUARD;
     }
     return (entry & ENTRY_EXCLUSIVE) == 0 && (search->may_share || may_be_zeros) ? CAIRN_RUN_NOT_EXCLUSIVE
@@ -81,19 +90,20 @@ static bool read_entries(const page_search *search, uint64_t at, uint64_t end)
         for (size_t i = 0; i < count; i++, at += CAIRN_PAGE_BYTES) {
             if ((entries[i] & (ENTRY_PRESENT | ENTRY_SWAPPED)) != 0 && (entries[i] & ENTRY_FILE) == 0) {
                 cairn_capture_run(search->capture, search->mapping,
-                                  (cairn_image_run){at, at + CAIRN_PAGE_BYTES, contents_of(search, entries[i])});
+                                  (cairn_image_run){at, at + CAIRN_PAGE_BYTES, contents_of(search, at, entries[i])});
             }
         }
     }
     return true;
 }
 
-/* The scan does not tell which pages are exclusive. */
+/* The scan does not tell which pages are exclusive. It marks swapped ones only if it cannot mark
+ * guards. */
 static bool add_region(const page_search *search, const scan_region *region)
 {
     const bool is_guard = (region->categories & SCAN_GUARD) != 0;
 
-    if (search->may_share && !is_guard) {
+    if ((search->may_share || (region->categories & SCAN_SWAPPED) != 0) && !is_guard) {
         return read_entries(search, region->start, region->end);
     }
     cairn_capture_run(search->capture, search->mapping,
@@ -117,7 +127,7 @@ static bool scan(const page_search *search, uint64_t *at)
                                 .inverted = unwanted,
                                 .required = unwanted,
                                 .any_of = SCAN_PRESENT | SCAN_SWAPPED,
-                                .returned = map->can_scan_guards ? SCAN_GUARD : 0};
+                                .returned = map->can_scan_guards ? SCAN_GUARD : SCAN_SWAPPED};
         const int count = ioctl(map->fd, SCAN, &request);
 
         if (count < 0) {

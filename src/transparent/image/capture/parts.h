@@ -104,6 +104,7 @@ typedef struct cairn_page_map {
     int fd;
     bool can_scan; /* PAGEMAP_SCAN of Linux 6.7, until it has failed */
     bool can_scan_guards;
+    size_t process; /* its index in the tree */
 } cairn_page_map;
 
 /* The contents of a run until cairn_capture_place_pages: another process may have the same pages,

@@ -7,6 +7,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#define MAPPING_DROPPABLE 0x08 /* MAP_DROPPABLE of Linux 6.11 */
+
 int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping)
 {
     switch (mapping->kind) {
@@ -79,6 +81,12 @@ void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *
 
         CAIRN_BATCH_CALL(batch, "cannot map its memory", SYS_mmap, mapping->start, bytes, mapping->protection,
                          MAP_FIXED | MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | growth, UINT64_MAX);
+        /* Otherwise the next image would have the state of getrandom, and each restore of it would
+         * give the same numbers. A kernel without such mappings keeps no such state. */
+        if ((mapping->advice & CAIRN_ADVICE_DROPPABLE) != 0) {
+            CAIRN_BATCH_TRY(batch, SYS_mmap, mapping->start, bytes, mapping->protection,
+                            MAP_FIXED | MAPPING_DROPPABLE | MAP_ANONYMOUS, UINT64_MAX);
+        }
         return;
     }
     const uint64_t flags =
@@ -98,8 +106,9 @@ void cairn_restore_advise(cairn_image_restore *restore, const cairn_image_mappin
     for (size_t i = 0; i < CAIRN_ADVICE_COUNT; i++) {
         if ((mapping->advice >> i & 1) != 0 && advice[i] >= 0) {
             CAIRN_BATCH_TRY(&restore->batch, SYS_madvise, mapping->start, bytes, (uint64_t)advice[i]);
-        } else if ((mapping->advice >> i & 1) != 0) {
-            CAIRN_BATCH_TRY(&restore->batch, SYS_mlock2, mapping->start, bytes, MLOCK_ONFAULT);
         }
+    }
+    if ((mapping->advice & CAIRN_ADVICE_LOCKED) != 0) {
+        CAIRN_BATCH_TRY(&restore->batch, SYS_mlock2, mapping->start, bytes, MLOCK_ONFAULT);
     }
 }

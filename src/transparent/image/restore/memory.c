@@ -6,8 +6,6 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define ADVICE_GUARD_INSTALL 102 /* the headers of Linux 4.18 lack it */
-
 #define READ_WRITE (PROT_READ | PROT_WRITE)
 
 static void protect(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t protection)
@@ -111,7 +109,7 @@ static void restore_mapping(cairn_image_restore *restore, const cairn_image_mapp
         if (run->contents == CAIRN_RUN_OWN) {
             fill(restore, mapping, run->start, run->end);
         } else if (run->contents == CAIRN_RUN_GUARD && restore->has_guards) {
-            CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, run->end - run->start, ADVICE_GUARD_INSTALL);
+            CAIRN_BATCH_TRY(batch, SYS_madvise, run->start, run->end - run->start, CAIRN_MADV_GUARD_INSTALL);
         } else if (run->contents == CAIRN_RUN_GUARD) {
             protect(batch, run->start, run->end - run->start, PROT_NONE);
         }
@@ -166,6 +164,17 @@ static void set_bounds(cairn_batch *batch, const cairn_image_process *process)
     (void)cairn_batch_execute(batch);
 }
 
+/* This comes last, because nothing can change a sealed mapping. A kernel before 6.10 has no seals,
+ * and programs run without them there. */
+static void seal(cairn_image_restore *restore, const cairn_image_mapping *mapping)
+{
+    for (; mapping < restore->mapping; mapping++) {
+        if ((mapping->advice & CAIRN_ADVICE_SEALED) != 0) {
+            CAIRN_BATCH_TRY(&restore->batch, CAIRN_SYS_MSEAL, mapping->start, mapping->end - mapping->start);
+        }
+    }
+}
+
 uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
 {
     const cairn_image_process *process = &restore->image.processes[index];
@@ -173,7 +182,7 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
     const cairn_image_run *runs = restore->run;
     uint64_t vdso = CAIRN_LOADER_VDSO + restore->vdso.code_offset;
 
-    restore->has_guards = madvise(NULL, 0, ADVICE_GUARD_INSTALL) == 0;
+    restore->has_guards = madvise(NULL, 0, CAIRN_MADV_GUARD_INSTALL) == 0;
     cairn_restore_trim(restore, index);
     for (uint32_t i = 0; i < process->mapping_count; i++) {
         restore_mapping(restore, restore->mapping++);
@@ -185,6 +194,7 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
     } else if (!restore->has_same_vdso && process->first_vdso != 0) {
         redirect_vdso(restore, process, vdso);
     }
+    seal(restore, mappings);
     set_bounds(&restore->batch, process);
     return vdso;
 }
