@@ -3,7 +3,7 @@
 
 check_file() {
     local name=${1#"$tree"/} library newest paths path
-    newest=$(readelf -V "$1" | sed -n 's/.*Name: GLIBC_\([^ ]*\).*/\1/p' | sort -V | tail -n 1)
+    newest=$(readelf -V "$1" | sed -n 's/.*Name: GLIBC_\([^ ]*\) *Flags:.*/\1/p' | sort -V | tail -n 1)
     [ "$(printf '%s\n' "$newest" 2.28 | sort -V | tail -n 1)" = 2.28 ] || die "$name needs GLIBC_$newest"
     paths=$(readelf -d "$1" | sed -n 's/.*(RPATH).*\[\(.*\)\]$/\1/p')
     for library in $(needed "$1"); do

@@ -38,7 +38,8 @@ target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash
 target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchronous-unwind-tables)
 set_source_files_properties(transparent/image/agent/writes/tally.c PROPERTIES COMPILE_OPTIONS -O3) # its hash
 target_sources(cairn_agent PRIVATE ${system_files} ${CMAKE_CURRENT_BINARY_DIR}/cairn_schedulers.c)
-target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs)
+target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs
+                    LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/${arch}/agent/versions.map)
 target_link_libraries(cairn_agent PRIVATE -Wl,--no-as-needed Threads::Threads rt ${CMAKE_DL_LIBS})
 cairn_tool(cairn_agent cairn-agent)
 

@@ -73,6 +73,21 @@ static void by_system_calls(void)
     CU_ASSERT_STRING_EQUAL(bed.warnings, "");
 }
 
+/* With glibc 2.43, earlier releases have stored the state "joinable" as the id that glibc knows. */
+static void a_state_in_place_of_an_id(void)
+{
+    const int32_t joinable = 2;
+    size_t bytes = 0;
+    tree_bed bed;
+
+    start_and_save(&bed, "gate");
+    unsigned char *threads = section_of(&bed, CAIRN_SECTION_THREADS, &bytes);
+    memcpy(threads + offsetof(cairn_image_thread, library), &joinable, sizeof joinable);
+    bed_restore(&bed);
+    CU_ASSERT(strstr(bed.warnings, "an earlier resume") == NULL);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
 static void without_mounts(void)
 {
     tree_bed bed;
@@ -226,4 +241,5 @@ UNIT_MAIN("tree ids", {"through the C library", through_the_library}, {"by syste
           {"a deleted file with a lock", a_locked_file}, {"sessions and groups", sessions},
           {"deaths that the program arranges", own_deaths}, {"a killed daemon", a_killed_daemon},
           {"a death by the cut", a_death_by_the_cut}, {"refusals", refusals}, {"lower limits", lower_limits},
-          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature})
+          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature},
+          {"a state in place of an id", a_state_in_place_of_an_id})

@@ -1,6 +1,7 @@
 #include "subject.h"
 
 #include <fenv.h>
+#include <pty.h>
 #include <sched.h>
 #include <semaphore.h>
 #include <spawn.h>
@@ -237,7 +238,8 @@ void case_new_ids(void)
     }
     gate();
     for (int i = 0; i < 30; i++) {
-        const pid_t child = fork();
+        int terminal = -1;
+        const pid_t child = i % 2 == 0 ? fork() : forkpty(&terminal, NULL, NULL, NULL);
 
         if (child == 0) {
             _exit(getpid() != pid && getppid() == pid && kill(getpid(), 0) == 0 ? getpid() % 100 : 101);

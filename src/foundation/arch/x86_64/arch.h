@@ -17,6 +17,8 @@
 #define CAIRN_ARCH_RSEQ_SIGNATURE 0x53053053        /* glibc's */
 /* The version of a symbol that has changed in this release of glibc. */
 #define CAIRN_ARCH_GLIBC(release) "GLIBC_" release
+/* Gives a function a symbol with a version. Those of the agent must be in agent/versions.map. */
+#define CAIRN_ARCH_VERSIONED(function, name) __asm__(".symver " #function ", " name)
 
 #define CAIRN_ARCH_FORWARD_BYTES   18
 #define CAIRN_ARCH_STUB_BYTES      16

@@ -35,7 +35,7 @@ __attribute__((constructor)) void cairn_agent_look_up_all(void)
     is_done = true;
     for (cairn_hidden_function *function = first_hidden; (uintptr_t)function < (uintptr_t)end_of_hidden; function++) {
         if (cairn_agent_look_up(function) == NULL) {
-            (void)dlerror(); /* an older C library lacks it, and no program calls it then */
+            (void)dlerror(); /* an older C library lacks it */
         }
     }
     errno = error_number;

@@ -294,6 +294,7 @@ __attribute__((constructor)) static void start(void)
     void *stack = cairn_agent_attach() != NULL ? cairn_stack_new() : NULL;
 
     if (stack != NULL && pthread_atfork(NULL, NULL, cairn_cut_after_fork) == 0) {
+        cairn_library_verify();
         cairn_stack_use(stack);
         cairn_settings_start();
         cairn_arch_start_frames();

@@ -68,35 +68,9 @@ CAIRN_WRAPPER int clock_nanosleep(clockid_t clock, int flags, const struct times
     return failure;
 }
 
-/* No function tells the clock of a condition variable, and its layout differs between releases of
- * glibc. So this compares two new ones, to find the bit that does. */
-static clockid_t clock_of(const pthread_cond_t *condition)
-{
-    static _Atomic size_t known; /* the index of a byte times 256, plus the bit */
-
-    if (known == 0) {
-        union {
-            pthread_cond_t condition;
-            unsigned char bytes[sizeof(pthread_cond_t)];
-        } plain, monotonic;
-        pthread_condattr_t attributes;
-
-        (void)pthread_condattr_init(&attributes);
-        (void)pthread_cond_init(&plain.condition, &attributes);
-        (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-        (void)pthread_cond_init(&monotonic.condition, &attributes);
-        for (size_t i = 0; i < sizeof plain.bytes; i++) {
-            if (plain.bytes[i] != monotonic.bytes[i]) {
-                known = (i * 256) + (plain.bytes[i] ^ monotonic.bytes[i]);
-            }
-        }
-    }
-    return (((const volatile unsigned char *)condition)[known / 256] & known) != 0 ? CLOCK_MONOTONIC : CLOCK_REALTIME;
-}
-
 CAIRN_WRAPPER int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *time)
 {
-    return UNTIL(clock_of(condition), time,
+    return UNTIL(cairn_library_clock_of(condition), time,
                  CAIRN_NEXT_VERSION(pthread_cond_timedwait, CAIRN_ARCH_GLIBC("2.3.2"))(condition, mutex, kernel));
 }
 
@@ -105,40 +79,36 @@ CAIRN_WRAPPER int sem_timedwait(sem_t *semaphore, const struct timespec *time)
     return CAIRN_REPEAT(CAIRN_NEXT(sem_timedwait)(semaphore, time));
 }
 
-#if __GLIBC_PREREQ(2, 30)
 CAIRN_WRAPPER int sem_clockwait(sem_t *semaphore, clockid_t clock, const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_REPEAT(CAIRN_NEXT(sem_clockwait)(semaphore, clock, kernel)));
+    return UNTIL(clock, time, CAIRN_REPEAT(CAIRN_NEXT_OR(CAIRN_ABSENT, sem_clockwait, semaphore, clock, kernel)));
 }
 
 CAIRN_WRAPPER int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, clockid_t clock,
                                          const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_NEXT(pthread_cond_clockwait)(condition, mutex, clock, kernel));
+    return UNTIL(clock, time, CAIRN_NEXT_OR(ENOSYS, pthread_cond_clockwait, condition, mutex, clock, kernel));
 }
 
 CAIRN_WRAPPER int pthread_mutex_clocklock(pthread_mutex_t *mutex, clockid_t clock, const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_NEXT(pthread_mutex_clocklock)(mutex, clock, kernel));
+    return UNTIL(clock, time, CAIRN_NEXT_OR(ENOSYS, pthread_mutex_clocklock, mutex, clock, kernel));
 }
 
 CAIRN_WRAPPER int pthread_rwlock_clockrdlock(pthread_rwlock_t *lock, clockid_t clock, const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_NEXT(pthread_rwlock_clockrdlock)(lock, clock, kernel));
+    return UNTIL(clock, time, CAIRN_NEXT_OR(ENOSYS, pthread_rwlock_clockrdlock, lock, clock, kernel));
 }
 
 CAIRN_WRAPPER int pthread_rwlock_clockwrlock(pthread_rwlock_t *lock, clockid_t clock, const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_NEXT(pthread_rwlock_clockwrlock)(lock, clock, kernel));
+    return UNTIL(clock, time, CAIRN_NEXT_OR(ENOSYS, pthread_rwlock_clockwrlock, lock, clock, kernel));
 }
-#endif
 
-#if __GLIBC_PREREQ(2, 31)
 CAIRN_WRAPPER int pthread_clockjoin_np(pthread_t thread, void **value, clockid_t clock, const struct timespec *time)
 {
-    return UNTIL(clock, time, CAIRN_NEXT(pthread_clockjoin_np)(thread, value, clock, kernel));
+    return UNTIL(clock, time, CAIRN_NEXT_OR(ENOSYS, pthread_clockjoin_np, thread, value, clock, kernel));
 }
-#endif
 
 static clockid_t clock_of_timerfd(int fd)
 {

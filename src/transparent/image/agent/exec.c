@@ -102,10 +102,6 @@ CAIRN_WRAPPER int execvp(const char *file, char *const argv[])
     return execute(file, argv, environ, true);
 }
 
-#if !__GLIBC_PREREQ(2, 34)
-int execveat(int directory, const char *path, char *const argv[], char *const environment[], int flags);
-#endif
-
 CAIRN_WRAPPER int execveat(int directory, const char *path, char *const argv[], char *const environment[], int flags)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];

@@ -28,14 +28,12 @@ static pid_t after_copy(long result)
     return cairn_after_vfork(result);
 }
 
-#if __GLIBC_PREREQ(2, 34)
 CAIRN_WRAPPER pid_t _Fork(void)
 {
     cairn_before_child();
-    const pid_t pid = CAIRN_NEXT(_Fork)();
+    const pid_t pid = CAIRN_NEXT_OR(CAIRN_ABSENT, _Fork, );
     return after_copy(pid < 0 ? -errno : pid);
 }
-#endif
 
 typedef struct child_start {
     int (*function)(void *);

@@ -42,6 +42,8 @@ int cairn_paths_statx(const long arguments[6]);
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
 int32_t cairn_ids_session(int32_t real);
+/* The kernel's id of the process that a pidfd refers to, or 0. */
+int32_t cairn_ids_of_descriptor(int fd);
 
 /* The process is about to send itself this signal, or has asked the kernel to. A death by it is
  * then the program's own business. */

@@ -5,7 +5,7 @@
  *     timers.c     POSIX timers                     lend.c      descriptors for the owner
  *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
  *     guest.c      the table of a guest             dlopen.c    $ORIGIN
- *     listings.c   entries of directories
+ *     listings.c   entries of directories           library.c   examines the C library
  *
  * Time, and calls that a cut interrupts:
  *
@@ -33,7 +33,7 @@
  *     ids.c        ids in calls                     children.c  fork, spawn and wait
  *     clone.c      the ids of restored threads      paths.c     paths in /proc
  *     proc.c       the contents of /proc            owners.c    other users and groups
- *     broker.c     asks the keeper outside
+ *     broker.c     asks the keeper outside          members.c   ids within arguments
  *
  * reads/ tells the owner which files are read, and writes/ lets writes pass the journal's filter.
  * Each has a map of its own. The assembly is in the processor's directory (foundation/arch/arch.h).
@@ -46,6 +46,7 @@
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/agent/hooks.h"
 #include "transparent/image/agent/ids.h"
+#include "transparent/image/agent/library.h"
 #include "transparent/image/guest_table.h"
 #include "transparent/image/system_call.h"
 #include "transparent/image/tallies.h"
@@ -69,6 +70,15 @@
         (__typeof__(&(name)))(next_.address != NULL ? next_.address : cairn_agent_look_up(&next_));                    \
     })
 
+/* Calls a function that an older C library lacks. A program that looks for it at run time finds the
+ * wrapper even there, and gets `absent`: ENOSYS, or CAIRN_ABSENT if the function sets errno. */
+#define CAIRN_NEXT_OR(absent, name, ...)                                                                               \
+    __extension__({                                                                                                    \
+        const __typeof__(&(name)) found_ = CAIRN_NEXT(name);                                                           \
+        found_ != NULL ? found_(__VA_ARGS__) : (absent);                                                               \
+    })
+#define CAIRN_ABSENT ((int)cairn_agent_result(-ENOSYS))
+
 typedef struct cairn_hidden_function {
     const char *name, *version;
     void *address;
@@ -85,18 +95,13 @@ typedef struct cairn_agent_process {
     const char *_Atomic refusal; /* what the program has used that cannot be saved */
 } cairn_agent_process;
 
-typedef struct cairn_rseq {
-    uint64_t area; /* 0: none */
-    uint32_t bytes, signature;
-} cairn_rseq;
-
 typedef struct cairn_agent_thread {
     volatile uint32_t deferrals;
     volatile uint32_t deferred_slot; /* plus 1; 0: no stop is waiting for the thread */
     /* Set by a restore, and 0 in a thread that has not been through one. */
     int32_t real_id, library_id;
-    int32_t *id_word; /* where glibc has library_id; NULL in a child of clone */
-    cairn_rseq rseq;  /* what the program has registered through syscall(2) */
+    int32_t *exit_word; /* the kernel clears it when the thread exits; NULL in a child of clone */
+    cairn_rseq rseq;    /* what the program has registered through syscall(2) */
 } cairn_agent_thread;
 
 extern cairn_agent_process cairn_self;
@@ -209,7 +214,7 @@ typedef struct cairn_thread_state {
     bool is_main;
     const ucontext_t *context;
     int death_signal;
-    int32_t *id_word;
+    int32_t *exit_word;
     cairn_arch_thread registers;
     uint64_t robust_list, robust_list_bytes;
     char name[16];

@@ -14,10 +14,6 @@
 
 #define RSEQ_BYTES 32
 
-/* glibc has these from 2.35 on. */
-extern const ptrdiff_t __rseq_offset __attribute__((weak)); // NOLINT(readability-identifier-naming): glibc's
-extern const unsigned __rseq_size __attribute__((weak));    // NOLINT(readability-identifier-naming): glibc's
-
 typedef struct pending_signal {
     int32_t thread; /* 0: it is for the process */
     siginfo_t info;
@@ -195,22 +191,10 @@ void cairn_state_restore_process(void)
 
 /* ---------------------------------------------------------------- threads */
 
-/* glibc's area, with the number of the processor in its second word while it is registered. */
-static cairn_rseq library_rseq(uint64_t thread_pointer)
-{
-    if (&__rseq_size == NULL || __rseq_size == 0) {
-        return (cairn_rseq){0};
-    }
-    const uint64_t area = thread_pointer + (uint64_t)__rseq_offset;
-    return (cairn_rseq){((const int32_t *)area)[1] >= 0 ? area : 0, __rseq_size < RSEQ_BYTES ? RSEQ_BYTES : __rseq_size,
-                        CAIRN_ARCH_RSEQ_SIGNATURE};
-}
-
 /* The kernel looks at an impossible address only if the thread has no area. */
 static void save_rseq(cairn_thread_state *thread)
 {
-    thread->rseq =
-        cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : library_rseq(thread->shown.thread_pointer);
+    thread->rseq = cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : cairn_library_rseq();
     if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
         refuse("has registered restartable sequences (rseq) without the C library");
     }
@@ -241,9 +225,11 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_NAME, thread->name);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_PDEATHSIG, &thread->death_signal);
     (void)CAIRN_SYSTEM_CALL(SYS_get_robust_list, 0, &thread->robust_list, &thread->robust_list_bytes);
-    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->id_word);
-    thread->shown.library_id = thread->id_word != NULL ? *thread->id_word : thread->shown.id;
-    refuse(thread->id_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->exit_word);
+    /* In a child of clone, glibc still has the id of the parent. */
+    const int32_t library_id = thread->exit_word != NULL ? cairn_library_thread_id(pthread_self()) : 0;
+    thread->shown.library_id = library_id > 0 ? library_id : thread->shown.id;
+    refuse(thread->exit_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
     refuse(cairn_settings_save(&thread->settings));
     save_rseq(thread);
 }
@@ -253,9 +239,9 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
 {
     cairn_agent_require(cairn_arch_set_thread_pointer(thread->shown.thread_pointer), "cannot set a thread pointer");
     cairn_arch_restore_thread(&thread->registers);
-    cairn_this_thread.real_id = (int32_t)CAIRN_SYSTEM_CALL(SYS_set_tid_address, thread->id_word);
+    cairn_this_thread.real_id = (int32_t)CAIRN_SYSTEM_CALL(SYS_set_tid_address, thread->exit_word);
     cairn_this_thread.library_id = thread->shown.library_id;
-    cairn_this_thread.id_word = thread->id_word;
+    cairn_this_thread.exit_word = thread->exit_word;
     if (thread->robust_list != 0) {
         cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_set_robust_list, thread->robust_list, thread->robust_list_bytes),
                             "cannot register robust mutexes");

@@ -182,7 +182,6 @@ CAIRN_WRAPPER int epoll_pwait(int fd, struct epoll_event *events, int capacity, 
     return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(epoll_pwait)(fd, events, capacity, ms_next(&countdown), mask.set)));
 }
 
-#if __GLIBC_PREREQ(2, 35)
 CAIRN_WRAPPER int epoll_pwait2(int fd, struct epoll_event *events, int capacity, const struct timespec *timeout,
                                const sigset_t *set)
 {
@@ -190,10 +189,9 @@ CAIRN_WRAPPER int epoll_pwait2(int fd, struct epoll_event *events, int capacity,
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(epoll_pwait2)(fd, events, capacity, cairn_countdown_next(&countdown),
-                                                                 mask.set)));
+    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT_OR(CAIRN_ABSENT, epoll_pwait2, fd, events, capacity,
+                                                      cairn_countdown_next(&countdown), mask.set)));
 }
-#endif
 
 CAIRN_WRAPPER int sigsuspend(const sigset_t *set)
 {

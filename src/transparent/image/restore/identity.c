@@ -12,6 +12,9 @@
 
 #define LOWEST_NEW_ID  300 /* the kernel begins here after it has wrapped around */
 #define DEFAULT_ID_MAX 32768
+/* With glibc 2.43, the agents of earlier releases have stored a state of the thread in place of the
+ * id that glibc knows. */
+#define HIGHEST_STATE 3
 
 static bool is_in_image(const cairn_image_restore *restore, int32_t id)
 {
@@ -45,7 +48,7 @@ static int32_t highest_id(const cairn_image_restore *restore)
         const cairn_image_thread *thread = &restore->image.threads[i];
 
         highest = thread->stable > highest ? thread->stable : highest;
-        is_possible &= thread->stable > 1 && (thread->library == 0 || thread->library == thread->stable);
+        is_possible &= thread->stable > 1 && (thread->library <= HIGHEST_STATE || thread->library == thread->stable);
     }
     for (size_t i = 0; i < restore->image.process_count; i++) {
         const cairn_origin_process *process = &restore->origin.processes[i];

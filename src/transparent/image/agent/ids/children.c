@@ -6,6 +6,7 @@
 #include "transparent/image/agent/reads/reads.h"
 
 #include <pthread.h>
+#include <pty.h>
 #include <spawn.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -44,6 +45,20 @@ CAIRN_WRAPPER pid_t fork(void)
     return after_child(CAIRN_NEXT(fork)());
 }
 
+/* Before glibc 2.34 it calls the wrapper of fork. It then is in libutil, which a plugin may have
+ * loaded out of the agent's sight. */
+CAIRN_WRAPPER int forkpty(int *master, char *name, const struct termios *modes, const struct winsize *size)
+{
+    if (!cairn_library_is_at_least("2.34")) {
+        void *library = dlopen("libutil.so.1", RTLD_NOW);
+
+        return library != NULL ? ((__typeof__(&forkpty))dlsym(library, "forkpty"))(master, name, modes, size)
+                               : CAIRN_ABSENT;
+    }
+    cairn_before_child();
+    return after_child(CAIRN_NEXT(forkpty)(master, name, modes, size));
+}
+
 /* forkpty and daemon call the C library's fork directly. */
 static void note_watched(void)
 {
@@ -62,58 +77,67 @@ pid_t cairn_after_vfork(long result)
     return after_child((pid_t)cairn_agent_result(result));
 }
 
-/* Returns `given`, or `copy` with another signal mask. After actions, a relative path may name
- * another file; it is nearly always the same. */
-static const posix_spawnattr_t *shield(const posix_spawnattr_t *given, const char *path, bool searches,
-                                       posix_spawnattr_t *copy)
+/* Sets the signal mask for the new program. After actions, a relative path may name another file;
+ * it is nearly always the same. */
+static void shield(posix_spawnattr_t *attributes, const char *path, bool searches)
 {
     sigset_t set = {0};
     short flags = 0;
 
-    *copy = given != NULL ? *given : (posix_spawnattr_t){0};
-    (void)posix_spawnattr_getflags(copy, &flags);
-    (void)((flags & POSIX_SPAWN_SETSIGMASK) != 0 ? posix_spawnattr_getsigmask(copy, &set)
+    (void)posix_spawnattr_getflags(attributes, &flags);
+    (void)((flags & POSIX_SPAWN_SETSIGMASK) != 0 ? posix_spawnattr_getsigmask(attributes, &set)
                                                  : CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &set, 8));
     const uint64_t mask = set.__val[0];
 
     set.__val[0] = cairn_shield_mask(mask, path, searches);
-    (void)posix_spawnattr_setsigmask(copy, &set);
-    (void)posix_spawnattr_setflags(copy, (short)(flags | POSIX_SPAWN_SETSIGMASK));
-    return set.__val[0] != mask ? copy : given;
+    if (set.__val[0] != mask) {
+        (void)posix_spawnattr_setsigmask(attributes, &set);
+        (void)posix_spawnattr_setflags(attributes, (short)(flags | POSIX_SPAWN_SETSIGMASK));
+    }
 }
 
-static int spawn(bool searches, pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
-                 const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
+enum { SEARCHES = 1, RETURNS_PIDFD = 2 };
+
+/* `child` gets an id or a pidfd, both of which are an int. */
+static int spawn(__typeof__(&posix_spawn) next, unsigned kind, int *child, const char *path,
+                 const posix_spawn_file_actions_t *actions, const posix_spawnattr_t *given, char *const argv[],
+                 char *const environment[])
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
-    const __typeof__(&posix_spawn) next = searches ? CAIRN_NEXT(posix_spawnp) : CAIRN_NEXT(posix_spawn);
-    posix_spawnattr_t shielded;
-    pid_t real = 0;
+    posix_spawnattr_t attributes = given != NULL ? *given : (posix_spawnattr_t){0};
+    pid_t group = 0;
+    int result = 0;
 
-    cairn_pause_before_exec(path, searches);
+    if (next == NULL) {
+        return ENOSYS;
+    }
+    cairn_pause_before_exec(path, (kind & SEARCHES) != 0);
     cairn_reads_note_code(path);
-    attributes = shield(attributes, path, searches, &shielded);
+    shield(&attributes, path, (kind & SEARCHES) != 0);
     environment = CAIRN_WITH_LIBRARIES(environment);
     cairn_before_child();
-    const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
-    const pid_t stable = after_child(failure == 0 ? real : 0);
-    if (failure == 0 && pid != NULL) {
-        *pid = stable;
+    (void)posix_spawnattr_getpgroup(&attributes, &group);
+    (void)posix_spawnattr_setpgroup(&attributes, cairn_ids_real(group));
+    const int failure = next(&result, cairn_paths_translate(path, buffer), actions, &attributes, argv, environment);
+    const bool has_pidfd = (kind & RETURNS_PIDFD) != 0;
+    const pid_t stable = after_child(failure != 0 ? 0 : has_pidfd ? cairn_ids_of_descriptor(result) : result);
+    if (failure == 0 && child != NULL) {
+        *child = has_pidfd ? result : stable;
     }
     return failure;
 }
 
-CAIRN_WRAPPER int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
-                              const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
-{
-    return spawn(false, pid, path, actions, attributes, argv, environment);
-}
+#define WRAP_SPAWN(name, version, kind)                                                                                \
+    CAIRN_WRAPPER int name(int *child, const char *path, const posix_spawn_file_actions_t *actions,                    \
+                           const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])         \
+    {                                                                                                                  \
+        return spawn(CAIRN_NEXT_VERSION(name, version), kind, child, path, actions, attributes, argv, environment);    \
+    }
 
-CAIRN_WRAPPER int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
-                               const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
-{
-    return spawn(true, pid, file, actions, attributes, argv, environment);
-}
+WRAP_SPAWN(posix_spawn, CAIRN_ARCH_GLIBC("2.15"), 0)
+WRAP_SPAWN(posix_spawnp, CAIRN_ARCH_GLIBC("2.15"), SEARCHES)
+WRAP_SPAWN(pidfd_spawn, NULL, RETURNS_PIDFD)
+WRAP_SPAWN(pidfd_spawnp, NULL, SEARCHES | RETURNS_PIDFD)
 
 /* ---------------------------------------------------------------- waiting */
 

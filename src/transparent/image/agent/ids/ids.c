@@ -9,10 +9,8 @@
 #include <sys/ptrace.h>
 #include <sys/resource.h>
 #include <sys/uio.h>
+#include <termios.h>
 #include <unistd.h>
-#if __GLIBC_PREREQ(2, 36)
-#include <sys/pidfd.h>
-#endif
 
 #define IO_PRIORITY_OF_USER 3
 
@@ -122,16 +120,22 @@ void cairn_ids_note_own_signal(int signal)
 }
 
 /* The descriptor's entry in /proc has a line with the process's id. */
-static void note_signal_by_descriptor(int fd, int signal)
+int32_t cairn_ids_of_descriptor(int fd)
 {
     char path[40] = "/proc/self/fdinfo/";
     char text[256];
 
     *cairn_agent_digits(path + strlen(path), fd > 0 ? fd : 0) = '\0';
     const char *at = cairn_agent_read(path, text, sizeof text) > 0 ? strstr(text, "\nPid:\t") : NULL;
-    const uint64_t pid = at != NULL ? cairn_agent_number(at + strlen("\nPid:\t"), 10) : 0;
+    return at != NULL ? (int32_t)cairn_agent_number(at + strlen("\nPid:\t"), 10) : 0;
+}
+
+static void note_signal_by_descriptor(int fd, int signal)
+{
+    const int32_t pid = cairn_ids_of_descriptor(fd);
+
     if (pid > 0) {
-        note_signal((int32_t)pid, signal);
+        note_signal(pid, signal);
     }
 }
 
@@ -198,11 +202,6 @@ bool cairn_agent_syscall(long number, const long arguments[6], long *result)
     }
     return ids != 0;
 }
-
-#if !__GLIBC_PREREQ(2, 30)
-pid_t gettid(void);
-int tgkill(pid_t pid, pid_t thread, int signal);
-#endif
 
 CAIRN_WRAPPER pid_t getpid(void)
 {
@@ -276,7 +275,6 @@ CAIRN_WRAPPER int raise(int signal)
     return CAIRN_NEXT(raise)(signal);
 }
 
-#if __GLIBC_PREREQ(2, 36)
 CAIRN_WRAPPER int pidfd_open(pid_t pid, unsigned flags)
 {
     return TRANSLATE(CAIRN_SYS_PIDFD_OPEN, pid, flags);
@@ -287,7 +285,14 @@ CAIRN_WRAPPER int pidfd_send_signal(int fd, int signal, siginfo_t *info, unsigne
     note_signal_by_descriptor(fd, signal);
     return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(CAIRN_SYS_PIDFD_SEND_SIGNAL, fd, signal, info, flags));
 }
-#endif
+
+CAIRN_WRAPPER pid_t pidfd_getpid(int fd)
+{
+    cairn_agent_defer();
+    const pid_t pid = cairn_ids_stable(CAIRN_NEXT_OR(CAIRN_ABSENT, pidfd_getpid, fd));
+    cairn_agent_allow();
+    return pid;
+}
 
 CAIRN_WRAPPER ssize_t process_vm_readv(pid_t pid, const struct iovec *local, unsigned long local_count,
                                        const struct iovec *remote, unsigned long remote_count, unsigned long flags)
@@ -321,6 +326,11 @@ CAIRN_WRAPPER long ptrace(enum __ptrace_request request, ...)
 CAIRN_WRAPPER pid_t tcgetpgrp(int fd)
 {
     return cairn_ids_stable(CAIRN_NEXT(tcgetpgrp)(fd));
+}
+
+CAIRN_WRAPPER pid_t tcgetsid(int fd)
+{
+    return cairn_ids_session(CAIRN_NEXT(tcgetsid)(fd));
 }
 
 CAIRN_WRAPPER int tcsetpgrp(int fd, pid_t group)
@@ -368,6 +378,16 @@ CAIRN_WRAPPER int sched_setparam(pid_t thread, const struct sched_param *paramet
 CAIRN_WRAPPER int sched_getparam(pid_t thread, struct sched_param *parameters)
 {
     return TRANSLATE(SYS_sched_getparam, thread, (long)parameters);
+}
+
+CAIRN_WRAPPER int sched_setattr(pid_t thread, struct sched_attr *attributes, unsigned flags)
+{
+    return TRANSLATE(SYS_sched_setattr, thread, (long)attributes, flags);
+}
+
+CAIRN_WRAPPER int sched_getattr(pid_t thread, struct sched_attr *attributes, unsigned bytes, unsigned flags)
+{
+    return TRANSLATE(SYS_sched_getattr, thread, (long)attributes, bytes, flags);
 }
 
 CAIRN_WRAPPER int setpriority(__priority_which_t which, id_t id, int priority)

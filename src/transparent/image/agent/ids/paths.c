@@ -89,13 +89,8 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 
 /* ---------------------------------------------------------------- opening */
 
-static int open_at(int directory, const char *path, int flags, mode_t mode)
+static int note_opened(int fd, int directory, const char *path, int flags)
 {
-    char buffer[CAIRN_PROC_PATH_BYTES];
-
-    cairn_pause_before_open(path);
-    const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
-
     if (fd >= 0 && (flags & (O_ACCMODE | O_PATH)) == O_RDONLY) {
         cairn_proc_correct(fd, path);
     }
@@ -103,6 +98,15 @@ static int open_at(int directory, const char *path, int flags, mode_t mode)
         cairn_reads_opened(directory, path, fd);
     }
     return fd;
+}
+
+static int open_at(int directory, const char *path, int flags, mode_t mode)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    cairn_pause_before_open(path);
+    const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+    return note_opened(fd, directory, path, flags);
 }
 
 static bool needs_mode(int flags)
@@ -139,6 +143,22 @@ WRAP_OPEN(open, AT_FDCWD, const char *path)
 WRAP_OPEN(open64, AT_FDCWD, const char *path)
 WRAP_OPEN(openat, directory, int directory, const char *path)
 WRAP_OPEN(openat64, directory, int directory, const char *path)
+
+/* A library may have defined a function of this name itself, for an older glibc. */
+WRAPPER(int, openat2, int directory, const char *path, const struct open_how *how, size_t bytes)
+{
+    uint64_t fields[3] = {0}; /* the flags, the mode, and the restrictions on the path */
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    if (cairn_is_readable(how, sizeof fields)) {
+        memcpy(fields, how, sizeof fields);
+    }
+    cairn_pause_before_open(path);
+    const char *now = translate(path, (fields[0] & O_NOFOLLOW) == 0 && fields[2] == 0, buffer);
+    const int fd =
+        CAIRN_NEXT_OR((int)syscall(CAIRN_SYS_OPENAT2, directory, now, how, bytes), openat2, directory, now, how, bytes);
+    return note_opened(fd, directory, path, (int)fields[0]);
+}
 
 static FILE *note_stream(FILE *stream, const char *path, const char *mode)
 {

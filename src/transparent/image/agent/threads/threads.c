@@ -4,7 +4,6 @@
  * keep that id from the kernel, where it may be another process's, and from new threads. */
 #include "transparent/image/agent/parts.h"
 
-#include <gnu/libc-version.h>
 #include <grp.h>
 #include <linux/futex.h>
 #include <pthread.h>
@@ -221,7 +220,7 @@ static void *take_cancel_handler(void *unused)
  * waits in continue.c would wait on, so the entry of the handler has to end its call. */
 static void prepare_cancellation(void)
 {
-    if (cairn_agent_attach() != NULL && strverscmp(gnu_get_libc_version(), "2.41") >= 0) {
+    if (cairn_agent_attach() != NULL && cairn_library_is_at_least("2.41")) {
         run_in_thread(take_cancel_handler);
     }
 }
@@ -257,10 +256,18 @@ static int32_t restored_id(pthread_t thread)
 {
     const cairn_agent_thread *variables = variables_of(thread);
 
-    return variables->real_id != 0 && variables->id_word != NULL && *variables->id_word > 0 ? variables->real_id : 0;
+    return variables->real_id != 0 && variables->exit_word != NULL && *variables->exit_word > 0 ? variables->real_id
+                                                                                                : 0;
 }
 
-CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
+/* For a thread that has exited, pthread_kill returns ESRCH to programs that were built before glibc
+ * 2.34, some of which wait for that. To newer ones it returns 0. */
+CAIRN_WRAPPER int cairn_old_pthread_kill(pthread_t thread, int signal);
+CAIRN_WRAPPER int cairn_new_pthread_kill(pthread_t thread, int signal);
+CAIRN_ARCH_VERSIONED(cairn_old_pthread_kill, "pthread_kill@" CAIRN_ARCH_GLIBC("2.2.5"));
+CAIRN_ARCH_VERSIONED(cairn_new_pthread_kill, "pthread_kill@@" CAIRN_ARCH_GLIBC("2.34"));
+
+int cairn_old_pthread_kill(pthread_t thread, int signal)
 {
     /* The handler runs before the call returns, and may never return. */
     if (pthread_equal(thread, pthread_self())) {
@@ -270,10 +277,41 @@ CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
     cairn_agent_defer();
     const int32_t id = restored_id(thread);
     const int failure = id == 0 || signal == CAIRN_CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
-                            ? CAIRN_NEXT(pthread_kill)(thread, signal)
+                            ? CAIRN_NEXT_VERSION(pthread_kill, CAIRN_ARCH_GLIBC("2.2.5"))(thread, signal)
                             : (int)-CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, signal);
     cairn_agent_allow();
-    return id != 0 && failure == ESRCH ? 0 : failure;
+    return failure;
+}
+
+int cairn_new_pthread_kill(pthread_t thread, int signal)
+{
+    const int failure = cairn_old_pthread_kill(thread, signal);
+
+    return failure == ESRCH ? 0 : failure;
+}
+
+/* Before glibc 2.34, glibc's function calls the wrapper of getpid, and gives its result to the
+ * kernel. */
+CAIRN_WRAPPER int pthread_sigqueue(pthread_t thread, int signal, const union sigval value)
+{
+    siginfo_t info = {.si_signo = signal, .si_code = SI_QUEUE};
+    int failure = 0;
+
+    cairn_agent_defer();
+    if (cairn_self.control == NULL || cairn_self.control->id_count == 0 || signal == CAIRN_CANCEL_SIGNAL ||
+        signal == CAIRN_CUT_SIGNAL) {
+        failure = CAIRN_NEXT(pthread_sigqueue)(thread, signal, value);
+    } else {
+        const int32_t restored = restored_id(thread);
+        const int32_t id = restored != 0 ? restored : cairn_library_thread_id(thread);
+
+        info.si_pid = getpid();
+        info.si_uid = getuid();
+        info.si_value = value;
+        failure = id <= 0 ? ESRCH : (int)-CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, cairn_self.pid, id, signal, &info);
+    }
+    cairn_agent_allow();
+    return failure;
 }
 
 /* glibc's signal to the old id reaches no thread, because none of this process has it. */
@@ -298,35 +336,22 @@ CAIRN_WRAPPER int pthread_cancel(pthread_t thread)
 }
 
 /* The other functions only read glibc's structure of the thread, so they get a copy with the
- * kernel's id. All that they use is in its first 2 KiB, and it is longer than that in every
- * release. The lock in it stays free, because after the thread's creation only these functions take
- * it. */
-typedef struct stand_in {
-    _Alignas(64) uintptr_t words[2048 / sizeof(uintptr_t)];
-} stand_in;
-
-static pthread_t substitute(pthread_t thread, stand_in *copy)
+ * kernel's id. The lock in it stays free, because after the thread's creation only these functions
+ * take it. */
+static pthread_t substitute(pthread_t thread, void *space)
 {
     const int32_t id = restored_id(thread);
 
-    if (id == 0) {
-        return thread;
-    }
-    memcpy(copy, (const void *)thread, sizeof *copy);
-    for (size_t i = 0; i < sizeof copy->words / sizeof *copy->words; i++) {
-        copy->words[i] = copy->words[i] == thread ? (uintptr_t)copy : copy->words[i]; /* so "detached" is stored */
-    }
-    memcpy((char *)copy + ((uintptr_t)variables_of(thread)->id_word - thread), &id, sizeof id);
-    return (pthread_t)copy;
+    return id != 0 ? cairn_library_copy_thread(thread, id, space) : thread;
 }
 
 #define WRAP(name, parameters, ...)                                                                                    \
     CAIRN_WRAPPER int name parameters                                                                                  \
     {                                                                                                                  \
         const __typeof__(&(name)) next = CAIRN_NEXT(name);                                                             \
-        stand_in copy;                                                                                                 \
+        void *space = CAIRN_SPACE_FOR_THREAD();                                                                        \
         cairn_agent_defer();                                                                                           \
-        const int failure = next(substitute(thread, &copy), __VA_ARGS__);                                              \
+        const int failure = next(substitute(thread, space), __VA_ARGS__);                                              \
         cairn_agent_allow();                                                                                           \
         return failure;                                                                                                \
     }
@@ -336,10 +361,19 @@ WRAP(pthread_getaffinity_np, (pthread_t thread, size_t bytes, cpu_set_t *set), b
 WRAP(pthread_getattr_np, (pthread_t thread, pthread_attr_t *attributes), attributes)
 WRAP(pthread_setname_np, (pthread_t thread, const char *name), name)
 WRAP(pthread_getname_np, (pthread_t thread, char *name, size_t capacity), name, capacity)
-WRAP(pthread_sigqueue, (pthread_t thread, int signal, const union sigval value), signal, value)
 WRAP(pthread_setschedparam, (pthread_t thread, int policy, const struct sched_param *parameters), policy, parameters)
 WRAP(pthread_getschedparam, (pthread_t thread, int *policy, struct sched_param *parameters), policy, parameters)
 WRAP(pthread_setschedprio, (pthread_t thread, int priority), priority)
+
+CAIRN_WRAPPER pid_t pthread_gettid_np(pthread_t thread)
+{
+    void *space = CAIRN_SPACE_FOR_THREAD();
+
+    cairn_agent_defer();
+    const pid_t id = cairn_ids_stable(CAIRN_NEXT_OR(CAIRN_ABSENT, pthread_gettid_np, substitute(thread, space)));
+    cairn_agent_allow();
+    return id;
+}
 
 /* ---------------------------------------------------------------- credentials */
 
