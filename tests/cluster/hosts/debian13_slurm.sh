@@ -1,27 +1,19 @@
 # shellcheck shell=bash disable=SC2154 # the variables are shared with ../hosts.sh
 # The Slurm of Debian 13 for the hosts of the test cluster. Its packages are unpacked, not
 # installed, and its programs run with the C library of Debian 13. Jobs use that of this machine.
+# shellcheck source=tests/cluster/hosts/debian.sh
+. "$(dirname "${BASH_SOURCE[0]}")/debian.sh"
 
 # The hosts see all of its libraries here, in place of the plugins of the installed Slurm.
 slurm_libraries=/usr/lib/$(uname -m)-linux-gnu/slurm-wlm
-
-# download_debian13 DIRECTORY PACKAGE...: from the mirror that this machine's apt reads.
-download_debian13() (
-    cd "$1" && mkdir -p lists/partial none || exit
-    # shellcheck disable=SC2016 # apt's own dollars
-    mirror=${CAIRN_DEBIAN_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' | grep -m 1 '/debian/$')}
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" >sources.list
-    apt=(timeout 600 apt-get -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o "Dir::Etc::SourceParts=$PWD/none"
-        -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o Acquire::Languages=none -o APT::Sandbox::User=root)
-    "${apt[@]}" update && "${apt[@]}" download "${@:2}"
-)
 
 # unpack_debian13_slurm ROOT: makes ROOT/bin, ROOT/sbin and ROOT/lib, unless ROOT exists.
 unpack_debian13_slurm() {
     local all=$room/debian13 libraries new=$1.$$ file
     [ ! -d "$1" ] || return 0
-    mkdir "$all" && download_debian13 "$all" slurmctld slurmd slurm-client slurm-wlm-basic-plugins \
-        libc6 libhwloc15 libpmix2t64 || return
+    mkdir "$all" && apt_of_suite "$all" trixie update &&
+        apt_of_suite "$all" trixie download slurmctld slurmd slurm-client slurm-wlm-basic-plugins \
+            libc6 libhwloc15 libpmix2t64 || return
     for file in "$all"/*.deb; do
         dpkg-deb --extract "$file" "$all/files" || return
     done
