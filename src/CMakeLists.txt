@@ -79,21 +79,32 @@ cairn_module(rank LIBCAIRN MPI WITHOUT ${rank_parts})
 cairn_module(mpi/match PURE .)
 cairn_module(mpi/handles)
 cairn_module(mpi/attribute EXCEPTIONS)
-if("mpich" IN_LIST cairn_fronts)
-  cairn_module(mpi/local MPI ABI mpich EXCEPTIONS)
-  set_source_files_properties(mpi/local/operation/loops.c PROPERTIES
-                              COMPILE_OPTIONS "-O3;-funroll-loops") # to vectorise
-endif()
+# cairn_local_ABI names the local half for each interface that has one. The first is cairn_mpi_local.
+foreach(abi ${cairn_fronts})
+  if(abi STREQUAL openmpi)
+  elseif(TARGET cairn_mpi_local)
+    set(cairn_local_${abi} cairn_mpi_local_${abi})
+    cairn_module(mpi/local NAME cairn_mpi_local_${abi} MPI ABI ${abi} EXCEPTIONS PART_OF cairn_mpi_local)
+  else()
+    set(cairn_local_${abi} cairn_mpi_local)
+    cairn_module(mpi/local MPI ABI ${abi} EXCEPTIONS)
+  endif()
+endforeach()
+set_source_files_properties(mpi/local/operation/loops.c PROPERTIES COMPILE_OPTIONS "-O3;-funroll-loops") # to vectorise
 # A C++ program may leave an MPI call, or a safe point, by an exception.
 cairn_module(mpi/back MPI EXCEPTIONS)
 # The front for Cairn's own MPI is cairn_mpi_front. cairn_front_ABI names that for each interface.
 set(cairn_front_${cairn_mpi_family} cairn_mpi_front)
 cairn_module(mpi/front MPI ABI ${cairn_mpi_family} EXCEPTIONS WITHOUT ${cairn_other_family})
-if(cairn_other_family IN_LIST cairn_fronts)
-  set(cairn_front_${cairn_other_family} cairn_mpi_front_${cairn_other_family})
-  cairn_module(mpi/front NAME cairn_mpi_front_${cairn_other_family} MPI ABI ${cairn_other_family} EXCEPTIONS
-               PART_OF cairn_mpi_front WITHOUT ${cairn_mpi_family})
-endif()
+foreach(abi ${cairn_fronts})
+  if(NOT abi STREQUAL cairn_mpi_family)
+    set(cairn_front_${abi} cairn_mpi_front_${abi})
+    set(unused openmpi mpich)
+    list(REMOVE_ITEM unused ${cairn_${abi}_files})
+    cairn_module(mpi/front NAME cairn_mpi_front_${abi} MPI ABI ${abi} EXCEPTIONS PART_OF cairn_mpi_front
+                 WITHOUT ${unused})
+  endif()
+endforeach()
 # A short message passes through dozens of small functions in these files, which only link-time
 # optimisation can inline. The objects keep their ordinary code too, for a linker without GCC's
 # plugin.

@@ -1,9 +1,11 @@
 # The binary interfaces of MPI for which the front is compiled (docs/internals/mpi-interfaces.md).
 #
 #   cairn_mpi_family     of Cairn's own MPI: openmpi or mpich; cairn_other_family is the other one
-#   cairn_fronts         those that are built: Cairn's own, and the other if its mpi.h is found
+#   cairn_fronts         those that are built: Cairn's own, the other if its mpi.h is found, and `standard`,
+#                        the standard ABI of MPI 5, whose mpi.h Cairn has itself
 #   cairn_fronts_text    the same in words
 #   cairn_ABI_include    the directories with the mpi.h of each
+#   cairn_ABI_files      the subdirectory of mpi/front and transparent/remote that each uses
 #   cairn_openmpi_library  Open MPI's library, which its front links
 #   cairn_openmpi_major  the major version of Cairn's own MPI if that is Open MPI; otherwise 0
 
@@ -82,12 +84,20 @@ foreach(place ${places})
   endif()
 endforeach()
 
+if(CAIRN_TRANSPARENT)
+  list(APPEND cairn_fronts standard)
+endif()
+set(cairn_standard_include ${PROJECT_SOURCE_DIR}/src/mpi/handles/standard)
+set(cairn_openmpi_files openmpi)
+set(cairn_mpich_files mpich)
+set(cairn_standard_files mpich)
+
 set(openmpi_name "Open MPI")
 set(mpich_name "the MPICH family")
-set(cairn_fronts_text "${${cairn_mpi_family}_name} only")
+set(cairn_fronts_text "${${cairn_mpi_family}_name} and the standard ABI")
 set(origin "-D${option}=DIRECTORY adds ${${cairn_other_family}_name}")
 if(cairn_other_family IN_LIST cairn_fronts)
-  set(cairn_fronts_text "${${cairn_mpi_family}_name} and ${${cairn_other_family}_name}")
+  set(cairn_fronts_text "${${cairn_mpi_family}_name}, ${${cairn_other_family}_name} and the standard ABI")
   set(origin "the second by ${cairn_${cairn_other_family}_include}/mpi.h")
 elseif(places AND NOT ${option} STREQUAL AUTO)
   message(FATAL_ERROR "${option}: ${places} has no mpi.h of ${${cairn_other_family}_name}, or no library beside it")

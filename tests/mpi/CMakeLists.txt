@@ -78,7 +78,7 @@ endif()
 set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
 # The local half without a front, for mpis_types.sh. It loads the MPI that it is compared with.
-if(TARGET cairn_mpi_local)
+if(TARGET cairn_front_mpich)
   file(GLOB sources CONFIGURE_DEPENDS mpis/types/*.c)
   add_executable(local_types ${sources} $<TARGET_OBJECTS:cairn_mpi_local> $<TARGET_OBJECTS:cairn_mpi_handles>
                  $<TARGET_OBJECTS:cairn_mpi_attribute>)

@@ -225,6 +225,9 @@ static int copy_attribute(attribute_list from, attribute_list to, int number)
     }
     attribute_key *key = original->key;
 
+    if ((uintptr_t)key->copy == ATTRIBUTE_DUP_FN) {
+        return add_attribute(to, key, original->value);
+    }
     key->users++;
     int code = from.store->copy(from.owner, key, &original->value, &value, &wanted);
 

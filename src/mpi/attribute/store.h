@@ -27,6 +27,9 @@ typedef struct attribute_value {
 
 typedef void (*attribute_callback)(void);
 
+/* In the standard ABI, MPI_COMM_DUP_FN and the like are no functions, but this address. */
+#define ATTRIBUTE_DUP_FN 1
+
 /* MPICH's bindings for Fortran and C++ call the callbacks of their keys with these. An integer is
  * passed in place of the pointer `value`. */
 typedef int attribute_copy_proxy(attribute_callback copy, int handle, int key, void *extra, attribute_type type,

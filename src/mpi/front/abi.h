@@ -1,5 +1,6 @@
-/* What differs between the binary interfaces of Open MPI and of MPICH's family. The front is
- * compiled once for each, with the files of openmpi/ or of mpich/. No other file asks which it is.
+/* What differs between the binary interfaces of MPI. The front is compiled once for each: for Open
+ * MPI with the files of openmpi/, and for MPICH's family and the standard ABI with those of mpich/.
+ * No other file asks which it is.
  *
  * Requests, groups and messages are the front's own objects. Each has a field `int number`.
  *

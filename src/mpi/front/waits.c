@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-_Static_assert((uint32_t)MPI_ANY_TAG == BLOCKED_ANY && MATCH_ANY == BLOCKED_ANY, "tags are copied");
+_Static_assert(MATCH_ANY == BLOCKED_ANY, "tags are copied");
 
 #define KEPT_MAX 4096 /* unmatched messages that are examined */
 
@@ -140,8 +140,8 @@ static cairn_blocked_term *add_term(cairn_blocked *b, cairn_blocked_need need, c
     const uint32_t at = b->terms.count;
 
     ADD(b->terms, .need = need, .request = at, .peer = rank < 0 ? BLOCKED_ANY : c->members[rank],
-        .local_peer = rank < 0 ? BLOCKED_ANY : (uint32_t)rank, .tag = without_stamp((uint32_t)tag),
-        .communicator = index);
+        .local_peer = rank < 0 ? BLOCKED_ANY : (uint32_t)rank,
+        .tag = tag == MPI_ANY_TAG ? BLOCKED_ANY : without_stamp((uint32_t)tag), .communicator = index);
     return &b->terms.items[at];
 }
 

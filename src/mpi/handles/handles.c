@@ -48,7 +48,7 @@ int handle_new(handle_table *table, handle_kind kind, void *object)
     return (int)handle;
 }
 
-void handle_drop(handle_table *table, handle_kind kind, int handle)
+void handle_drop(handle_table *table, handle_kind kind, intptr_t handle)
 {
     const uint32_t index = (uint32_t)handle - handle_first(kind);
 

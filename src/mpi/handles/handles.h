@@ -1,25 +1,34 @@
-/* Handles of MPICH's family are ints, which are also their numbers in Fortran. A table maps those
- * of one kind to Cairn's objects. Any thread may use it. A lookup takes no lock, since the thread
- * that has a handle has seen its slot being set. */
+/* Handles of MPICH's family are ints, which are also their numbers in Fortran. Those of the standard
+ * ABI are such ints in the place of a pointer. A table maps those of one kind to Cairn's objects.
+ * Any thread may use it. A lookup takes no lock, since the thread that has a handle has seen its
+ * slot being set. */
 #ifndef CAIRN_MPI_HANDLES_H
 #define CAIRN_MPI_HANDLES_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* MPICH's numbers, which its predefined handles have in the same bits. */
+/* No predefined handle of MPICH has both highest bits; MPI_FLOAT_INT has the first. Those of the
+ * standard ABI are below 4096, and the others stay positive so that a program can tell by that. */
+#ifdef CAIRN_STANDARD_ABI
+#define HANDLE_HIGH_BITS 0x00
+#else
+#define HANDLE_HIGH_BITS 0x30
+#endif
+
+/* The highest six bits of a handle. The lower four of them are MPICH's number for the kind. */
 typedef enum handle_kind {
-    HANDLE_COMMUNICATOR = 1,
-    HANDLE_GROUP = 2,
-    HANDLE_DATATYPE = 3,
-    HANDLE_FILE = 4,
-    HANDLE_ERRHANDLER = 5,
-    HANDLE_OPERATION = 6,
-    HANDLE_INFO = 7,
-    HANDLE_WINDOW = 8,
-    HANDLE_KEYVAL = 9,
-    HANDLE_MESSAGE = 10,
-    HANDLE_REQUEST = 11
+    HANDLE_COMMUNICATOR = HANDLE_HIGH_BITS + 1,
+    HANDLE_GROUP,
+    HANDLE_DATATYPE,
+    HANDLE_FILE,
+    HANDLE_ERRHANDLER,
+    HANDLE_OPERATION,
+    HANDLE_INFO,
+    HANDLE_WINDOW,
+    HANDLE_KEYVAL,
+    HANDLE_MESSAGE,
+    HANDLE_REQUEST
 } handle_kind;
 
 #define HANDLE_INDEX_BITS 26
@@ -38,14 +47,14 @@ typedef struct handle_table {
     uint32_t first_free;
 } handle_table;
 
-/* The handle with index 0. No predefined one has both highest bits; MPI_FLOAT_INT has the first. */
+/* The handle with index 0. */
 static inline uint32_t handle_first(handle_kind kind)
 {
-    return 3U << 30 | (uint32_t)kind << HANDLE_INDEX_BITS;
+    return (uint32_t)kind << HANDLE_INDEX_BITS;
 }
 
 /* Returns NULL for a handle that is predefined, of another kind, freed or garbage. */
-static inline void *handle_object(const handle_table *table, handle_kind kind, int handle)
+static inline void *handle_object(const handle_table *table, handle_kind kind, intptr_t handle)
 {
     const uint32_t index = (uint32_t)handle - handle_first(kind);
 
@@ -60,6 +69,6 @@ static inline void *handle_object(const handle_table *table, handle_kind kind, i
 /* Returns 0 without memory, or if the table is full. */
 int handle_new(handle_table *table, handle_kind kind, void *object);
 /* A later object may get the same handle. */
-void handle_drop(handle_table *table, handle_kind kind, int handle);
+void handle_drop(handle_table *table, handle_kind kind, intptr_t handle);
 
 #endif

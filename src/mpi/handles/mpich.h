@@ -1,5 +1,5 @@
-/* The mpi.h of MPICH's family, with the constants that its older releases lack. Cairn serves
- * programs of all releases, whichever it was compiled with. */
+/* The part of interface.h for MPICH's family, with the constants that the mpi.h of its older releases
+ * lacks. Cairn serves programs of all releases, whichever it was compiled with. */
 #ifndef CAIRN_MPI_HANDLES_MPICH_H
 #define CAIRN_MPI_HANDLES_MPICH_H
 
@@ -23,14 +23,29 @@
 #define MPI_ERR_ERRHANDLER            80
 #endif
 
+#ifndef MPI_T_ERR_NOT_SUPPORTED
+#define MPI_T_ERR_NOT_SUPPORTED 78
+#endif
+
+#ifndef MPI_T_ERR_NOT_ACCESSIBLE
+#define MPI_T_ERR_NOT_ACCESSIBLE 79
+#endif
+
 #ifndef MPI_ERR_ABI /* MPICH 5.0 */
 #define MPI_ERR_ABI 81
 #endif
 
-/* The head of the definition of a private function of libmpi. No mpi.h declares them. */
-#define BINDING(result, name, ...)                                                                                     \
-    __attribute__((visibility("default"))) result name(__VA_ARGS__);                                                   \
-    result name(__VA_ARGS__)
+#define ABI_IS_STANDARD        false
+#define ABI_TYPE(name, number) (number) /* the mpi.h of the build may lack the name */
+#define ABI_FIRST_OP           MPI_MAX
+#define ABI_ERRORS_THROW       ((MPI_Errhandler)0x54000002)
+
+/* The last byte of a handle is its row. The C pairs have handles from 0x8c000000 on and come behind
+ * the others. A type of Intel MPI has the last byte of MPI_LOGICAL1, and gets the unused row 0. */
+#define INTEL_BFLOAT16 0x4c000247
+#define ABI_TYPE_ROWS  0x55
+#define ABI_TYPE_ROW(handle)                                                                                           \
+    ((handle) == INTEL_BFLOAT16 ? 0 : ((uint32_t)(handle)&0xffU) + ((uint32_t)(handle) >> 31) * 0x50)
 
 static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
 {
@@ -41,6 +56,11 @@ static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelle
 static inline size_t status_bytes(const MPI_Status *status)
 {
     return (size_t)((uint32_t)status->count_hi_and_cancelled >> 1) << 32 | (uint32_t)status->count_lo;
+}
+
+static inline bool status_is_cancelled(const MPI_Status *status)
+{
+    return (status->count_hi_and_cancelled & 1) != 0;
 }
 
 #endif

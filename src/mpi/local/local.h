@@ -1,5 +1,6 @@
-/* The local half of MPI for programs of MPICH's family: what one process does alone. With it, the
- * program's own MPI is loaded but never initialised, and so holds nothing that an image cannot.
+/* The local half of MPI for programs of MPICH's family and of the standard ABI: what one process
+ * does alone. With it, the program's own MPI is loaded but never initialised, and so holds nothing
+ * that an image cannot.
  *
  *     datatype/   constructors, packing, external32      operation/  reductions
  *     object/     handlers, hints, names, error codes    file/       MPI-IO of one process
@@ -12,7 +13,7 @@
 
 #include "mpi/attribute/store.h"
 #include "mpi/handles/handles.h"
-#include "mpi/handles/mpich.h"
+#include "mpi/handles/interface.h"
 
 #include <stdbool.h>
 

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with ../common.sh and the tests
 # Other MPIs than the one that Cairn was built with. A test reads ../common.sh or
 # ../transparent/common.sh first. An MPI is named `mpich` (Debian's), or as in conda_packages.
+# `standard` is the libmpi_abi of mpich5, which has the standard ABI, and only for C.
 
 declare -A conda_packages=(
     [mpich3]='mpich=3.3.2'
@@ -37,8 +38,15 @@ conda_install() {
 
 # conda_mpi NAME: the same, but skips the test if the user who runs its programs cannot have NAME.
 conda_mpi() {
+    set -- "${1/standard/mpich5}"
     conda_install "$1" || skip "$1 is not tested: $mpi_missing"
     "${ordinary[@]}" test -r "$mpi_prefix/lib" || skip "$1 is not tested: only root can read $mpi_prefix"
+}
+
+# needs_front INTERFACE: sets $front to the front of `mpich` or `standard`, or skips the test.
+needs_front() {
+    front=$build/libexec/cairn/libcairn-front-$1.so
+    [ -e "$front" ] || skip "this build has no front for $1"
 }
 
 # mpi_compile MPI OUTPUT ARGUMENT...: compiles and links a program with this machine's compilers, or
@@ -66,6 +74,7 @@ mpi_compile() {
         headers=$mpi_prefix/include
         conda_mpi "$mpi"
         case $mpi:$compiler in
+        standard:*) libraries=(mpi_abi) && set -- -DMPI_ABI "$@" ;;
         ompi5:g++) libraries=(mpi) ;;
         ompi5:gfortran) libraries=(mpi_usempif08 mpi_usempi_ignore_tkr mpi_mpifh mpi) ;;
         esac

@@ -10,8 +10,9 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
-[ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
-mpi_compile mpich "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c}
+mpi=${1:-mpich} # mpis_standard.sh gives another
+needs_front "$mpi"
+mpi_compile "$mpi" "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,calls/*.c}
 
 # If a rank is another's neighbour twice, MPICH 4.0 and 4.3 pair the blocks in different ways. Cairn
 # does as the standard says, which layer.sh compares with Open MPI.
@@ -20,7 +21,7 @@ mask_calls() {
 }
 
 program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=2 "$room/calls"
-under_mpiexec mpich
+under_mpiexec "$mpi"
 expect_text "$out" '^3 the profiling interface' "on MPICH alone"
 without_undo
 survives "${KILLS:-1}"

@@ -7,10 +7,10 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
-front=$build/libexec/cairn/libcairn-front-mpich.so
-[ -e "$front" ] || skip "this build has no front for MPICH"
-mpi_compile mpich "$room/large_counts" "$top/tests/mpi/mpis/large_counts.c"
-mpi_launcher mpich
+mpi=${1:-mpich} # mpis_standard.sh gives another
+needs_front "$mpi"
+mpi_compile "$mpi" "$room/large_counts" "$top/tests/mpi/mpis/large_counts.c"
+mpi_launcher "$mpi"
 
 # large_forms FILE: those that it defines or calls. Other tests have those of files and of local
 # functions.

@@ -10,11 +10,12 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
-[ -e "$build/libexec/cairn/libcairn-front-mpich.so" ] || skip "this build has no front for MPICH"
-mpi_compile mpich "$room/objects" "$top/tests/mpi/mpis/local_objects.c"
-mpi_compile mpich "$room/files" "$top/tests/mpi/transparent/plain_files.c"
-mpi_compile mpich "$room/two_phase" "$top/tests/mpi/transparent/plain_two_phase.c"
-mpi_launcher mpich
+mpi=${1:-mpich} # mpis_standard.sh gives another
+needs_front "$mpi"
+mpi_compile "$mpi" "$room/objects" "$top/tests/mpi/mpis/local_objects.c"
+mpi_compile "$mpi" "$room/files" "$top/tests/mpi/transparent/plain_files.c"
+mpi_compile "$mpi" "$room/two_phase" "$top/tests/mpi/transparent/plain_two_phase.c"
+mpi_launcher "$mpi"
 
 program objects 1 "$room/objects"
 fresh_directories

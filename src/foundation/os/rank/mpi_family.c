@@ -15,7 +15,12 @@ bool cairn_shows_bypass(const char *text, size_t bytes)
 }
 
 /* Profilers and serial stubs define MPI_Init, and some of them PMPI_Init too. MPIR_Dup_fn is a part
- * of MPICH's binary interface: it is MPI_COMM_DUP_FN. That interface is as old as MPI 3. */
+ * of MPICH's binary interface: it is MPI_COMM_DUP_FN. That interface is as old as MPI 3.
+ *
+ * A library with the standard ABI has all functions of MPI 5.0 except the conversions for Fortran,
+ * which the libmpi of Open MPI 6 has. The drafts in MPICH 4.3 and Intel MPI 2021.17 lack the latest
+ * functions, and exchange values such as those of MPI_ERRORS_RETURN and MPI_ERRORS_ABORT. They have
+ * private names of MPICH, but not its interface. */
 cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *library)
 {
     if (!defines(library, "PMPI_Type_commit") || !defines(library, "PMPI_Init")) {
@@ -27,7 +32,11 @@ cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *lib
     if (defines(library, "MPIR_Dup_fn") && defines(library, "PMPI_Aint_add")) {
         return CAIRN_MPI_MPICH;
     }
-    return defines(library, "PMPI_Abi_get_version") ? CAIRN_MPI_STANDARD_ABI : CAIRN_MPI_UNKNOWN;
+    if (defines(library, "PMPI_Abi_get_fortran_booleans") && !defines(library, "PMPI_Comm_c2f")) {
+        return CAIRN_MPI_STANDARD_ABI;
+    }
+    return defines(library, "MPIR_Err_create_code") && defines(library, "PMPI_Aint_add") ? CAIRN_MPI_DRAFT_ABI
+                                                                                         : CAIRN_MPI_UNKNOWN;
 }
 
 static bool is_defined(const void *loaded, const char *name)
@@ -47,11 +56,13 @@ cairn_mpi_family cairn_own_mpi_family(void)
 
 const char *cairn_mpi_family_name(cairn_mpi_family family)
 {
-    static const char *const names[] = {[CAIRN_MPI_NONE] = "no MPI",
-                                        [CAIRN_MPI_OPEN_MPI] = "Open MPI",
-                                        [CAIRN_MPI_MPICH] = "an MPI of MPICH's family",
-                                        [CAIRN_MPI_STANDARD_ABI] = "an MPI with the standard ABI",
-                                        [CAIRN_MPI_UNKNOWN] = "an MPI that Cairn does not know"};
+    static const char *const names[] = {
+        [CAIRN_MPI_NONE] = "no MPI",
+        [CAIRN_MPI_OPEN_MPI] = "Open MPI",
+        [CAIRN_MPI_MPICH] = "an MPI of MPICH's family",
+        [CAIRN_MPI_STANDARD_ABI] = "an MPI with the standard ABI",
+        [CAIRN_MPI_DRAFT_ABI] = "an MPI with a draft of the standard ABI, whose constants differ from those of MPI 5.0",
+        [CAIRN_MPI_UNKNOWN] = "an MPI that Cairn does not know"};
 
     return names[family];
 }
@@ -64,15 +75,16 @@ const char *cairn_other_mpi_advice(cairn_mpi_family family)
 
 const char *cairn_mpi_family_front(cairn_mpi_family family)
 {
-    if (family == CAIRN_MPI_OPEN_MPI) {
-        return "libcairn-front-openmpi.so";
-    }
-    return family == CAIRN_MPI_MPICH ? "libcairn-front-mpich.so" : NULL;
+    static const char *const files[CAIRN_MPI_UNKNOWN + 1] = {[CAIRN_MPI_OPEN_MPI] = "libcairn-front-openmpi.so",
+                                                             [CAIRN_MPI_MPICH] = "libcairn-front-mpich.so",
+                                                             [CAIRN_MPI_STANDARD_ABI] = "libcairn-front-standard.so"};
+
+    return files[family];
 }
 
 /* MPII_ names are those by which MPICH's bindings for Fortran and C++ call its C library. Names in
- * capitals are Fortran's own, and the predefined callbacks. MPICH's library is never initialised,
- * while Open MPI's serves as a lone rank. */
+ * capitals are Fortran's own, and the predefined callbacks. Open MPI's library serves as a lone
+ * rank, and the others are never initialised. */
 bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function)
 {
     static const char left_to_any[] = "@(Get_version|Get_library_version|Abi_get_version)";

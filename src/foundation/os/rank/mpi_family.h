@@ -10,11 +10,14 @@ typedef enum cairn_mpi_family {
     CAIRN_MPI_OPEN_MPI,
     CAIRN_MPI_MPICH, /* also MVAPICH, Intel MPI and Cray MPICH */
     CAIRN_MPI_STANDARD_ABI,
+    CAIRN_MPI_DRAFT_ABI, /* an earlier form of it, with other values */
     CAIRN_MPI_UNKNOWN
 } cairn_mpi_family;
 
 /* The ends of messages: about an MPI without a front, an absent front `%s`, and two MPIs. */
-#define CAIRN_MPI_FAMILIES_CURE "build the program with Open MPI 4.1 or 5.0, MPICH, MVAPICH or Intel MPI"
+#define CAIRN_MPI_FAMILIES_CURE                                                                                        \
+    "build the program with the libmpi of Open MPI 4.1 or 5.0, MPICH, MVAPICH or Intel MPI, or use the libmpi_abi "    \
+    "of MPICH 5"
 #define CAIRN_MPI_NO_FRONT_CURE "this Cairn has no %s, because its build did not find that MPI's mpi.h"
 #define CAIRN_TWO_MPIS_CURE     "a process can use only one MPI"
 /* That of one about another MPI without --transparent; `%s` is cairn_other_mpi_advice. */

@@ -1,4 +1,4 @@
-/* The functions of abi.h for MPICH's family. */
+/* The functions of abi.h for MPICH's family and the standard ABI. */
 #include "mpi/front/abi.h"
 
 #include "foundation/os/rank/loaded.h"
@@ -66,15 +66,20 @@ bool abi_can_swap(MPI_Datatype type)
     return type != MPI_FLOAT && type != MPI_DOUBLE && type != MPI_LONG_DOUBLE;
 }
 
-/* That is a variable of the program's libmpi, which need not be in the global scope. */
+/* In MPICH's family that is a variable of the program's libmpi, which need not be in the global
+ * scope. */
 bool abi_is_unweighted(const int *weights)
 {
+#if ABI_IS_STANDARD
+    return weights == MPI_UNWEIGHTED;
+#else
     static int *const *unweighted;
 
     if (unweighted == NULL) {
         unweighted = cairn_loaded_symbol("MPI_UNWEIGHTED");
     }
     return unweighted != NULL && weights == *unweighted;
+#endif
 }
 
 /* MPIX_COMM_TYPE_NEIGHBORHOOD follows the standard's types, so older releases give it one of their
@@ -88,9 +93,8 @@ locality abi_locality(int split_type)
         return LOCALITY_UNGUIDED;
     case MPI_COMM_TYPE_HW_GUIDED:
     case MPI_COMM_TYPE_RESOURCE_GUIDED:
-    case MPI_COMM_TYPE_RESOURCE_GUIDED + 1:
         return LOCALITY_GUIDED;
     default:
-        return LOCALITY_INVALID;
+        return !ABI_IS_STANDARD && split_type == MPI_COMM_TYPE_RESOURCE_GUIDED + 1 ? LOCALITY_GUIDED : LOCALITY_INVALID;
     }
 }

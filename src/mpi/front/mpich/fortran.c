@@ -2,7 +2,7 @@
  * objects. mpi/local/language has those for local objects. */
 #include "mpi/front/fortran/fortran.h"
 
-#include "mpi/handles/mpich.h"
+#include "mpi/handles/interface.h"
 
 #include <dlfcn.h>
 

@@ -1,9 +1,10 @@
-/* The part of abi.h for MPICH's family. A handle is an int, and also its number in Fortran. */
+/* The part of abi.h for MPICH's family and for the standard ABI, which makes MPICH's choices. A
+ * handle has the value of an int, which is also its number in Fortran. */
 #ifndef CAIRN_MPI_MPICH_INTERFACE_H
 #define CAIRN_MPI_MPICH_INTERFACE_H
 
 #include "mpi/handles/handles.h"
-#include "mpi/handles/mpich.h"
+#include "mpi/handles/interface.h"
 
 #include <stdbool.h>
 
@@ -35,6 +36,7 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_POINTER_PASSES_END false
 /* It is an error to read or write a part of an etype. */
 #define ABI_MOVES_WHOLE_ETYPES true
+#define ABI_BUFFER_AUTOMATIC   MPI_BUFFER_AUTOMATIC
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 

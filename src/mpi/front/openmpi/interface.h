@@ -20,6 +20,7 @@
 #define ABI_EMPTY_GRID_IS_ONE_RANK     false
 #define ABI_POINTER_PASSES_END         true
 #define ABI_MOVES_WHOLE_ETYPES         false
+#define ABI_BUFFER_AUTOMATIC           ((void *)-2) /* Open MPI 4 and 5 have none, so it is MPICH's */
 
 static inline void status_set(MPI_Status *status, size_t bytes, bool is_cancelled)
 {

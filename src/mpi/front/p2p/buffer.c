@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#define AUTOMATIC ((void *)-2) /* MPICH's MPI_BUFFER_AUTOMATIC. Older headers and Open MPI have none. */
-
 static attached_buffer of_process;
 
 static int fail(const communicator *c, int code, const char *call)
@@ -19,7 +17,7 @@ static int fail(const communicator *c, int code, const char *call)
 static int attach(const char *call, communicator *c, void *address, int64_t size)
 {
     attached_buffer *buffer = c != NULL ? &c->buffer : &of_process;
-    const bool is_automatic = address == AUTOMATIC;
+    const bool is_automatic = address == ABI_BUFFER_AUTOMATIC;
 
     if (size < 0 && !is_automatic) {
         return fail(c, MPI_ERR_ARG, call);

@@ -4,8 +4,7 @@
 
 #include <pthread.h>
 
-/* A Fortran kind, with its decimal precision and range. The handles are numbers as in
- * predefined.c. */
+/* A Fortran kind, with its decimal precision and range. */
 typedef struct kind {
     int type_class;
     int precision, range;
@@ -16,13 +15,19 @@ typedef struct kind {
  * disagree above double precision, where gfortran has the x87 format: only what needs more than
  * that is certain to be REAL*16. A precision of -1 marks a type that is never selected. */
 static const kind KINDS[] = {
-    {MPI_TYPECLASS_INTEGER, 0, 2, 0x4c00012d},     {MPI_TYPECLASS_INTEGER, 0, 4, 0x4c00022f},
-    {MPI_TYPECLASS_INTEGER, 0, 9, 0x4c000430},     {MPI_TYPECLASS_INTEGER, 0, 18, 0x4c000831},
-    {MPI_TYPECLASS_INTEGER, 0, 38, 0x4c001032},    {MPI_TYPECLASS_REAL, -1, 0, 0x4c000226},
-    {MPI_TYPECLASS_REAL, 6, 37, 0x4c000427},       {MPI_TYPECLASS_REAL, 15, 307, 0x4c000829},
-    {MPI_TYPECLASS_REAL, 33, 4931, 0x4c00102b},    {MPI_TYPECLASS_COMPLEX, -1, 0, 0x4c00042e},
-    {MPI_TYPECLASS_COMPLEX, 6, 37, 0x4c000828},    {MPI_TYPECLASS_COMPLEX, 15, 307, 0x4c00102a},
-    {MPI_TYPECLASS_COMPLEX, 33, 4931, 0x4c00202c},
+    {MPI_TYPECLASS_INTEGER, 0, 2, ABI_TYPE(INTEGER1, 0x4c00012d)},
+    {MPI_TYPECLASS_INTEGER, 0, 4, ABI_TYPE(INTEGER2, 0x4c00022f)},
+    {MPI_TYPECLASS_INTEGER, 0, 9, ABI_TYPE(INTEGER4, 0x4c000430)},
+    {MPI_TYPECLASS_INTEGER, 0, 18, ABI_TYPE(INTEGER8, 0x4c000831)},
+    {MPI_TYPECLASS_INTEGER, 0, 38, ABI_TYPE(INTEGER16, 0x4c001032)},
+    {MPI_TYPECLASS_REAL, -1, 0, ABI_TYPE(REAL2, 0x4c000226)},
+    {MPI_TYPECLASS_REAL, 6, 37, ABI_TYPE(REAL4, 0x4c000427)},
+    {MPI_TYPECLASS_REAL, 15, 307, ABI_TYPE(REAL8, 0x4c000829)},
+    {MPI_TYPECLASS_REAL, 33, 4931, ABI_TYPE(REAL16, 0x4c00102b)},
+    {MPI_TYPECLASS_COMPLEX, -1, 0, ABI_TYPE(COMPLEX4, 0x4c00042e)},
+    {MPI_TYPECLASS_COMPLEX, 6, 37, ABI_TYPE(COMPLEX8, 0x4c000828)},
+    {MPI_TYPECLASS_COMPLEX, 15, 307, ABI_TYPE(COMPLEX16, 0x4c00102a)},
+    {MPI_TYPECLASS_COMPLEX, 33, 4931, ABI_TYPE(COMPLEX32, 0x4c00202c)},
 };
 
 #define DOUBLE_PRECISION 15
@@ -111,9 +116,15 @@ LOCAL(Type_match_size, int type_class, int size, MPI_Datatype *out)
 
 LOCAL(Type_get_value_index, MPI_Datatype value, MPI_Datatype index, MPI_Datatype *out)
 {
-    static const MPI_Datatype PAIRS[] = {MPI_2INT,      MPI_SHORT_INT,  MPI_LONG_INT,
-                                         MPI_FLOAT_INT, MPI_DOUBLE_INT, MPI_LONG_DOUBLE_INT,
-                                         0x4c000820,    0x4c000821,     0x4c001023};
+    static const MPI_Datatype PAIRS[] = {MPI_2INT,
+                                         MPI_SHORT_INT,
+                                         MPI_LONG_INT,
+                                         MPI_FLOAT_INT,
+                                         MPI_DOUBLE_INT,
+                                         MPI_LONG_DOUBLE_INT,
+                                         ABI_TYPE(2INTEGER, 0x4c000820),
+                                         ABI_TYPE(2REAL, 0x4c000821),
+                                         ABI_TYPE(2DOUBLE_PRECISION, 0x4c001023)};
 
     if (node_of(value) == NULL || node_of(index) == NULL || out == NULL) {
         return local_error(out == NULL ? MPI_ERR_ARG : MPI_ERR_TYPE, LOCAL_CALL);

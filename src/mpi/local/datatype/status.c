@@ -101,12 +101,13 @@ static int set_elements(MPI_Status *status, MPI_Datatype handle, MPI_Count count
         return local_error(node == NULL ? MPI_ERR_TYPE : MPI_ERR_ARG, call);
     }
     (void)pthread_once(&once, read_version);
-    const __int128 bytes = sets_basic_elements ? bytes_of_basic(node, count) : (__int128)count * node->head.size;
+    const __int128 bytes =
+        ABI_IS_STANDARD || sets_basic_elements ? bytes_of_basic(node, count) : (__int128)count * node->head.size;
 
     if (count < 0 || bytes > INT64_MAX) {
         return local_error(MPI_ERR_COUNT, call);
     }
-    status_set(status, (size_t)bytes, (status->count_hi_and_cancelled & 1) != 0);
+    status_set(status, (size_t)bytes, status_is_cancelled(status));
     return MPI_SUCCESS;
 }
 

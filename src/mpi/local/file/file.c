@@ -172,8 +172,10 @@ static int create(const char *name, int mode, MPI_Info info, MPI_File *out)
     }
     *file = (open_file){.object.kind = OBJECT_FILE, .descriptor = -1, .mode = mode, .view = view_of_bytes()};
     (void)object_get_handler(&no_file, &file->object.handler);
-    file->handle = PMPI_File_f2c(handle_new(&files, HANDLE_FILE, file));
-    int code = file->handle == MPI_FILE_NULL ? MPI_ERR_NO_MEM : object_set_hints(&file->object, info);
+    const int number = handle_new(&files, HANDLE_FILE, file);
+
+    file->handle = number == 0 ? MPI_FILE_NULL : PMPI_File_f2c(number);
+    int code = number == 0 ? MPI_ERR_NO_MEM : object_set_hints(&file->object, info);
 
     if (code == MPI_SUCCESS) {
         code = open_descriptor(file, name);

@@ -1,5 +1,6 @@
-/* Handles and statuses in Fortran's form, and the inquiries of MPI 5 about the binary interface. In
- * MPICH's family both languages have the same numbers and the same layout. */
+/* Handles and statuses in Fortran's form, and the inquiries of MPI 5 about the binary interface.
+ * Both languages have the same numbers and the same layout. MPI_Abi_get_version is left to the
+ * program's library. */
 #include "mpi/local/local.h"
 
 #include <stdbool.h>
@@ -13,14 +14,20 @@
         __attribute__((visibility("default"), alias(#function)));                                                      \
     extern __typeof__(function) private_##name __asm__("PMPI_" #name) __attribute__((alias(#function)))
 #define HANDLE_CONVERSIONS(kind)                                                                                       \
-    ALIAS(same_handle, kind##_c2f);                                                                                    \
-    ALIAS(same_handle, kind##_f2c);                                                                                    \
-    ALIAS(same_handle, kind##_toint);                                                                                  \
-    ALIAS(same_handle, kind##_fromint)
+    ALIAS(to_int, kind##_c2f);                                                                                         \
+    ALIAS(from_int, kind##_f2c);                                                                                       \
+    ALIAS(to_int, kind##_toint);                                                                                       \
+    ALIAS(from_int, kind##_fromint)
 
-static int same_handle(int handle)
+/* The handles of these kinds have one type. */
+static int to_int(MPI_Comm handle)
 {
-    return handle;
+    return (int)handle;
+}
+
+static MPI_Comm from_int(int number)
+{
+    return number;
 }
 
 HANDLE_CONVERSIONS(Comm);
@@ -58,16 +65,6 @@ STATUS_CONVERSION(f2f08);
 STATUS_CONVERSION(f082f);
 
 /* ---------------------------------------------------------------- the binary interface */
-
-/* -1: it is not the standard one. */
-LOCAL(Abi_get_version, int *major, int *minor)
-{
-    if (major == NULL || minor == NULL) {
-        return local_error(MPI_ERR_ARG, LOCAL_CALL);
-    }
-    *major = *minor = -1;
-    return MPI_SUCCESS;
-}
 
 /* Sets mpi_NAME_SUFFIX for each of the names, which are separated by spaces. */
 static int set_keys(MPI_Info info, const char *names, const char *suffix, const char *value)

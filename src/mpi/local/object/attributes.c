@@ -54,7 +54,7 @@ static int call_copy(const void *owner, attribute_key *key, attribute_value *val
 
     attribute_convert(value, ATTRIBUTE_POINTER, (void *)&given);
     object_unlock();
-    const int code = key->copy_proxy != NULL ? attribute_copy_by_proxy(handle, key, value, out, wanted)
+    const int code = key->copy_proxy != NULL ? attribute_copy_by_proxy((int)handle, key, value, out, wanted)
                                              : ((MPI_Type_copy_attr_function *)key->copy)(
                                                    handle, key->number, key->extra.as.pointer, given, &out->as, wanted);
 
@@ -71,7 +71,7 @@ static int call_release(const void *owner, attribute_key *key, attribute_value *
     object_unlock();
     const int code =
         key->release_proxy != NULL
-            ? attribute_release_by_proxy(handle, key, value)
+            ? attribute_release_by_proxy((int)handle, key, value)
             : ((MPI_Type_delete_attr_function *)key->release)(handle, key->number, given, key->extra.as.pointer);
 
     object_lock();

@@ -11,8 +11,8 @@ typedef struct added_code {
 } added_code;
 
 #define TEXT(name, text) [name] = #name ": " text
-/* The numbers of classes that an older mpi.h lacks. */
-#define NEWER(number, name, text) [number] = name ": " text
+/* Classes of MPICH that not every mpi.h has. */
+#define EXTENSION(number, name, text) [number] = name ": " text
 
 static const char *const texts[] = {
     TEXT(MPI_SUCCESS, "no error"),
@@ -89,16 +89,16 @@ static const char *const texts[] = {
     TEXT(MPI_T_ERR_PVAR_NO_ATOMIC, "the variable cannot be read and written atomically"),
     TEXT(MPI_T_ERR_INVALID_NAME, "invalid name"),
     TEXT(MPI_T_ERR_INVALID, "invalid use of the tool interface"),
-    NEWER(75, "MPI_ERR_SESSION", "invalid session"),
-    NEWER(76, "MPI_ERR_PROC_ABORTED", "a process has aborted"),
-    NEWER(77, "MPI_ERR_VALUE_TOO_LARGE", "the value is too large to store"),
-    NEWER(78, "MPI_T_ERR_NOT_SUPPORTED", "not supported"),
-    NEWER(79, "MPI_T_ERR_NOT_ACCESSIBLE", "not accessible"),
-    NEWER(80, "MPI_ERR_ERRHANDLER", "invalid error handler"),
-    NEWER(81, "MPI_ERR_ABI", "error of the binary interface"),
-    NEWER(101, "MPIX_ERR_PROC_FAILED", "a process has failed"),
-    NEWER(102, "MPIX_ERR_PROC_FAILED_PENDING", "a process has failed, and the request is pending"),
-    NEWER(103, "MPIX_ERR_REVOKED", "the communicator is revoked"),
+    TEXT(MPI_ERR_SESSION, "invalid session"),
+    TEXT(MPI_ERR_PROC_ABORTED, "a process has aborted"),
+    TEXT(MPI_ERR_VALUE_TOO_LARGE, "the value is too large to store"),
+    TEXT(MPI_T_ERR_NOT_SUPPORTED, "not supported"),
+    TEXT(MPI_T_ERR_NOT_ACCESSIBLE, "not accessible"),
+    TEXT(MPI_ERR_ERRHANDLER, "invalid error handler"),
+    TEXT(MPI_ERR_ABI, "error of the binary interface"),
+    EXTENSION(101, "MPIX_ERR_PROC_FAILED", "a process has failed"),
+    EXTENSION(102, "MPIX_ERR_PROC_FAILED_PENDING", "a process has failed, and the request is pending"),
+    EXTENSION(103, "MPIX_ERR_REVOKED", "the communicator is revoked"),
 };
 
 int codes_last_class = MPI_ERR_LASTCODE;

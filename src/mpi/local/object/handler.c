@@ -8,13 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The handler of MPICH's C++ bindings, which throw on the result. */
-#define ERRORS_THROW ((MPI_Errhandler)0x54000002)
-
 typedef void handler_function(void);
 typedef void state_destructor(void *state);
 /* The form of MPIX_Comm_create_errhandler_x and its kin. */
-typedef void stateful_function(int handle, int code, void *state);
+typedef void stateful_function(MPI_Comm handle, int code, void *state);
 typedef void stateful_file_function(MPI_File handle, int code, void *state);
 
 typedef struct error_handler {
@@ -39,7 +36,7 @@ static error_handler *handler_of(MPI_Errhandler handle)
 static bool is_predefined(MPI_Errhandler handle)
 {
     return handle == MPI_ERRORS_ARE_FATAL || handle == MPI_ERRORS_RETURN || handle == MPI_ERRORS_ABORT ||
-           handle == ERRORS_THROW;
+           handle == ABI_ERRORS_THROW;
 }
 
 /* The caller has the lock. */
@@ -125,7 +122,7 @@ static int call_function(const error_handler *handler, void *handle, int code, c
     } else if (handler->has_state && handler->kind == OBJECT_FILE) {
         ((stateful_file_function *)handler->function)(*(MPI_File *)handle, code, handler->state);
     } else if (handler->has_state) {
-        ((stateful_function *)handler->function)(*(int *)handle, code, handler->state);
+        ((stateful_function *)handler->function)(*(MPI_Comm *)handle, code, handler->state);
     } else if (handler->kind == OBJECT_FILE) {
         ((MPI_File_errhandler_function *)handler->function)(handle, &code, call, NULL);
     } else {
@@ -146,7 +143,7 @@ static int invoke(const MPI_Errhandler *slot, void *handle, int code, const char
     if (copy.function != NULL) {
         return is_of_cxx(&copy) && is_repeated(chosen, code, call) ? code : call_function(&copy, handle, code, call);
     }
-    if (chosen != MPI_ERRORS_RETURN && chosen != ERRORS_THROW) {
+    if (chosen != MPI_ERRORS_RETURN && chosen != ABI_ERRORS_THROW) {
         end_fatally(code, call);
     }
     return code;

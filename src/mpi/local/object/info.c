@@ -8,6 +8,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+/* MPI_MAX_INFO_KEY counts the terminator in the standard ABI, and does not in MPICH's family. */
+#define KEY_MAX 255
+
 static handle_table infos;
 
 /* ---------------------------------------------------------------- lists */
@@ -129,7 +132,7 @@ static int check(const info_list *list, const char *key, bool others_are_valid)
     if (list == NULL) {
         return MPI_ERR_INFO;
     }
-    if (key == NULL || key[0] == '\0' || strnlen(key, MPI_MAX_INFO_KEY + 1) > MPI_MAX_INFO_KEY) {
+    if (key == NULL || key[0] == '\0' || strnlen(key, KEY_MAX + 1) > KEY_MAX) {
         return MPI_ERR_INFO_KEY;
     }
     return others_are_valid ? MPI_SUCCESS : MPI_ERR_ARG;

@@ -30,8 +30,8 @@ static named *window_of(MPI_Win handle)
     return handle_object(&windows, HANDLE_WINDOW, handle);
 }
 
-/* Ends a call on an object, which may be NULL. */
-static int finish(const named *found, int handle, int code, const char *call)
+/* Ends a call on an object, which may be NULL. The handle of a window has the same type. */
+static int finish(const named *found, MPI_Comm handle, int code, const char *call)
 {
     if (code == MPI_SUCCESS) {
         return code;
@@ -55,7 +55,7 @@ int local_error_on(MPI_Comm comm, int code, const char *call)
 
 /* ---------------------------------------------------------------- creating and freeing */
 
-static int create(object_kind kind, MPI_Info info, int *out)
+static int create(object_kind kind, MPI_Info info, MPI_Comm *out)
 {
     named *made = calloc(1, sizeof *made);
 
@@ -77,7 +77,7 @@ static int create(object_kind kind, MPI_Info info, int *out)
     return code;
 }
 
-static int destroy(named *found, int *handle)
+static int destroy(named *found, MPI_Comm *handle)
 {
     if (found->object.kind == OBJECT_WINDOW) {
         handle_drop(&windows, HANDLE_WINDOW, *handle);
@@ -199,7 +199,7 @@ LOCAL(Win_get_info, MPI_Win handle, MPI_Info *out)
 
 /* ---------------------------------------------------------------- error handlers */
 
-static int call_handler(const named *found, int handle, int code, const char *call)
+static int call_handler(const named *found, MPI_Comm handle, int code, const char *call)
 {
     (void)object_error(&found->object, &handle, code, call);
     return MPI_SUCCESS;

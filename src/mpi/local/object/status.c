@@ -35,7 +35,7 @@ LOCAL(Test_cancelled, const MPI_Status *status, int *flag)
     if (!is_valid(status) || flag == NULL) {
         return local_error(MPI_ERR_ARG, LOCAL_CALL);
     }
-    *flag = status->count_hi_and_cancelled & 1;
+    *flag = status_is_cancelled(status);
     return MPI_SUCCESS;
 }
 
@@ -44,6 +44,6 @@ LOCAL(Status_set_cancelled, MPI_Status *status, int flag)
     if (!is_valid(status)) {
         return local_error(MPI_ERR_ARG, LOCAL_CALL);
     }
-    status->count_hi_and_cancelled = (status->count_hi_and_cancelled & ~1) | (flag != 0);
+    status_set(status, status_bytes(status), flag != 0);
     return MPI_SUCCESS;
 }

@@ -3,11 +3,13 @@
  * integers are allowed, and real numbers in MPI_LAND and MPI_LOR. */
 #include "mpi/local/operation/loops.h"
 
+#include "mpi/handles/interface.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
-#define INDEX(op)  ((unsigned)(op) - (unsigned)MPI_MAX)
+#define INDEX(op)  ((unsigned)(op) - (unsigned)ABI_FIRST_OP)
 #define OPERATIONS (INDEX(MPI_MAXLOC) + 1)
 
 /* ---------------------------------------------------------------- numbers of 16 bits */

@@ -87,11 +87,17 @@ LOCAL(Op_free, MPI_Op *op)
     return MPI_SUCCESS;
 }
 
+static bool is_predefined(MPI_Op op)
+{
+    return op == MPI_REPLACE || op == MPI_NO_OP || op == MPI_MINLOC || op == MPI_MAXLOC ||
+           operation_loop_for(op, NUMBER_I32) != NULL;
+}
+
 LOCAL(Op_commutative, MPI_Op op, int *commutes)
 {
     const operation *own = operation_of(op);
 
-    if (commutes == NULL || (own == NULL && (op < MPI_MAX || op > MPI_NO_OP))) {
+    if (commutes == NULL || (own == NULL && !is_predefined(op))) {
         return local_error(commutes == NULL ? MPI_ERR_ARG : MPI_ERR_OP, LOCAL_CALL);
     }
     *commutes = own != NULL ? own->commutes : op != MPI_REPLACE && op != MPI_NO_OP;
