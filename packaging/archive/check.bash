@@ -26,7 +26,7 @@ check() {
     for file in $(elf_files "$tree"); do
         check_file "$file"
     done
-    for file in libcairn-front-{openmpi,mpich}.so cairn-fabric; do
+    for file in libcairn-front-{openmpi,mpich,standard}.so cairn-fabric; do
         [ -f "$tree/libexec/cairn/transparent/$file" ] || die "$file was not built"
     done
     [ "$(ls "$tree/bin")" = cairn ] || die "bin has more than cairn"

@@ -21,10 +21,12 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided);
 int PMPI_Init_thread(int *argc, char ***argv, int required, int *provided);
 #pragma GCC visibility pop
 
-/* A script may start a program with the launcher of that program's MPI. */
-static bool has_own_launcher(cairn_mpi_family family)
+/* A script may start a program with the launcher of that program's MPI. The standard ABI does not say
+ * which that is, and Cairn's own Hydra must not pass for it unless the library is made from MPICH. */
+static bool has_own_launcher(const cairn_symbols *libmpi, cairn_mpi_family family)
 {
-    if (family == CAIRN_MPI_OPEN_MPI) {
+    if (family == CAIRN_MPI_OPEN_MPI ||
+        (cairn_own_mpi_family() == CAIRN_MPI_MPICH && cairn_symbols_find(libmpi, "MPIR_Err_create_code") == NULL)) {
         return getenv("OMPI_COMM_WORLD_SIZE") != NULL;
     }
     return getenv("PMI_FD") != NULL || getenv("PMI_PORT") != NULL;
@@ -37,7 +39,7 @@ static int take_other_mpi(struct dl_phdr_info *object, size_t size, void *found)
 
     (void)size;
     *(cairn_symbols *)found = symbols;
-    return family != CAIRN_MPI_NONE && family != cairn_own_mpi_family() && !has_own_launcher(family);
+    return family != CAIRN_MPI_NONE && family != cairn_own_mpi_family() && !has_own_launcher(&symbols, family);
 }
 
 /* Writes RUNDIR_OTHER_MPI (rundir/paths.def), which `cairn run` has created. A script may discard

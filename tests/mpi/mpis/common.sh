@@ -8,7 +8,7 @@ declare -A conda_packages=(
     [mpich43]='mpich=4.3'
     [mpich5]='mpich=5.0'
     [mvapich]='mvapich=4.1'
-    [impi]='impi_rt=2021'
+    [impi]='impi_rt=2021.17'
     [ompi5]='openmpi=5.0'
     [h5py]='mpich=4.3 h5py=*=mpi_mpich_* mpi4py'
     [apps]='mpich=4.3 pymeep=*=mpi_mpich_* petsc4py'

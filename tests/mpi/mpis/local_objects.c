@@ -319,7 +319,7 @@ int main(int argc, char **argv)
     use_view();
     use_sizes_and_external32();
     misuse_files();
-    misuse_type((MPI_Datatype)12345);
+    misuse_type((MPI_Datatype)0x2ff); /* the libmpi_abi of MPICH would follow a higher number */
     use_tools();
     MPI_Finalize();
     return 0;

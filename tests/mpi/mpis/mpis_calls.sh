@@ -18,6 +18,8 @@ mpi_compile "$mpi" "$room/calls" "$top"/tests/mpi/libcairnmpi/{layer_calls.c,cal
 # does as the standard says, which layer.sh compares with Open MPI.
 mask_calls() {
     sed -Ei '/^(. neighbours in grids|. distributed graphs|2 graphs) /d' stdout
+    # In MPICH 5 a call succeeds once the program's handler has returned. Cairn returns the error.
+    [ "$mpi" = mpich ] || sed -Ei '/^. (a handler of MPI_COMM_WORLD|collective calls without a datatype) /d' stdout
 }
 
 program calls 3 env CALLS_NOT_ALONE=1 CALLS_ROUNDS=2 "$room/calls"

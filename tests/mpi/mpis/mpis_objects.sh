@@ -17,6 +17,12 @@ mpi_compile "$mpi" "$room/files" "$top/tests/mpi/transparent/plain_files.c"
 mpi_compile "$mpi" "$room/two_phase" "$top/tests/mpi/transparent/plain_two_phase.c"
 mpi_launcher "$mpi"
 
+# In MPICH 5 a call succeeds once the program's handler has returned. Cairn returns the error.
+# MPICH 5 also initialises MPI_T for itself.
+mask_objects() {
+    [ "$mpi" = mpich ] || sed -i '/^MPI_Type_size(MPI_DATATYPE_NULL, /d; s/^tools: [0-9]*/tools:/' stdout
+}
+
 program objects 1 "$room/objects"
 fresh_directories
 start "${mpiexec[@]}" -n "$ranks" "${command[@]}"
@@ -27,8 +33,8 @@ same_results mpiexec undisturbed
 
 program views 3 "$room/two_phase" views
 undisturbed
-expect_count "$err" '^cairn: warning: striped: striping_factor and the other striping hints are ignored' 1
-expect_count "$err" 'striping hints' 1
+expect_text "$err" '^cairn: warning: striped: striping_factor and the other striping hints are ignored' views
+[ "$(grep -c 'striping hints' "$err")" -eq 1 ] || fail "views: the warning is not there once"
 
 program files 3 "$room/files" 12
 undisturbed

@@ -24,7 +24,7 @@ build_with() {
 
 # libmpi_of PROGRAM: the path of its MPI library.
 libmpi_of() {
-    ldd "$1" | awk '$1 ~ /^libmpi(ch)?\.so/ { print $3 }'
+    ldd "$1" | awk '$1 ~ /^libmpi(ch|_abi)?\.so/ { print $3 }'
 }
 
 # expect_ways MPI: one run, in which each rank starts the programs one after the other. With
@@ -41,8 +41,6 @@ expect_ways() {
     build_with "$mpi" profiler.so "$ways/profiler.c" "${shared[@]}" -D_GNU_SOURCE
     build_with "$mpi" profiled "$ways/job.c" "${profiler[@]}"
     build_with "$mpi" profiled.so "$ways/job.c" "${shared[@]}" "${profiler[@]}"
-    build_with "$mpi" fortran "$ways/job.F90"
-    build_with "$mpi" fortran.so "$ways/job.F90" "${shared[@]}" -DMODULE
     libmpi=$(libmpi_of linked)
     cat >ways.sh <<END
 $room/linked linked
@@ -58,9 +56,13 @@ $room/host PMPI_ $libmpi pmpi-lookup
 $room/profiled linked-profiler
 $room/host local $room/profiled.so module-profiler
 LD_PRELOAD=$room/profiler.so $room/linked preloaded-profiler
-env -u LD_PRELOAD $room/fortran fortran
-$room/host MPI_ $libmpi $room/fortran.so fortran-module
 END
+    if [ "$mpi" != standard ]; then # it has no library for Fortran
+        build_with "$mpi" fortran "$ways/job.F90"
+        build_with "$mpi" fortran.so "$ways/job.F90" "${shared[@]}" -DMODULE
+        echo "env -u LD_PRELOAD $room/fortran fortran" >>ways.sh
+        echo "$room/host MPI_ $libmpi $room/fortran.so fortran-module" >>ways.sh
+    fi
     fresh
     run_transparent -n 2 --interval off --restarts 0 -- sh -e "$room/ways.sh"
     expect_code 0 "$mpi"

@@ -19,8 +19,8 @@ stand_in() {
 echo 'int MPI_Init(void *, void *), creat(const char *, int);
     int main(void) { return MPI_Init(0, 0) || creat("ran", 0600) < 0; }' >run.c
 stand_in sibling MPIR_Dup_fn PMPI_Aint_add
-stand_in standard PMPI_Abi_get_version unused
-stand_in strange unused unused
+stand_in draft MPIR_Err_create_code PMPI_Aint_add
+stand_in strange PMPI_Abi_get_fortran_booleans PMPI_Comm_c2f # as the libmpi of Open MPI 6
 
 # refuses PATTERN ARGUMENT...
 refuses() {
@@ -44,7 +44,7 @@ refuses_everywhere() {
 }
 
 refuses_everywhere sibling 'which is not the MPI that Cairn was built with: add --transparent' --restarts=1
-refuses_everywhere standard 'which is an MPI with the standard ABI' --transparent
+refuses_everywhere draft 'which is an MPI with a draft of the standard ABI' --transparent
 refuses 'strange is linked with libstrange.so, which is an MPI that Cairn does not know' \
     --transparent -- "$room/strange"
 
@@ -55,12 +55,12 @@ refuses 'both is linked with lib.*, and also lib.*: a process can use only one M
 refuses 'both has loaded .*, and also .*: a process can use only one MPI' --transparent -- sh -c "$room/both; true"
 
 echo "- an MPI that is loaded but not started, and one in a job script's command"
-echo 'int main(void) { return 0; }' | gcc -x c - -x none -Wl,--no-as-needed "$room/libstandard.so" -o tool
+echo 'int main(void) { return 0; }' | gcc -x c - -x none -Wl,--no-as-needed "$room/libdraft.so" -o tool
 fresh
 run_transparent -n 1 -- sh -c "$room/tool"
 expect_code 0 "an MPI that is not started"
 fresh
-run_transparent --script -- sh -c "$room/standard"
+run_transparent --script -- sh -c "$room/draft"
 expect_code 0 "a job script"
 [ -e "$work/ran" ] || fail "a job script's command has not run"
 
@@ -98,6 +98,28 @@ run_transparent -n 1 -- "$room/novel"
 expect_code 3 "an unknown function"
 expect_text "$err" 'libcairnmpi does not have MPIX_Novelty; such a call ends the job' "an unknown function"
 expect_text "$err" '^cairn: rank 0: MPIX_Novelty: libcairnmpi does not have this function' "an unknown function"
+
+echo "- the standard ABI in this version and in a later one; its front says that it is not CUDA-aware"
+echo 'int MPI_Init(void *, void *), MPI_Comm_size(long, int *), MPI_Finalize(void), printf(const char *, ...), size;
+    int MPIX_Query_cuda_support(void);
+    int main(void) { MPI_Init(0, 0); MPI_Comm_size(0x101, &size);
+        printf("%d ranks, CUDA %d\n", size, MPIX_Query_cuda_support()); return MPI_Finalize(); }' >standard.c
+for version in 1 2; do
+    {
+        printf 'int %s(void) { return 1; }\n' {,P}MPI_Init MPI_Comm_size MPI_Finalize MPIX_Query_cuda_support \
+            PMPI_Type_commit PMPI_Abi_get_fortran_booleans
+        echo "int PMPI_Abi_get_version(int *major, int *minor) { *major = $version; return *minor = 0; }"
+    } | gcc -x c -shared -fPIC - -o "libabi$version.so"
+    gcc standard.c "$room/libabi$version.so" -o "abi$version"
+done
+fresh
+run_transparent -n 2 -- "$room/abi1"
+expect_code 0 "the standard ABI"
+show=$out expect_text "$out" '^2 ranks, CUDA 0$' "the standard ABI"
+fresh
+run_transparent -n 1 -- "$room/abi2"
+expect_code 3 "a later standard ABI"
+expect_text "$err" 'has version 2[.]0 of the standard ABI, and Cairn only version 1' "a later standard ABI"
 
 echo "- an installation without the front"
 mkdir -p partial/bin partial/libexec && cp "$cairn" partial/bin/ && cp -R "$build/libexec/cairn" partial/libexec/

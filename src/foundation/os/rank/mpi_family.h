@@ -16,8 +16,8 @@ typedef enum cairn_mpi_family {
 
 /* The ends of messages: about an MPI without a front, an absent front `%s`, and two MPIs. */
 #define CAIRN_MPI_FAMILIES_CURE                                                                                        \
-    "build the program with the libmpi of Open MPI 4.1 or 5.0, MPICH, MVAPICH or Intel MPI, or use the libmpi_abi "    \
-    "of MPICH 5"
+    "build the program with the libmpi of Open MPI 4.1 or 5.0, MPICH, MVAPICH or Intel MPI, or with the libmpi_abi "   \
+    "of MPICH 5 or Open MPI 6"
 #define CAIRN_MPI_NO_FRONT_CURE "this Cairn has no %s, because its build did not find that MPI's mpi.h"
 #define CAIRN_TWO_MPIS_CURE     "a process can use only one MPI"
 /* That of one about another MPI without --transparent; `%s` is cairn_other_mpi_advice. */

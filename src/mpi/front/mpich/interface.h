@@ -30,8 +30,9 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_ERRORS_FALL_BACK true
 /* An origin may accumulate, say, MPI_LONG into MPI_INT64_T. */
 #define ABI_COMPARES_ACCUMULATED_TYPES false
-/* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. */
-#define ABI_EMPTY_GRID_IS_ONE_RANK true
+/* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. Every MPI that has the
+ * standard ABI gives one to each rank. */
+#define ABI_EMPTY_GRID_IS_ONE_RANK (!ABI_IS_STANDARD)
 /* A read across the end of a file advances the pointer by what it has asked for. */
 #define ABI_POINTER_PASSES_END false
 /* It is an error to read or write a part of an etype. */

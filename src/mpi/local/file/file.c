@@ -136,14 +136,17 @@ static int open_descriptor(open_file *file, const char *name)
 
 /* ROMIO passes these to Lustre when it creates a file. Of a file's ranks only the first may create
  * it. */
-static void report_striping(const open_file *file, const char *name)
+static void report_striping(const open_file *file, const char *name, MPI_Info info)
 {
     static const char *const keys[] = {"striping_factor", "striping_unit", "start_iodevice",
                                        "romio_lustre_start_iodevice"};
     static atomic_flag has_reported = ATOMIC_FLAG_INIT;
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(keys) && (file->mode & MPI_MODE_CREATE) != 0; i++) {
-        if (info_find(&file->object.hints, keys[i]) != NULL && !atomic_flag_test_and_set(&has_reported)) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(keys) && (file->mode & MPI_MODE_CREATE) != 0 && info != MPI_INFO_NULL; i++) {
+        int is_set = 0;
+
+        (void)PMPI_Info_get(info, keys[i], 0, &(char){0}, &is_set);
+        if (is_set && !atomic_flag_test_and_set(&has_reported)) {
             cairn_notify(CAIRN_WARNING,
                          "%s: %s and the other striping hints are ignored; on Lustre, a new file is striped as its "
                          "directory prescribes",
@@ -181,7 +184,7 @@ static int create(const char *name, int mode, MPI_Info info, MPI_File *out)
         code = open_descriptor(file, name);
     }
     if (code == MPI_SUCCESS) {
-        report_striping(file, name);
+        report_striping(file, name, info);
         *out = file->handle;
     } else {
         destroy(file);

@@ -1,7 +1,7 @@
 /* MPI 4's additions for communicators, and what MPICH does where the standard leaves a choice. */
 #include "calls.h"
 
-#if defined(MPICH) && MPI_VERSION >= 4
+#if !defined(OPEN_MPI) && MPI_VERSION >= 4
 
 static void add_communicator(MPI_Comm *made)
 {

@@ -11,7 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MPICH_COMM_WORLD 0x44000000
+#define MPICH_COMM_WORLD    0x44000000
+#define STANDARD_COMM_WORLD 0x101
 
 typedef int any_function(void *, void *);
 
@@ -33,13 +34,15 @@ static int look_up(int argc, char **argv)
 {
     void *const library = dlopen(argv[2], RTLD_LAZY);
     void *const world = dlsym(library, "ompi_mpi_comm_world");
+    void *const constant =
+        dlsym(library, "MPIR_Dup_fn") != NULL ? (void *)MPICH_COMM_WORLD : (void *)STANDARD_COMM_WORLD;
     int size = 0;
 
     (void)find(library, argv[1], "Init")(NULL, NULL);
     if (argc > 4) {
         return find(dlopen(argv[3], RTLD_NOW), "", "work")(NULL, NULL);
     }
-    (void)find(library, argv[1], "Comm_size")(world != NULL ? world : (void *)MPICH_COMM_WORLD, &size);
+    (void)find(library, argv[1], "Comm_size")(world != NULL ? world : constant, &size);
     printf("%s: %d ranks, sum %d\n", argv[argc - 1], size, size * (size + 1) / 2);
     return find(library, argv[1], "Finalize")(NULL, NULL);
 }

@@ -12,7 +12,7 @@ static void begin(void)
     int is_begun = 1;
 
     if (MPI_Initialized(&is_begun) == MPI_SUCCESS && !is_begun) {
-#ifdef MPICH /* Open MPI 4 does not allow this */
+#ifndef OPEN_MPI /* Open MPI 4 does not allow this */
         MPI_Info info;
 
         (void)MPI_Info_create(&info);
