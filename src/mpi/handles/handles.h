@@ -1,7 +1,7 @@
-/* Handles of MPICH's family are ints, which are also their numbers in Fortran. Those of the standard
- * ABI are such ints in the place of a pointer. A table maps those of one kind to Cairn's objects.
- * Any thread may use it. A lookup takes no lock, since the thread that has a handle has seen its
- * slot being set. */
+/* Handles of MPICH's family are ints, which are also their numbers in Fortran. Those of the
+ * standard ABI are such ints in the place of a pointer. A table maps those of one kind to Cairn's
+ * objects. Any thread may use it. A lookup takes no lock, since the thread that has a handle has
+ * seen its slot being set. */
 #ifndef CAIRN_MPI_HANDLES_H
 #define CAIRN_MPI_HANDLES_H
 

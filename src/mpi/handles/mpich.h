@@ -1,5 +1,5 @@
-/* The part of interface.h for MPICH's family, with the constants that the mpi.h of its older releases
- * lacks. Cairn serves programs of all releases, whichever it was compiled with. */
+/* The part of interface.h for MPICH's family, with the constants that the mpi.h of its older
+ * releases lacks. Cairn serves programs of all releases, whichever it was compiled with. */
 #ifndef CAIRN_MPI_HANDLES_MPICH_H
 #define CAIRN_MPI_HANDLES_MPICH_H
 

@@ -21,8 +21,9 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided);
 int PMPI_Init_thread(int *argc, char ***argv, int required, int *provided);
 #pragma GCC visibility pop
 
-/* A script may start a program with the launcher of that program's MPI. The standard ABI does not say
- * which that is, and Cairn's own Hydra must not pass for it unless the library is made from MPICH. */
+/* A script may start a program with the launcher of that program's MPI. The standard ABI does not
+ * say which that is, and Cairn's own Hydra must not pass for it unless the library is made from
+ * MPICH. */
 static bool has_own_launcher(const cairn_symbols *libmpi, cairn_mpi_family family)
 {
     if (family == CAIRN_MPI_OPEN_MPI ||

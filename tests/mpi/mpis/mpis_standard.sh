@@ -14,7 +14,7 @@ own=(-I "$top/src/mpi/handles/standard" -I "$top/src")
 
 echo "- the constants and the sizes of types"
 {
-    echo '#include <mpi.h>
+    printf '%s\n' '#include <mpi.h>
         #include <stdio.h>
         #define VALUE(name) printf(#name " %jd\n", (intmax_t)(intptr_t)name);
         int main(void) {'

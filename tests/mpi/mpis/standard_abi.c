@@ -15,6 +15,26 @@
         (unsigned)MPI_##kind##_toint(handle) >= PREDEFINED_END, (intptr_t)(handle) >= PREDEFINED_END,                  \
         MPI_##kind##_toint(null), MPI_##kind##_fromint((int)(intptr_t)(null)) == (null))
 
+#if MPI_VERSION < 5 /* the linters have an older mpi.h */
+// NOLINTBEGIN(readability-identifier-naming, readability-named-parameter)
+#define DECLARE(kind, type)                                                                                            \
+    int MPI_##kind##_toint(type);                                                                                      \
+    type MPI_##kind##_fromint(int)
+DECLARE(Comm, MPI_Comm);
+DECLARE(Type, MPI_Datatype);
+DECLARE(File, MPI_File);
+DECLARE(Group, MPI_Group);
+DECLARE(Info, MPI_Info);
+DECLARE(Message, MPI_Message);
+DECLARE(Request, MPI_Request);
+DECLARE(Win, MPI_Win);
+int MPI_Abi_get_version(int *, int *), MPI_Abi_get_info(MPI_Info *), MPI_Abi_get_fortran_info(MPI_Info *);
+int MPI_Abi_get_fortran_booleans(int, void *, void *, int *);
+int MPI_Status_set_elements_c(MPI_Status *, MPI_Datatype, MPI_Count);
+#define MPI_BUFFER_AUTOMATIC NULL
+// NOLINTEND(readability-identifier-naming, readability-named-parameter)
+#endif
+
 static int rank;
 
 static void say_keys(MPI_Info info, const char *const *keys)

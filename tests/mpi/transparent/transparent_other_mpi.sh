@@ -100,8 +100,8 @@ expect_text "$err" 'libcairnmpi does not have MPIX_Novelty; such a call ends the
 expect_text "$err" '^cairn: rank 0: MPIX_Novelty: libcairnmpi does not have this function' "an unknown function"
 
 echo "- the standard ABI in this version and in a later one; its front says that it is not CUDA-aware"
-echo 'int MPI_Init(void *, void *), MPI_Comm_size(long, int *), MPI_Finalize(void), printf(const char *, ...), size;
-    int MPIX_Query_cuda_support(void);
+printf '%s\n' 'int MPI_Init(void *, void *), MPI_Comm_size(long, int *), MPI_Finalize(void), size;
+    int MPIX_Query_cuda_support(void), printf(const char *, ...);
     int main(void) { MPI_Init(0, 0); MPI_Comm_size(0x101, &size);
         printf("%d ranks, CUDA %d\n", size, MPIX_Query_cuda_support()); return MPI_Finalize(); }' >standard.c
 for version in 1 2; do

@@ -6,8 +6,8 @@
 
 #include <mpi.h>
 
-/* A later major version of the standard ABI has the same symbols, but need not have the same values.
- * The standard allows this call before MPI_Init. */
+/* A later major version of the standard ABI has the same symbols, but need not have the same
+ * values. The standard allows this call before MPI_Init. */
 static void check_abi_version(void)
 {
 #if ABI_IS_STANDARD
