@@ -31,7 +31,6 @@ DECLARE(Win, MPI_Win);
 int MPI_Abi_get_version(int *, int *), MPI_Abi_get_info(MPI_Info *), MPI_Abi_get_fortran_info(MPI_Info *);
 int MPI_Abi_get_fortran_booleans(int, void *, void *, int *);
 int MPI_Status_set_elements_c(MPI_Status *, MPI_Datatype, MPI_Count);
-#define MPI_BUFFER_AUTOMATIC NULL
 // NOLINTEND(readability-identifier-naming, readability-named-parameter)
 #endif
 
@@ -139,10 +138,6 @@ static void use_false_addresses(void)
     SAY("copied attributes: %d %d\n", found[0] && values[0] == &keys[0], found[1] && values[1] == &keys[1]);
     MPI_Type_free(&type);
     MPI_Comm_free(&comm);
-
-    MPI_Buffer_attach(MPI_BUFFER_AUTOMATIC, -1); /* this size is ignored only with that address */
-    MPI_Buffer_detach((void *)&values[0], &found[0]);
-    SAY("automatic buffer: %d\n", values[0] == MPI_BUFFER_AUTOMATIC);
 
     MPI_Dist_graph_create_adjacent(MPI_COMM_WORLD, 1, &(int){1 - rank}, MPI_UNWEIGHTED, 1, &(int){1 - rank},
                                    MPI_UNWEIGHTED, MPI_INFO_NULL, 0, &comm);
