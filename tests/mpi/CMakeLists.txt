@@ -46,7 +46,8 @@ add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/ex
 target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)
 # The same for the programs that are built with MPICH.
 if(cairn_mpich_include)
-  add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c mpis/local_objects.c)
+  add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c mpis/local_objects.c
+              mpis/standard_abi.c)
   target_include_directories(count_sources SYSTEM PRIVATE ${cairn_mpich_include})
   target_link_libraries(count_sources PRIVATE cairn_flags)
 endif()
@@ -78,7 +79,7 @@ endif()
 set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
 # The local half without a front, for mpis_types.sh. It loads the MPI that it is compared with.
-if(TARGET cairn_mpi_local)
+if(TARGET cairn_front_mpich)
   file(GLOB sources CONFIGURE_DEPENDS mpis/types/*.c)
   add_executable(local_types ${sources} $<TARGET_OBJECTS:cairn_mpi_local> $<TARGET_OBJECTS:cairn_mpi_handles>
                  $<TARGET_OBJECTS:cairn_mpi_attribute>)

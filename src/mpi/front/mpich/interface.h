@@ -1,9 +1,10 @@
-/* The part of abi.h for MPICH's family. A handle is an int, and also its number in Fortran. */
+/* The part of abi.h for MPICH's family and for the standard ABI, which makes MPICH's choices. A
+ * handle has the value of an int, which is also its number in Fortran. */
 #ifndef CAIRN_MPI_MPICH_INTERFACE_H
 #define CAIRN_MPI_MPICH_INTERFACE_H
 
 #include "mpi/handles/handles.h"
-#include "mpi/handles/mpich.h"
+#include "mpi/handles/interface.h"
 
 #include <stdbool.h>
 
@@ -29,12 +30,14 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 #define ABI_ERRORS_FALL_BACK true
 /* An origin may accumulate, say, MPI_LONG into MPI_INT64_T. */
 #define ABI_COMPARES_ACCUMULATED_TYPES false
-/* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. */
-#define ABI_EMPTY_GRID_IS_ONE_RANK true
+/* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. Every MPI that has the
+ * standard ABI gives one to each rank. */
+#define ABI_EMPTY_GRID_IS_ONE_RANK (!ABI_IS_STANDARD)
 /* A read across the end of a file advances the pointer by what it has asked for. */
 #define ABI_POINTER_PASSES_END false
 /* It is an error to read or write a part of an etype. */
 #define ABI_MOVES_WHOLE_ETYPES true
+#define ABI_BUFFER_AUTOMATIC   MPI_BUFFER_AUTOMATIC
 
 int abi_new_handle(handle_table *table, handle_kind kind, void *object);
 
