@@ -31,7 +31,8 @@ function(cairn_without_sanitizers target)
 endfunction()
 
 file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c ${arch}/agent/*.c)
-add_library(cairn_agent SHARED ${agent_files} transparent/image/shield.c ${arch}/sigreturn.c)
+add_library(cairn_agent SHARED ${agent_files} transparent/image/shield.c transparent/image/addresses.c
+            ${arch}/sigreturn.c)
 cairn_without_sanitizers(cairn_agent)
 target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
 # A signal handler can resolve no symbol and allocate no thread-local storage.

@@ -6,6 +6,7 @@
 #ifndef CAIRN_IMAGE_CONTROL_H
 #define CAIRN_IMAGE_CONTROL_H
 
+#include "transparent/image/addresses.h"
 #include "transparent/image/ipc/table.h"
 #include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
@@ -195,6 +196,7 @@ typedef struct cairn_tree_control {
         uint32_t address_bytes; /* 0: the owner starts none */
         char address[16];       /* the abstract socket for container/request.h */
     } containers;
+    cairn_addresses addresses;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -5,7 +5,7 @@
  *     timers.c     POSIX timers                     lend.c      descriptors for the owner
  *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
  *     guest.c      the table of a guest             dlopen.c    $ORIGIN
- *     listings.c   entries of directories
+ *     listings.c   entries of directories           addresses.c those of earlier hosts
  *
  * Time, and calls that a cut interrupts:
  *
@@ -237,6 +237,11 @@ static inline void cairn_gate_interrupt(ucontext_t *context)
 
 /* tally.c: while all threads are stopped. No image has the journal's table. */
 void cairn_tallies_drop(void);
+
+/* peers.c: the value of a socket's option, or -1. */
+int cairn_socket_number(int fd, int level, int name);
+/* addresses.c: corrects the address of a bind or connect that the thread is about to make. */
+void cairn_addresses_restore_thread(void);
 
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_tree_control *control);

@@ -7,12 +7,12 @@
 #include <errno.h>
 #include <string.h>
 
-static int get_number(int fd, int name)
+int cairn_socket_number(int fd, int level, int name)
 {
     int number = -1;
     socklen_t bytes = sizeof number;
 
-    (void)CAIRN_SYSTEM_CALL(SYS_getsockopt, fd, SOL_SOCKET, name, &number, &bytes);
+    (void)CAIRN_SYSTEM_CALL(SYS_getsockopt, fd, level, name, &number, &bytes);
     return number;
 }
 
@@ -22,8 +22,8 @@ CAIRN_WRAPPER int getsockopt(int fd, int level, int name, void *value, socklen_t
     const long result = CAIRN_SYSTEM_CALL(SYS_getsockopt, fd, level, name, value, bytes);
 
     if (result == 0 && level == SOL_SOCKET && name == SO_PEERCRED && *bytes >= sizeof(pid_t) &&
-        get_number(fd, SO_DOMAIN) == AF_UNIX) {
-        const int mark = get_number(fd, CAIRN_PEER_MARK);
+        cairn_socket_number(fd, SOL_SOCKET, SO_DOMAIN) == AF_UNIX) {
+        const int mark = cairn_socket_number(fd, SOL_SOCKET, CAIRN_PEER_MARK);
         pid_t pid = 0;
 
         memcpy(&pid, value, sizeof pid);

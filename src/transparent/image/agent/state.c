@@ -267,4 +267,5 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, thread->name);
     restore_pending(thread->shown.id);
     cairn_clocks_restore_thread();
+    cairn_addresses_restore_thread();
 }

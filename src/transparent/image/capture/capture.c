@@ -32,8 +32,11 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
     cairn_tree *tree = capture->tree;
     cairn_descriptors_process *processes = calloc(tree->process_count, sizeof *processes);
     running_processes running = {tree, calloc(tree->process_count, sizeof(size_t))};
-    cairn_descriptors_tree described = {
-        .processes = processes, .externals = externals, .borrow = borrow, .context = &running};
+    cairn_descriptors_tree described = {.processes = processes,
+                                        .externals = externals,
+                                        .borrow = borrow,
+                                        .context = &running,
+                                        .addresses = &tree->control->addresses};
     const bool has_memory = processes != NULL && running.indexes != NULL;
 
     for (size_t i = 0; has_memory && i < tree->process_count; i++) {

@@ -4,6 +4,7 @@
 #define CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
 
 #include "foundation/base/pack.h"
+#include "transparent/image/addresses.h"
 #include "transparent/image/reader.h"
 #include "transparent/image/tree.h"
 
@@ -24,7 +25,8 @@ typedef struct cairn_descriptors_tree {
      * pidfd_getfd(2) fails, for sockets, and for shared files if kcmp(2) fails too. May be NULL. */
     int (*borrow)(void *context, size_t process, int number);
     void *context;
-    size_t zombie_count; /* these follow the others in `processes`; a pidfd may refer to one */
+    size_t zombie_count;              /* these follow the others in `processes`; a pidfd may refer to one */
+    const cairn_addresses *addresses; /* of its control block; may be NULL */
 } cairn_descriptors_tree;
 
 /* CAIRN_E_STATE: a descriptor cannot be saved, and the error names it. CAIRN_E_AGAIN: the same for
@@ -77,9 +79,12 @@ enum {
     CAIRN_DESCRIPTORS_KEPT_INPUT,
     CAIRN_DESCRIPTORS_FORCED_INPUT,
     CAIRN_DESCRIPTORS_EARLY_CLOSE,
+    CAIRN_DESCRIPTORS_OTHER_PORT,
     CAIRN_DESCRIPTORS_WARNINGS
 };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);
+/* Fills the table of a new control block with the addresses that the tree has had. */
+void cairn_descriptors_addresses(const cairn_descriptors *descriptors, cairn_addresses *table);
 /* The recreated file of cairn_descriptors_find_unnamed, open to read and write, or -1. */
 int cairn_descriptors_unnamed(const cairn_descriptors *descriptors, uint32_t index);
 /* The controlling terminal of a session's leader, or -1. The leader must take it with TIOCSCTTY

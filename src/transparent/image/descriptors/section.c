@@ -117,7 +117,8 @@ static bool read_objects(cairn_descriptors *model, cairn_unpack *in)
         if (!cairn_pack_ok(&object->content) || status == CAIRN_E_NOMEM) {
             return false;
         }
-        in->bad = in->bad || status != CAIRN_OK;
+        in->bad =
+            in->bad || status != CAIRN_OK || (kind == FD_EXTERNAL && length > 0 && !cairn_fd_read_hosts(model, object));
     }
     return true;
 }

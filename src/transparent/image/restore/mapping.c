@@ -40,6 +40,7 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
     cairn_restore_seek(restore, CAIRN_SECTION_UNNAMED);
     const cairn_status status =
         cairn_descriptors_open(restore->descriptors, restore->options->externals, &restore->reader, error);
+    cairn_descriptors_addresses(restore->descriptors, &restore->tree->control->addresses);
     for (size_t kind = 0; status == CAIRN_OK && kind < CAIRN_DESCRIPTORS_WARNINGS; kind++) {
         const char *text = cairn_descriptors_warning(restore->descriptors, kind);
 

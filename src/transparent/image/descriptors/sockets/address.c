@@ -15,30 +15,24 @@ fd_address cairn_address_of(int fd, bool of_peer)
     return found;
 }
 
-static bool is_inet(const fd_address *address)
+bool cairn_address_is_inet(const fd_address *address)
 {
     return address->any.sa_family == AF_INET || address->any.sa_family == AF_INET6;
 }
 
 static struct in6_addr host_of(const fd_address *address)
 {
-    struct in6_addr host = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
-
-    if (address->any.sa_family != AF_INET) {
-        return address->v6.sin6_addr;
-    }
-    host.s6_addr32[3] = address->v4.sin_addr.s_addr;
-    return host;
+    return cairn_host_address_of(&address->ip).host;
 }
 
 uint16_t cairn_address_port(const fd_address *address)
 {
-    return is_inet(address) ? ntohs(address->v4.sin_port) : 0;
+    return cairn_address_is_inet(address) ? ntohs(address->v4.sin_port) : 0;
 }
 
 bool cairn_address_is_named(const fd_address *address)
 {
-    return is_inet(address) ? cairn_address_port(address) != 0 : address->bytes > sizeof(sa_family_t);
+    return cairn_address_is_inet(address) ? cairn_address_port(address) != 0 : address->bytes > sizeof(sa_family_t);
 }
 
 bool cairn_address_is_path(const fd_address *address)
@@ -48,7 +42,7 @@ bool cairn_address_is_path(const fd_address *address)
 
 bool cairn_address_equal(const fd_address *a, const fd_address *b)
 {
-    if (!is_inet(a) || !is_inet(b)) {
+    if (!cairn_address_is_inet(a) || !cairn_address_is_inet(b)) {
         return a->bytes == b->bytes && memcmp(a->terminated, b->terminated, a->bytes) == 0;
     }
     const struct in6_addr hosts[] = {host_of(a), host_of(b)};
@@ -60,7 +54,7 @@ bool cairn_address_is_loopback(const fd_address *address)
 {
     const struct in6_addr host = host_of(address);
 
-    return is_inet(address) &&
+    return cairn_address_is_inet(address) &&
            (IN6_IS_ADDR_LOOPBACK(&host) || (IN6_IS_ADDR_V4MAPPED(&host) && host.s6_addr[12] == IN_LOOPBACKNET));
 }
 
@@ -68,7 +62,7 @@ bool cairn_address_is_wildcard(const fd_address *address)
 {
     const struct in6_addr host = host_of(address);
 
-    return is_inet(address) &&
+    return cairn_address_is_inet(address) &&
            (IN6_IS_ADDR_UNSPECIFIED(&host) || (IN6_IS_ADDR_V4MAPPED(&host) && host.s6_addr32[3] == INADDR_ANY));
 }
 
@@ -94,6 +88,7 @@ fd_address cairn_address_convert(const fd_address *address, uint32_t domain, uin
         result.v4.sin_addr.s_addr = host.s6_addr32[3];
     } else {
         result.v6.sin6_addr = host;
+        result.v6.sin6_scope_id = cairn_host_address_of(&address->ip).scope;
     }
     return result;
 }

@@ -90,8 +90,9 @@ cairn_status cairn_fd_add_socket(fd_scan *scan, const fd_entry *entry, cairn_err
 cairn_status cairn_fd_describe_sockets(fd_scan *scan, cairn_error *error)
 {
     cairn_descriptors *model = scan->model;
-    cairn_status status = cairn_socket_place_unix(scan, error);
+    cairn_status status = cairn_socket_describe_hosts(scan, error);
 
+    status = status == CAIRN_OK ? cairn_socket_place_unix(scan, error) : status;
     status = status == CAIRN_OK ? cairn_socket_place_inet(scan, error) : status;
     for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
         fd_socket *socket = cairn_fd_socket(model, i);
@@ -103,6 +104,10 @@ cairn_status cairn_fd_describe_sockets(fd_scan *scan, cairn_error *error)
             status = cairn_socket_save_queue(scan, i, error);
         }
         socket->flags |= (socket->events & POLLRDHUP) != 0 ? FD_INPUT_CLOSED : 0;
+        if (cairn_fd_is_tcp(socket)) {
+            socket->own = cairn_address_shown(model, &socket->own);
+            socket->remote = cairn_address_shown(model, &socket->remote);
+        }
         cairn_socket_pack(&model->objects[i]);
     }
     return status;

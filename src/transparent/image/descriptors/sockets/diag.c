@@ -103,13 +103,14 @@ typedef struct inet_list {
     uint16_t port;
 } inet_list;
 
-static fd_address address_from(uint8_t family, const uint32_t host[4], uint16_t port)
+static fd_address address_from(uint8_t family, const uint32_t host[4], uint16_t port, uint32_t interface)
 {
     fd_address address = {.terminated = ""};
 
     address.any.sa_family = family;
     address.v4.sin_addr.s_addr = host[0];
     memcpy(&address.v6.sin6_addr, host, sizeof address.v6.sin6_addr);
+    address.v6.sin6_scope_id = interface;
     return cairn_address_convert(&address, family, ntohs(port));
 }
 
@@ -131,12 +132,12 @@ static bool take_inet(void *context, cairn_unpack in)
         is_output_closed |= header.nla_type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
     }
     if (ntohs(found.id.idiag_sport) == list->port) {
-        list->items[list->count++] =
-            (fd_inet_facts){.own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport),
-                            .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport),
-                            .inode = found.idiag_inode,
-                            .is_output_closed = is_output_closed,
-                            .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
+        list->items[list->count++] = (fd_inet_facts){
+            .own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport, found.id.idiag_if),
+            .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport, found.id.idiag_if),
+            .inode = found.idiag_inode,
+            .is_output_closed = is_output_closed,
+            .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
     }
     return true;
 }

@@ -1,6 +1,6 @@
-/* Finds the states and the peers of TCP and UDP sockets. Only loopback and wildcard addresses exist
- * on every host. Without privilege a TCP socket shows what it has received, but not what it has yet
- * to send; so all that was sent must have arrived. */
+/* Finds the states and the peers of TCP and UDP sockets. TCP may use any address of this host
+ * (hosts.c), and UDP only loopback and wildcard addresses. Without privilege a TCP socket shows what
+ * it has received, but not what it has yet to send; so all that was sent must have arrived. */
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/sockets/parts.h"
@@ -67,29 +67,34 @@ static void settle(const cairn_descriptors *model)
     }
 }
 
-static cairn_status check_addresses(const fd_socket *socket, cairn_error *error)
+static bool may_use(const cairn_descriptors *model, const fd_socket *socket, const fd_address *address)
 {
-    if (socket->state == FD_CONNECTED
-            ? cairn_address_is_loopback(&socket->remote) && cairn_address_is_loopback(&socket->own)
-            : cairn_address_is_loopback(&socket->own) || cairn_address_is_wildcard(&socket->own) ||
-                  (socket->events & POLLRDHUP) != 0) {
+    return cairn_fd_is_tcp(socket) ? cairn_address_is_local(model, address) : cairn_address_is_loopback(address);
+}
+
+static cairn_status check_addresses(const cairn_descriptors *model, const fd_socket *socket, cairn_error *error)
+{
+    const bool is_connected = socket->state == FD_CONNECTED;
+
+    if (is_connected ? may_use(model, socket, &socket->remote) && may_use(model, socket, &socket->own)
+                     : may_use(model, socket, &socket->own) || cairn_address_is_wildcard(&socket->own) ||
+                           (socket->events & POLLRDHUP) != 0) {
         return CAIRN_OK;
     }
-    const fd_address own = cairn_address_convert(&socket->own, socket->domain, cairn_address_port(&socket->remote));
     const cairn_status status = cairn_socket_refuse(socket, error);
 
-    return socket->state == FD_CONNECTED && !cairn_address_equal(&own, &socket->remote)
+    return is_connected && !cairn_address_is_local(model, &socket->remote)
                ? status
                : cairn_fd_advise(error, status, "if it is used only within the rank, use the address 127.0.0.1");
 }
 
 /* getpeername fails once a connection has ended. */
-static fd_address last_peer(const fd_socket *socket, int fd)
+static fd_address last_peer(const cairn_descriptors *model, const fd_socket *socket, int fd)
 {
     fd_address peer = {.bytes = socket->own.bytes, .terminated = ""};
 
     return socket->has_ended && getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer.terminated, &peer.bytes) == 0 &&
-                   cairn_address_is_loopback(&peer) && cairn_address_is_loopback(&socket->own)
+                   cairn_address_is_local(model, &peer) && cairn_address_is_local(model, &socket->own)
                ? peer
                : (fd_address){.terminated = ""};
 }
@@ -107,7 +112,7 @@ static void yield_ports(const cairn_descriptors *model, fd_socket *socket)
     }
 }
 
-static cairn_status read_tcp_state(fd_socket *socket, int fd, cairn_error *error)
+static cairn_status read_tcp_state(const cairn_descriptors *model, fd_socket *socket, int fd, cairn_error *error)
 {
     const bool has_sent_all = socket->state == FD_LISTENING || cairn_socket_queued(fd, SIOCOUTQ) == 0;
     const struct tcp_info info = info_of(fd);
@@ -121,7 +126,7 @@ static cairn_status read_tcp_state(fd_socket *socket, int fd, cairn_error *error
         socket->state = (socket->events & POLLRDHUP) != 0 ? FD_CONNECTED : FD_UNCONNECTED;
         socket->has_ended = socket->state == FD_CONNECTED;
         socket->flags |= socket->has_ended ? FD_OUTPUT_CLOSED : 0;
-        socket->remote = last_peer(socket, fd);
+        socket->remote = last_peer(model, socket, fd);
     } else if (socket->state != FD_CONNECTED) {
         return cairn_fd_defer(socket->entry, error, "a TCP socket that is connecting");
     } else if (!has_sent_all ||
@@ -268,7 +273,8 @@ static cairn_status place_all(const cairn_descriptors *model, cairn_error *error
         fd_socket *socket = inet_socket(model, i);
 
         if (socket != NULL) {
-            status = (cairn_fd_is_tcp(socket) ? read_tcp_state : check_udp)(socket, model->objects[i].fd, error);
+            status = cairn_fd_is_tcp(socket) ? read_tcp_state(model, socket, model->objects[i].fd, error)
+                                             : check_udp(socket, model->objects[i].fd, error);
         }
     }
     for (uint32_t i = 0; i < model->object_count; i++) {
@@ -297,7 +303,7 @@ cairn_status cairn_socket_place_inet(fd_scan *scan, cairn_error *error)
 
     for (uint32_t i = 0; i < model->object_count; i++) {
         const cairn_status status =
-            inet_socket(model, i) != NULL ? check_addresses(inet_socket(model, i), error) : CAIRN_OK;
+            inet_socket(model, i) != NULL ? check_addresses(model, inet_socket(model, i), error) : CAIRN_OK;
 
         if (status != CAIRN_OK) {
             return status;

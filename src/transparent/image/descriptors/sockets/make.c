@@ -35,12 +35,12 @@ static uint64_t turn_of(const fd_socket *socket)
 
 cairn_status cairn_fd_make_sockets(cairn_descriptors *model, cairn_error *error)
 {
-    cairn_status status = CAIRN_OK;
+    cairn_status status = cairn_socket_move_to_host(model, error);
 
     /* A client's port can be freed only while its listener does not exist. */
-    for (uint32_t i = 0; i < model->object_count; i++) {
+    for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
         if (cairn_fd_socket(model, i) != NULL && cairn_fd_socket(model, i)->state == FD_WAITING) {
-            (void)cairn_socket_free_ports(cairn_fd_socket(model, i));
+            (void)cairn_socket_free_ports(model, cairn_fd_socket(model, i));
         }
     }
     for (uint64_t turn = 0, next = 0; turn != UINT64_MAX && status == CAIRN_OK; turn = next) {

@@ -15,6 +15,13 @@ static const fd_address loopback = {
     .bytes = sizeof(struct sockaddr_in6),
     .v6 = {.sin6_family = AF_INET6, .sin6_addr.s6_addr = {[10] = 0xff, 0xff, 127, 0, 0, 1}}};
 
+/* The kernel has set IPV6_V6ONLY in a socket with an IPv6 address, and that forbids an alias. */
+static bool allow_mapped(int fd, const fd_address *address)
+{
+    return address->any.sa_family != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&address->v6.sin6_addr) ||
+           setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int)) == 0;
+}
+
 /* Returns -1 with errno set. `like` has the options, and may be NULL. */
 static int bound_socket(const fd_socket *like, const fd_address *address, bool shares_port)
 {
@@ -22,7 +29,7 @@ static int bound_socket(const fd_socket *like, const fd_address *address, bool s
     int fd = socket(address->any.sa_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     const bool is_bound = cairn_address_is_named(address) || !cairn_address_is_wildcard(address);
 
-    if (fd >= 0 && ((like != NULL && !cairn_socket_set_options(like, fd, true)) ||
+    if (fd >= 0 && ((like != NULL && !cairn_socket_set_options(like, fd, true)) || !allow_mapped(fd, address) ||
                     (type == SOCK_STREAM && !cairn_socket_set(fd, SO_REUSEADDR, 1)) ||
                     (shares_port && !cairn_socket_set(fd, SO_REUSEPORT, 1)) ||
                     (is_bound && bind(fd, &address->any, address->bytes) != 0))) {
@@ -50,7 +57,7 @@ static bool connect_to(int fd, const fd_address *address)
 /* The connections of a killed program keep their ports for a minute, in TIME_WAIT. A SYN from the
  * other end ends that state: it is answered by an old ACK, and that by a reset (RFC 1337). Returns
  * whether the port is held only by sockets that no process has open, which go away in time. */
-static bool end_time_wait(uint16_t port)
+static bool end_time_wait(const cairn_descriptors *model, uint16_t port)
 {
     fd_inet_facts *list = NULL;
     size_t count = 0;
@@ -65,8 +72,8 @@ static bool end_time_wait(uint16_t port)
         has_listener |= !cairn_address_is_named(&list[i].remote);
     }
     for (size_t i = 0; i < count && !has_listener; i++) {
-        int fd = list[i].is_in_time_wait && cairn_address_is_loopback(&list[i].remote) &&
-                         cairn_address_is_loopback(&list[i].own)
+        int fd = list[i].is_in_time_wait && cairn_address_is_local(model, &list[i].remote) &&
+                         cairn_address_is_local(model, &list[i].own)
                      ? bound_socket(NULL, &list[i].remote, false)
                      : -1;
 
@@ -80,14 +87,14 @@ static bool end_time_wait(uint16_t port)
     return has_remains && !has_listener;
 }
 
-bool cairn_socket_free_ports(const fd_socket *socket)
+bool cairn_socket_free_ports(const cairn_descriptors *model, const fd_socket *socket)
 {
     if (!cairn_fd_is_tcp(socket)) {
         return false;
     }
-    const bool remote = end_time_wait(cairn_address_port(&socket->remote));
+    const bool remote = end_time_wait(model, cairn_address_port(&socket->remote));
 
-    return end_time_wait(cairn_address_port(&socket->own)) || remote;
+    return end_time_wait(model, cairn_address_port(&socket->own)) || remote;
 }
 
 /* The object's socket is the accepted one. */
@@ -125,11 +132,11 @@ static bool try_connection(fd_object *object, const fd_address *own, const fd_so
 
 /* The port of a closed peer may be that of a server outside, and a connection that has ended has
  * given up its own. Any port serves in those cases. */
-static bool try_with_stand_in(fd_object *object, bool may_differ)
+static bool try_with_stand_in(const cairn_descriptors *model, fd_object *object, bool may_differ)
 {
     fd_socket *socket = object->socket;
     const bool has_ended = (socket->flags & FD_OUTPUT_CLOSED) != 0;
-    const fd_address *host = cairn_address_is_loopback(&socket->own) ? &socket->own : &loopback;
+    const fd_address *host = cairn_address_is_local(model, &socket->own) ? &socket->own : &loopback;
     const fd_address any = cairn_address_convert(host, socket->domain, 0);
     const fd_address own = cairn_address_convert(host, socket->domain, cairn_address_port(&socket->own));
 
@@ -159,7 +166,7 @@ static bool try_make(cairn_descriptors *model, fd_object *object, bool may_diffe
     if (cairn_fd_is_tcp(socket) && socket->state == FD_CONNECTED) {
         fd_object *peer = socket->peer == FD_NONE ? NULL : &model->objects[socket->peer];
 
-        return peer == NULL ? try_with_stand_in(object, may_differ)
+        return peer == NULL ? try_with_stand_in(model, object, may_differ)
                             : try_connection(object, &socket->own, peer->socket, &peer->socket->own, &peer->fd);
     }
     object->fd = bound_socket(socket, &socket->own, shares_port(model, socket));
@@ -176,17 +183,45 @@ static bool try_make(cairn_descriptors *model, fd_object *object, bool may_diffe
     return ok;
 }
 
-static cairn_status fail_taken(const fd_socket *socket, cairn_error *error)
+/* Nobody looks for a connection at its ports, so it can do with others. As few as possible change. */
+static bool try_other_ports(cairn_descriptors *model, fd_object *object)
 {
+    fd_socket *socket = object->socket;
+    const bool has_peer = cairn_fd_is_mutual(model, (uint32_t)(object - model->objects));
+    fd_address *const ends[] = {&socket->own, has_peer ? &cairn_fd_socket(model, socket->peer)->own : NULL};
+    const in_port_t ports[] = {socket->own.v4.sin_port, has_peer ? ends[1]->v4.sin_port : 0};
+    bool ok = false;
+
+    for (unsigned changed = 1; changed <= (has_peer ? 3U : 1U) && !ok; changed++) {
+        for (unsigned end = 0; end <= has_peer; end++) {
+            ends[end]->v4.sin_port = (changed >> end & 1) != 0 ? 0 : ports[end];
+        }
+        ok = try_make(model, object, true);
+    }
+    return ok;
+}
+
+static cairn_status handle_taken(cairn_descriptors *model, fd_object *object, cairn_error *error)
+{
+    const fd_socket *socket = object->socket;
+    const fd_address shown[] = {cairn_address_shown(model, &socket->own), cairn_address_shown(model, &socket->remote)};
     char own[FD_ADDRESS_TEXT_BYTES];
     char remote[FD_ADDRESS_TEXT_BYTES];
 
+    (void)cairn_address_text(&shown[0], own);
+    (void)cairn_address_text(&shown[1], remote);
+    if (cairn_fd_is_tcp(socket) && (socket->state == FD_CONNECTED || socket->state == FD_WAITING) &&
+        try_other_ports(model, object)) {
+        (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_OTHER_PORT], CAIRN_E_MISMATCH,
+                         "the program's connection between %s and %s has another port, because its own is taken", own,
+                         remote);
+        return CAIRN_OK;
+    }
     return cairn_fail(error, CAIRN_E_MISMATCH,
                       "the program has a %s socket at %s%s%s, and something else has taken %s; resume when it is free, "
                       "or on another host",
-                      cairn_fd_is_tcp(socket) ? "TCP" : "UDP", cairn_address_text(&socket->own, own),
-                      socket->remote.bytes > 0 ? " that is connected to " : "",
-                      cairn_address_text(&socket->remote, remote),
+                      cairn_fd_is_tcp(socket) ? "TCP" : "UDP", own,
+                      socket->remote.bytes > 0 ? " that is connected to " : "", remote,
                       socket->remote.bytes > 0 ? "one of these ports" : "that port");
 }
 
@@ -195,16 +230,19 @@ cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, ca
     fd_object *object = &model->objects[index];
     const fd_socket *socket = object->socket;
     const double began = cairn_monotonic();
+    /* Many connections may share a taken port, and only the first one waits for it. */
+    const double release_seconds =
+        model->warnings[CAIRN_DESCRIPTORS_OTHER_PORT].text[0] != '\0' ? 0 : FD_RELEASE_SECONDS;
 
     for (unsigned attempt = 0; !try_make(model, object, attempt > 2); attempt++) {
         if (errno != EADDRINUSE && errno != EADDRNOTAVAIL) {
             return cairn_socket_fail(socket, error);
         }
-        const bool will_be_free = cairn_socket_free_ports(socket);
+        const bool will_be_free = cairn_socket_free_ports(model, socket);
 
-        if (cairn_monotonic() - began > (will_be_free ? TIME_WAIT_SECONDS : FD_RELEASE_SECONDS) && attempt > 3) {
+        if (cairn_monotonic() - began > (will_be_free ? TIME_WAIT_SECONDS : release_seconds) && attempt > 3) {
             /* The last remains may have gone just after the attempt. */
-            return try_make(model, object, true) ? CAIRN_OK : fail_taken(socket, error);
+            return try_make(model, object, true) ? CAIRN_OK : handle_taken(model, object, error);
         }
         cairn_sleep(attempt < 3 ? 0 : 0.05);
     }

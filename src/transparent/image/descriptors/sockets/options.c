@@ -213,6 +213,11 @@ bool cairn_socket_set_options(const fd_socket *socket, int fd, bool early)
         const bool is_reuse =
             which->level == SOL_SOCKET && (which->name == SO_REUSEADDR || which->name == SO_REUSEPORT);
 
+        /* An alias is on the loopback device, and a link-local address names its device itself. */
+        if (which->level == SOL_SOCKET && which->name == SO_BINDTODEVICE &&
+            (socket->is_moved || cairn_host_address_of(&socket->own.ip).scope != 0)) {
+            continue;
+        }
         if (is_buffer(which)) {
             found.number /= 2; /* the kernel doubles it */
         }

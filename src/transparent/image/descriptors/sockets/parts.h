@@ -4,6 +4,7 @@
  *     unix.c      finds Unix sockets' peers  make_unix.c  binds and connects them
  *     inet.c      the same for TCP and UDP   make_inet.c  the same for TCP and UDP
  *     queue.c     peeks at queued data       stored.c     the stored form
+ *     hosts.c     the addresses of earlier hosts
  *     address.c, options.c; diag.c asks the kernel through sock_diag(7) */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
 #define CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
@@ -27,6 +28,7 @@ typedef struct fd_address {
         struct sockaddr any;
         struct sockaddr_in v4;
         struct sockaddr_in6 v6;
+        cairn_ip_address ip;
         struct sockaddr_un local;
         char terminated[sizeof(struct sockaddr_un) + 2];
     };
@@ -67,9 +69,10 @@ struct fd_socket {
     bool is_queue_dropped;
     bool has_ended; /* a TCP connection that is closed in both directions, or reset */
 
-    /* At a restore, or -1. */
-    int stand_in; /* for a peer that is closed */
-    int file;     /* its file, with O_PATH */
+    /* At a restore. */
+    int stand_in;  /* for a peer that is closed, or -1 */
+    int file;      /* its file, with O_PATH, or -1 */
+    bool is_moved; /* an alias has replaced one of its addresses */
 };
 
 typedef struct fd_message {
@@ -107,6 +110,7 @@ static inline bool cairn_fd_is_mutual(const cairn_descriptors *model, uint32_t i
 
 /* address.c. An IPv4 address equals its form in IPv6. */
 fd_address cairn_address_of(int fd, bool of_peer);
+bool cairn_address_is_inet(const fd_address *address);
 /* Whether it has a Unix name, or a port. */
 bool cairn_address_is_named(const fd_address *address);
 bool cairn_address_is_path(const fd_address *address);
@@ -119,6 +123,14 @@ uint16_t cairn_address_port(const fd_address *address);
 /* The host of `address` in the form of `domain`, with this port. */
 fd_address cairn_address_convert(const fd_address *address, uint32_t domain, uint16_t port);
 const char *cairn_address_text(const fd_address *address, char text[static FD_ADDRESS_TEXT_BYTES]);
+
+/* hosts.c: the first precedes the sockets' description, and the second their restore. */
+cairn_status cairn_socket_describe_hosts(fd_scan *scan, cairn_error *error);
+cairn_status cairn_socket_move_to_host(cairn_descriptors *model, cairn_error *error);
+/* After either: whether it is a loopback address or another one of this host. */
+bool cairn_address_is_local(const cairn_descriptors *model, const fd_address *address);
+/* The address that the program sees in place of this one. */
+fd_address cairn_address_shown(const cairn_descriptors *model, const fd_address *address);
 
 /* options.c. The first two are for options of SOL_SOCKET, and the first returns -1 on failure. */
 int cairn_socket_get(int fd, int name);
@@ -172,7 +184,7 @@ bool cairn_socket_take_message(cairn_unpack *in, fd_message *message);
 cairn_status cairn_socket_make_unix(cairn_descriptors *model, uint32_t index, cairn_error *error);
 cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, cairn_error *error);
 /* Ends TIME_WAIT at the ports of a socket. True: they may become free by waiting. */
-bool cairn_socket_free_ports(const fd_socket *socket);
+bool cairn_socket_free_ports(const cairn_descriptors *model, const fd_socket *socket);
 /* An address that leads to a Unix socket from any directory, even if its file is removed. */
 fd_address cairn_socket_reach(const fd_object *object);
 /* make.c: fails with errno. */

@@ -16,6 +16,8 @@ cairn_status cairn_fd_describe_sockets(fd_scan *scan, cairn_error *error);
 /* Decodes an object of the kind FD_SOCKET or FD_PAIR, which becomes FD_SOCKET. Returns CAIRN_OK,
  * CAIRN_E_CORRUPT or CAIRN_E_NOMEM. */
 cairn_status cairn_fd_read_socket(fd_object *object);
+/* Decodes the addresses of the tree's hosts. Returns false if they are damaged. */
+bool cairn_fd_read_hosts(cairn_descriptors *model, const fd_object *object);
 /* Checks what a decoded socket says about other objects and slots. */
 bool cairn_fd_is_valid_socket(const cairn_descriptors *model, uint32_t index);
 void cairn_fd_free_socket(fd_socket *socket);

@@ -199,11 +199,13 @@ static bool has_valid_peer(const cairn_descriptors *model, uint32_t index)
     return socket->state == FD_CONNECTED && (socket->type == SOCK_DGRAM || cairn_fd_is_mutual(model, index));
 }
 
-/* A restore must never reach another host. */
-static bool has_valid_addresses(const fd_socket *socket)
+/* A restore must never reach another host. An address of the table is local, or gets an alias. */
+static bool has_valid_addresses(const cairn_descriptors *model, const fd_socket *socket)
 {
     return socket->domain == AF_UNIX ||
-           (socket->own.bytes > 0 && (socket->remote.bytes == 0 || cairn_address_is_loopback(&socket->remote)));
+           (socket->own.bytes > 0 &&
+            (socket->remote.bytes == 0 || cairn_address_is_loopback(&socket->remote) ||
+             (cairn_fd_is_tcp(socket) && cairn_addresses_find(&model->addresses, &socket->remote.ip) != NULL)));
 }
 
 bool cairn_fd_is_valid_socket(const cairn_descriptors *model, uint32_t index)
@@ -215,6 +217,6 @@ bool cairn_fd_is_valid_socket(const cairn_descriptors *model, uint32_t index)
             (socket->type == SOCK_SEQPACKET && socket->domain == AF_UNIX)) &&
            socket->state < FD_SOCKET_STATES && (socket->flags & ~(uint32_t)FD_SOCKET_FLAGS) == 0 &&
            (socket->peer_process == FD_NONE || socket->peer_process < model->process_count) &&
-           socket->backlog <= INT_MAX && socket->mode <= ACCESSPERMS && has_valid_addresses(socket) &&
+           socket->backlog <= INT_MAX && socket->mode <= ACCESSPERMS && has_valid_addresses(model, socket) &&
            has_valid_peer(model, index) && cairn_socket_has_valid_options(socket) && has_valid_messages(model, socket);
 }
