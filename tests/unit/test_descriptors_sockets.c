@@ -2,6 +2,7 @@
 #include "support/open_files.h"
 
 #include "foundation/base/pack.h"
+#include "released/addresses.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -325,6 +326,50 @@ static void taken_port(void)
     free(b.section);
 }
 
+static void open_connection(void)
+{
+    open_listener();
+    connect_through(10, 11, SOCK_STREAM, name_of(10));
+    MUST(takes(11, "queued") &&
+         setsockopt(11, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger)) == 0);
+    note_names(12);
+}
+
+static void check_other_port(void)
+{
+    MUST(!is_same(name_of(11), noted[11]) && is_same(name_of(12), noted[12]) && is_same(name_of(10), noted[10]));
+    MUST(gives(12, "queued") && takes(12, "back") && gives(11, "back"));
+}
+
+static void taken_port_of_connection(void)
+{
+    bed b = {.prepare = open_connection, .check = check_other_port};
+
+    bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    bind_at(50, SOCK_STREAM, noted[11]);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_OTHER_PORT], "has another port") != NULL);
+    CU_ASSERT(!has_event(50, POLLIN, 0) && close(50) == 0);
+    free(b.section);
+}
+
+static void check_alias(void)
+{
+    MUST(is_same(name_of(10), ipv4(0x7f123000, htons(24681))) && option(10, SOL_SOCKET, SO_ACCEPTCONN) == 1);
+}
+
+static void absent_address(void)
+{
+    bed b = {.check = check_alias, .section = (uint8_t *)released_addresses, .bytes = sizeof released_addresses - 1};
+
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    released_addresses[RELEASED_PORT_AT]++; /* no agent has seen the listener */
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH,
+               "listens on 198.51.100.7:24681, and this host lacks that address");
+    released_addresses[RELEASED_KEY_AT + 2]++; /* the alias would not be on loopback */
+    bed_expect(&b, bed_restore(&b), CAIRN_E_CORRUPT, "damaged");
+}
+
 static size_t sent;
 
 static void fill_connection(void)
@@ -408,5 +453,6 @@ static void version_1(void)
 
 UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_sockets},
           {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp},
-          {"a shared port", shared_port}, {"a taken port", taken_port}, {"passing states", passing_states},
-          {"version 1", version_1})
+          {"a shared port", shared_port}, {"a taken port", taken_port},
+          {"a connection's taken port", taken_port_of_connection}, {"an absent address", absent_address},
+          {"passing states", passing_states}, {"version 1", version_1})
