@@ -12,6 +12,7 @@ declare -A conda_packages=(
     [h5py]='mpich=4.3 h5py=*=mpi_mpich_* mpi4py'
     [apps]='mpich=4.3 pymeep=*=mpi_mpich_* petsc4py'
     [ompi5py]='openmpi=5.0 mpi4py'
+    [torch]='pytorch-cpu numpy'
 )
 
 # conda_install NAME: installs it from conda-forge into build/mpis/NAME, once, and sets $mpi_prefix.

@@ -173,9 +173,13 @@ CAIRN_WRAPPER int listen(int fd, int backlog)
     return result;
 }
 
+/* The kernel repeats a call that a snapshot has interrupted, and a restore has finished its work. */
 CAIRN_WRAPPER int connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t bytes)
 {
-    return call_with_address(CAIRN_NEXT(connect), true, fd, address, bytes);
+    const uint32_t restores = cairn_agent_restores();
+    const int result = call_with_address(CAIRN_NEXT(connect), true, fd, address, bytes);
+
+    return result != 0 && errno == EISCONN && cairn_agent_restores() != restores ? 0 : result;
 }
 
 /* ---------------------------------------------------------------- addresses for the program */
