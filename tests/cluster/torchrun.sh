@@ -78,6 +78,7 @@ kill_some() {
 
 expect_calm() {
     expect_no_text "$err" 'cannot be saved|Traceback|exitcode' "$what"
+    expect_no_text "$dir/log/mpirun.log" 'cannot be saved' "$what"
 }
 
 # Gloo prints lines of its own, in any order.

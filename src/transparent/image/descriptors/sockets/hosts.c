@@ -27,11 +27,11 @@ static void look_at_host(cairn_addresses *table, bool appends)
     for (const struct ifaddrs *item = list; item != NULL; item = item->ifa_next) {
         fd_address address = {.terminated = ""};
 
-        address.any.sa_family = item->ifa_addr != NULL ? item->ifa_addr->sa_family : AF_UNSPEC;
-        if (!cairn_address_is_inet(&address)) {
+        if (item->ifa_addr == NULL || (item->ifa_addr->sa_family != AF_INET && item->ifa_addr->sa_family != AF_INET6)) {
             continue;
         }
-        memcpy(&address.ip, item->ifa_addr, address.any.sa_family == AF_INET ? sizeof address.v4 : sizeof address.v6);
+        memcpy(&address.ip, item->ifa_addr,
+               item->ifa_addr->sa_family == AF_INET ? sizeof address.v4 : sizeof address.v6);
         const cairn_host_address *entry = cairn_addresses_find(table, &address.ip);
 
         if (entry != NULL) {
@@ -61,7 +61,7 @@ fd_address cairn_address_shown(const cairn_descriptors *model, const fd_address 
     return shown;
 }
 
-/* Most of the table is never touched, and so needs no memory. */
+/* A program can overwrite the count in the control block. */
 static void copy_table(cairn_addresses *to, const cairn_addresses *from)
 {
     const uint32_t count = from->count;
