@@ -1,6 +1,6 @@
 """Trains a small network with DistributedDataParallel over Gloo: train.py EPOCHS GATE.
 
-Each epoch makes a new process group, whose members connect to the addresses that they remember.
+Each epoch makes a new process group, so that new connections are made after a resume too.
 The training ends early when the file GATE exists.
 """
 import hashlib

@@ -4,6 +4,7 @@ Each round checks what the last one has left, makes new connections, prints "rea
 the file go-N. That file may name a server outside, whose greeting is printed. The word "end" in it
 ends the program.
 """
+import ctypes
 import itertools
 import os
 import select
@@ -30,6 +31,26 @@ def expect(got, wanted):
 
 def receive(end, wanted):
     expect(end.recv(len(wanted), socket.MSG_WAITALL), wanted)
+
+
+class Interface(ctypes.Structure):
+    pass
+
+
+Interface._fields_ = [("next", ctypes.POINTER(Interface)), ("name", ctypes.c_char_p), ("flags", ctypes.c_uint),
+                      ("address", ctypes.c_void_p)]
+
+
+def is_listed(host):
+    """Whether getifaddrs has this IPv4 address."""
+    library, first = ctypes.CDLL(None), ctypes.POINTER(Interface)()
+    expect(library.getifaddrs(ctypes.byref(first)), 0)
+    item, found = first, False
+    while item:
+        found |= bool(item[0].address) and ctypes.string_at(item[0].address, 8) == b"\2\0\0\0" + socket.inet_aton(host)
+        item = item[0].next
+    library.freeifaddrs(first)
+    return found
 
 
 class Service:
@@ -104,6 +125,7 @@ for number in itertools.count(1):
             with listener(service.family, (service.address[0], 0, *service.address[2:])) as new:
                 expect(new.getsockname()[0], service.address[0])
                 socket.socket(service.family).connect(new.getsockname())
+                assert service.family != socket.AF_INET or is_listed(service.address[0])
     with open(f"go-{number}") as order:
         words = order.read().split()
     if words == ["end"]:

@@ -3,6 +3,8 @@
  * that port; any other port belongs to a server that has stayed on the earlier host. */
 #include "transparent/image/agent/parts.h"
 
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <string.h>
 
 typedef struct address_call {
@@ -14,6 +16,7 @@ typedef struct address_call {
 
 /* The kernel reads the address from here, so a restore can correct it until the last moment. */
 static _Thread_local address_call current;
+static _Thread_local cairn_ip_address last_bound;
 
 static cairn_addresses *table_of_tree(void)
 {
@@ -132,6 +135,7 @@ static int call_with_address(__typeof__(&bind) next, bool connects, int fd, __CO
     }
     cairn_agent_defer();
     current = call;
+    last_bound = connects ? last_bound : call.wanted;
     translate(table, &current);
     cairn_agent_allow();
     const int result = next(fd, (__CONST_SOCKADDR_ARG){&current.actual.any}, call.bytes);
@@ -230,4 +234,41 @@ CAIRN_WRAPPER int accept4(int fd, __SOCKADDR_ARG address, socklen_t *bytes, int 
     const socklen_t capacity = capacity_of(address, bytes);
 
     return hide_alias(CAIRN_NEXT(accept4)(fd, address, bytes, flags), address, capacity, bytes);
+}
+
+/* Gloo binds to its host's address, and then fails unless it finds the interface of that address.
+ * Other absent addresses are not listed, lest a program tell them to other hosts. */
+CAIRN_WRAPPER int getifaddrs(struct ifaddrs **list)
+{
+    static struct {
+        struct ifaddrs item; /* freeifaddrs frees only the first item of a list */
+        cairn_ip_address address, mask;
+    } added[CAIRN_ADDRESSES_MAX];
+    const cairn_addresses *table = table_of_tree();
+    const int result = CAIRN_NEXT(getifaddrs)(list);
+    const cairn_host_address *entry = table != NULL ? cairn_addresses_find(table, &last_bound) : NULL;
+
+    if (result != 0 || *list == NULL || entry == NULL || !entry->is_absent) {
+        return result;
+    }
+    __typeof__(&added[0]) const own = &added[entry - table->items];
+
+    if (IN6_IS_ADDR_V4MAPPED(&entry->host)) {
+        own->address.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {entry->host.s6_addr32[3]}};
+        own->mask.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {UINT32_MAX}};
+    } else {
+        own->address.v6 =
+            (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_addr = entry->host, .sin6_scope_id = entry->scope};
+        own->mask.v6.sin6_family = AF_INET6;
+        memset(&own->mask.v6.sin6_addr, UINT8_MAX, sizeof own->mask.v6.sin6_addr);
+    }
+    own->item = (struct ifaddrs){.ifa_name = (char *)"lo",
+                                 .ifa_flags = IFF_UP | IFF_RUNNING | IFF_LOOPBACK,
+                                 .ifa_addr = &own->address.any,
+                                 .ifa_netmask = &own->mask.any};
+    while (*list != NULL) {
+        list = &(*list)->ifa_next;
+    }
+    *list = &own->item;
+    return 0;
 }
