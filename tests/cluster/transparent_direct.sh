@@ -13,6 +13,8 @@ has_fabric || skip "this build has no libfabric"
 . "$(dirname "$0")/transparent/nodes.sh"
 nodes=(stone moss fern reed slate)
 limit=30
+repeated='messages between ranks [0-9] and [0-9] are sent again'
+port_range=(--mpirun-args '-x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099')
 unset FI_PROVIDER
 small_disk 2g && dir=$room/small/run # snapshots are frequent
 
@@ -37,6 +39,7 @@ finish_run() {
     end_storm "$what"
     lines=$(grep -c "$fallback" "$err")
     ((lines <= $1 && (lines > 0) == ($1 > 0))) || fail "$what: $lines warnings"
+    (($1 > 0)) || expect_no_text "$err" "$repeated" "$what"
     until_true 30 is_empty head "${nodes[@]}" || fail "$what: processes are left"
 }
 
@@ -217,34 +220,80 @@ no_library() {
     expect_text "$err" "$fallback.*libfabric.so.1" "$what"
 }
 
-# A reset may go unnoticed if no frame is under way, so there are more.
-is_reset() {
-    reset_connections
-    has_no_endpoint
+has_fallen_back() {
+    grep -q "$fallback" "$err"
 }
 
+is_settled() {
+    has_fallen_back || is_direct
+}
+
+# A pair returns to the lane after its first failure, and leaves it after the second. A reset may go
+# unnoticed if no frame is under way, so there can be more than two.
 resets() {
+    local count=0
     new_storm "the connections are reset"
     expect_direct
-    await "the fallback" is_reset
+    until has_fallen_back; do
+        ((++count < 20)) || give_up "$what: no pair leaves the lane"
+        reset_connections
+        await_rounds
+        await "the handshakes" is_settled
+    done
     await_rounds && await_snapshot
-    finish_run 3
+    finish_run 4
+    expect_text "$err" "$repeated" "$what"
+    expect_text "$err" 'ranks [01] and 2 go through the companions' "$what"
+}
+
+# sent_between HOST OTHER-HOST COMMAND-NAME: the bytes that such processes have sent there.
+sent_between() {
+    sockets "$1" "$3" --info dst "$2" | awk 'match($0, /bytes_sent:[0-9]+/) { sum += substr($0, RSTART + 11, RLENGTH - 11) }
+        END { printf "%.0f\n", sum }'
+}
+
+# carries COMMAND-NAME OTHER-NAME HOST OTHER-HOST: the first sends ten times as much as the other.
+carries() {
+    local first other
+    first=$(sent_between "$3" "$4" "$1") other=$(sent_between "$3" "$4" "$2")
+    await_rounds
+    first=$(($(sent_between "$3" "$4" "$1") - first)) other=$(($(sent_between "$3" "$4" "$2") - other))
+    ((first > 100000 && first > 10 * other))
+}
+
+# cut_pair WHAT iptables-TARGET...: the firewall is between ranks 0 and 1, whose companions pass it.
+cut_pair() {
+    local way
+    new_run "$1" 'stone:1 moss:1 fern:1' --interval 0.2 "${port_range[@]}" -- "${storm[@]}"
+    expect_direct
+    on moss iptables -A INPUT -p tcp -s stone --dport 20000:20099 -j "${@:2}"
+    await_text "$err" 'messages between ranks 0 and 1 are sent again'
+    await_text "$err" 'messages between ranks 0 and 1 go through the companions.*firewall'
+    for way in 'stone fern' 'fern stone' 'moss fern' 'fern moss'; do
+        # shellcheck disable=SC2086 # two hosts
+        await "the lane from ${way/ / to }" carries plain_storm cairn-companion $way
+    done
+    await "the companions' way" carries cairn-companion plain_storm stone moss
+    await_snapshot
+    expect_no_text "$err" 'messages between (hosts|ranks . and 2)' "$what"
+    heal moss
+    kill_often 1 kill_any_program
+    expect_direct
+    finish_run 2
+}
+
+pair_is_rejected() {
+    cut_pair "a firewall begins to reject the frames of one pair" REJECT --reject-with tcp-reset
 }
 
 frames_vanish() {
-    new_storm "a firewall begins to drop the frames"
-    expect_direct
-    drop_frames
-    await_text "$err" "$fallback.*lost messages"
-    await_rounds
-    heal moss
-    finish_run 3
+    cut_pair "a firewall begins to drop the frames of one pair" DROP
 }
 
 # filtered WHAT iptables-TARGET...
 filtered() {
     on moss iptables -A INPUT -p tcp --dport 20000:20099 -j "${@:2}"
-    new_storm "$1" --mpirun-args '-x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099'
+    new_storm "$1" "${port_range[@]}"
     await_text "$err" "$fallback"
     await_rounds
     finish_run 3
@@ -276,7 +325,7 @@ strangers() {
 }
 
 make_hosts
-[ $# -gt 0 ] || set -- kills moves sender_is_away programs_in_turn no_provider no_library resets strangers
+[ $# -gt 0 ] || set -- kills moves sender_is_away programs_in_turn no_provider no_library resets pair_is_rejected strangers
 for scenario; do
     "$scenario"
 done

@@ -99,6 +99,21 @@ calls() {
     conclude
 }
 
+# Registering memory is an ioctl, of which each long message would need two on either side.
+registrations() {
+    local bytes
+    for bytes in 40000 600000; do
+        launch "registrations in round trips of $bytes bytes" -n 2 -- site_pingpong "$gate" 5 "$bytes"
+        expect_verbs batch
+        vm_root_all 'count-calls start' a
+        await_more batch "$out" 3
+        vm_root a 'count-calls stop site_pingpong' >"$room/counts" || give_up "$what: no trace"
+        echo "  $(count site_pingpong 16) ioctls, $(count site_pingpong verbs) writes to the device"
+        (($(count site_pingpong 16) == 0 && $(count site_pingpong verbs) > 0)) || fail "$what: memory is registered"
+        conclude
+    done
+}
+
 # after_traffic GUEST COMMAND: runs it there once the device has got a random number of packets.
 after_traffic() {
     vm_on "$1" "exec 3<> <(:) && read -r first <$counter
@@ -136,7 +151,7 @@ kills() {
 }
 
 launches=0
-[ $# -gt 0 ] || set -- endpoint calls kills
+[ $# -gt 0 ] || set -- endpoint calls registrations kills
 vm_boot server a b
 vm_serve
 vm_mount vers=4.2 a b

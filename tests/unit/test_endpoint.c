@@ -1,7 +1,9 @@
 /* Goal: an endpoint (transparent/fabric/endpoint.h) delivers each frame once and bulks by their
  * tags, ignores strangers, reports failures, and leaves the process without a thread or a handler.
+ * It registers memory once, and only where the provider asks for that.
  * Method: this process and a child that echoes, over loopback. With CAIRN_FABRIC_ADDRESS and
- * CAIRN_FABRIC set, they use another network. */
+ * CAIRN_FABRIC set, they use another network. endpoint/strict.h counts the registrations. */
+#include "endpoint/strict.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
@@ -10,7 +12,6 @@
 #include "transparent/fabric/serve.h"
 
 #include <netinet/in.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define CASES      4U
+#define CASES      6U
+#define RANKS      8U /* all but rank 0 have the address of the other process */
 #define BUFFERS    8U
 #define BULK_BYTES (512U << 10)
 #define BULK_ID    1000U
@@ -31,7 +33,7 @@ static char frames[BUFFERS][ENDPOINT_FRAME_MAX + 1], bulk[BULK_BYTES], sent[BULK
 static endpoint_address own;
 static endpoint_event events[4 * BUFFERS];
 static size_t first_event, end_event;
-static uint32_t open_sends, peer;
+static uint32_t open_sends, peer, lost_rank;
 
 #ifdef __SANITIZE_ADDRESS__
 /* libfabric does not free all that it has for connections. */
@@ -48,6 +50,7 @@ static endpoint_outcome call(endpoint_request request)
     request.text = text;
     endpoint_serve(&request);
     open_sends = request.open_sends;
+    lost_rank = request.rank;
     end_event += request.count;
     return request.outcome;
 }
@@ -128,12 +131,17 @@ static void open_endpoint(int fd)
 {
     endpoint_address other;
 
+    if (strict.is_on) {
+        (void)setenv("CAIRN_FABRIC", "tcp", true);
+    }
     first_event = end_event = 0;
-    require(call((endpoint_request){.operation = ENDPOINT_OPEN, .rank = 2, .data = &own}));
+    require(call((endpoint_request){.operation = ENDPOINT_OPEN, .rank = RANKS, .data = &own}));
     if (write(fd, &own, sizeof own) < 0 || read(fd, &other, sizeof other) != sizeof other) {
         abort();
     }
-    require(call((endpoint_request){.operation = ENDPOINT_ADD, .rank = peer, .data = &other}));
+    for (uint32_t rank = peer; rank < RANKS; rank++) {
+        require(call((endpoint_request){.operation = ENDPOINT_ADD, .rank = rank, .data = &other}));
+    }
     for (uint64_t id = 0; id < BUFFERS; id++) {
         post_frame(id);
     }
@@ -154,13 +162,16 @@ static pid_t start_pair(void)
         children[i] = fork();
         if (children[i] == 0) {
             (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-            (void)poll(&(struct pollfd){.fd = sockets[i][0], .events = POLLIN}, 1, -1);
+            if (read(sockets[i][0], &strict.is_on, sizeof strict.is_on) <= 0) {
+                abort();
+            }
             open_endpoint(sockets[i][0]);
             echo();
         }
         (void)close(sockets[i][0]);
     }
     peer = 1;
+    CU_ASSERT_FATAL(write(sockets[started][1], &strict.is_on, sizeof strict.is_on) > 0);
     open_endpoint(sockets[started][1]);
     for (size_t i = 0; i < sizeof sent; i++) {
         sent[i] = (char)(i % 251);
@@ -217,6 +228,17 @@ static uint64_t handled_signals(void)
     return handled;
 }
 
+static void exchange_bulk(size_t bytes)
+{
+    memset(bulk, 0, sizeof bulk);
+    require(post(ENDPOINT_RECEIVE_BULK, bulk, sizeof bulk, BULK_ID));
+    require(post(ENDPOINT_SEND, sent, 1, 0));
+    require(post(ENDPOINT_SEND_BULK, sent + sizeof sent - bytes, bytes, 0));
+    const endpoint_event event = await_event();
+
+    CU_ASSERT(event.id == BULK_ID && event.bytes == bytes && memcmp(bulk, sent + sizeof sent - bytes, bytes) == 0);
+}
+
 static void messages(void)
 {
     const uint64_t handled = handled_signals();
@@ -226,12 +248,7 @@ static void messages(void)
     (void)printf("(%s) ", text);
     exchange_frames();
     for (size_t bytes = 100; bytes <= BULK_BYTES; bytes = (bytes * 4) + 3) {
-        require(post(ENDPOINT_RECEIVE_BULK, bulk, sizeof bulk, BULK_ID));
-        require(post(ENDPOINT_SEND, sent, 1, 0));
-        require(post(ENDPOINT_SEND_BULK, sent + 7, bytes, 0));
-        const endpoint_event event = await_event();
-
-        CU_ASSERT(event.id == BULK_ID && event.bytes == bytes && memcmp(bulk, sent + 7, bytes) == 0);
+        exchange_bulk(bytes);
     }
 
     require(post(ENDPOINT_SEND, sent, ENDPOINT_FRAME_MAX + 1, 0));
@@ -240,6 +257,76 @@ static void messages(void)
     CU_ASSERT(stat("/proc/self/task", &threads) == 0 && threads.st_nlink == 3);
     CU_ASSERT(handled_signals() == handled);
     end_pair(child);
+}
+
+/* From here on, both processes have the strict provider, over TCP. */
+static pid_t start_strict_pair(void)
+{
+    strict = (strict_state){.is_on = true};
+    return start_pair();
+}
+
+static void registrations(void)
+{
+    const pid_t child = start_strict_pair();
+    const size_t pinned = strict.pinned;
+
+    exchange_frames();
+    for (size_t i = 0; i < 40; i++) {
+        exchange_bulk(BULK_BYTES - (i * 11000));
+    }
+    CU_ASSERT(strict.registrations == 1);
+    CU_ASSERT(strict.pinned == pinned && pinned < (15U << 20U));
+    end_pair(child);
+    CU_ASSERT(strict.pinned == 0);
+}
+
+/* Sends the longest frames without a poll, so that none is complete. Returns their number. */
+static size_t send_until_busy(uint32_t rank, size_t first)
+{
+    size_t next = first;
+
+    while (call((endpoint_request){
+               .operation = ENDPOINT_SEND, .rank = rank, .data = sent + next, .bytes = ENDPOINT_FRAME_MAX}) ==
+           ENDPOINT_DONE) {
+        next++;
+    }
+    return next - first;
+}
+
+/* No receiver can take the space of all, and a message that finds none is registered alone. */
+static void full_pool(void)
+{
+    static const size_t accepted[RANKS] = {0, 31, 31, 31, 31, 4, 1, 1};
+    const pid_t child = start_strict_pair();
+    const size_t pinned = strict.pinned;
+    bool has_arrived[251] = {false};
+    size_t count = 0;
+
+    exchange_frames();
+    for (uint32_t rank = 1; rank < RANKS; rank++) {
+        CU_ASSERT_FATAL(send_until_busy(rank, count) == accepted[rank]);
+        count += accepted[rank];
+    }
+    CU_ASSERT(strict.registrations == 3);
+    for (; count > 0; count--) {
+        const endpoint_event event = await_event();
+        const size_t i = (unsigned char)frames[event.id][0];
+
+        CU_ASSERT(!has_arrived[i] && memcmp(frames[event.id], sent + i, ENDPOINT_FRAME_MAX) == 0);
+        has_arrived[i] = true;
+        post_frame(event.id);
+    }
+    await_sends();
+    for (uint64_t tag = 0; tag < 8; tag++) { /* these never arrive */
+        require(call(
+            (endpoint_request){.operation = ENDPOINT_RECEIVE_BULK, .tag = tag, .data = bulk, .bytes = sizeof bulk}));
+    }
+    exchange_bulk(BULK_BYTES);
+    CU_ASSERT(strict.registrations == 4 && strict.pinned == pinned);
+    require(post(ENDPOINT_RECEIVE_BULK, bulk, sizeof bulk, BULK_ID));
+    end_pair(child);
+    CU_ASSERT(strict.pinned == 0);
 }
 
 /* The port on which this process listens, or 0 if the provider does not use TCP. */
@@ -298,10 +385,15 @@ static void lost_peer(void)
     }
     CU_ASSERT(open_sends > 0);
     (void)kill(child, SIGKILL);
-    while (poll_once() == ENDPOINT_DONE && open_sends > 0) {
+    endpoint_outcome outcome = ENDPOINT_DONE;
+
+    while ((outcome = poll_once()) == ENDPOINT_DONE && open_sends > 0) {
         cairn_sleep(1e-3);
     }
-    CU_ASSERT(cairn_starts_with(text, "a "));
+    CU_ASSERT(outcome == ENDPOINT_LOST && lost_rank == peer && cairn_starts_with(text, "a "));
+    while (open_sends > 0) {
+        CU_ASSERT_FATAL(poll_once() != ENDPOINT_FAILED);
+    }
     end_pair(child);
 }
 
@@ -310,10 +402,13 @@ static void refusals(void)
     const pid_t child = start_pair();
     endpoint_address foreign = own;
     endpoint_request newer = {.version = ENDPOINT_VERSION + 1, .operation = ENDPOINT_POLL, .text = text};
+    endpoint_request older = {.version = 1, .operation = ENDPOINT_ADD, .data = &foreign, .text = text};
 
     foreign.bytes[0] = '?';
-    CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_ADD, .data = &foreign}) == ENDPOINT_FAILED);
-    CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_ADD, .rank = 2, .data = &own}) == ENDPOINT_FAILED);
+    CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_ADD, .data = &foreign}) == ENDPOINT_LOST);
+    endpoint_serve(&older);
+    CU_ASSERT(older.outcome == ENDPOINT_FAILED && strstr(text, "cannot reach") != NULL);
+    CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_ADD, .rank = RANKS, .data = &own}) == ENDPOINT_FAILED);
     CU_ASSERT(call((endpoint_request){.operation = ENDPOINT_SEND, .data = sent, .bytes = 1}) == ENDPOINT_FAILED);
     endpoint_serve(&newer);
     CU_ASSERT(newer.outcome == ENDPOINT_FAILED);
@@ -330,4 +425,4 @@ static void refusals(void)
 }
 
 UNIT_MAIN("endpoint", {"messages", messages}, {"strangers", strangers}, {"a lost peer", lost_peer},
-          {"refusals", refusals})
+          {"registrations", registrations}, {"a full pool", full_pool}, {"refusals", refusals})

@@ -1,6 +1,7 @@
 /* The operations of endpoint.h, on one reliable endpoint of libfabric with one completion queue. */
 #include "transparent/fabric/endpoint.h"
 
+#include "transparent/fabric/pool.h"
 #include "transparent/fabric/provider.h"
 #include "transparent/fabric/serve.h"
 
@@ -23,9 +24,19 @@ typedef struct operation {
     struct fi_context2 context; /* first, so that a completion points to the operation */
     struct operation *next_free;
     uint64_t id;
-    bool is_send;
+    pool_part part;
+    uint32_t rank;
+    bool is_open;
+    void *data;  /* the caller's */
+    size_t held; /* of a send: the bytes that count for its receiver */
+    pool_buffer buffer;
     char copy[ENDPOINT_COPIED_MAX];
 } operation;
+
+typedef struct peer {
+    fi_addr_t address;
+    size_t held; /* the bytes of open sends that are not injected */
+} peer;
 
 typedef struct address {
     char provider[NAME_BYTES];
@@ -45,21 +56,32 @@ static struct endpoint {
     char description[ENDPOINT_TEXT_BYTES];
     size_t inject_bytes;
     uint32_t ranks, open_sends;
-    fi_addr_t *peers;
+    peer *peers;
     operation *operations, *free; /* the array is used from its start, so that few pages are touched */
     size_t used, capacity;
 } self;
 
 /* ---------------------------------------------------------------- opening and closing */
 
+static void end_registrations(void)
+{
+    for (size_t i = 0; i < self.used; i++)
+        pool_release(&self.operations[i].buffer);
+    pool_deregister();
+}
+
 static void close_objects(void)
 {
 #define CLOSE(object) ((void)((object) && fi_close(&(object)->fid)), (object) = NULL)
+    if (pool_is_bound())
+        end_registrations();
     CLOSE(self.ep);
+    end_registrations();
     CLOSE(self.vector);
     CLOSE(self.queue);
     CLOSE(self.domain);
     CLOSE(self.fabric);
+    pool_close();
 }
 
 static void close_endpoint(void)
@@ -83,7 +105,8 @@ static bool open_objects(struct fi_info *info, cairn_error *error)
              provider_failed(fi_ep_bind(self.ep, &self.vector->fid, 0), "fi_ep_bind", error) ||
              provider_failed(fi_ep_bind(self.ep, &self.queue->fid, FI_TRANSMIT | FI_RECV), "fi_ep_bind", error) ||
              provider_failed(fi_enable(self.ep), "fi_enable", error) ||
-             provider_failed(fi_getname(&self.ep->fid, self.own.name, &name_bytes), "fi_getname", error));
+             provider_failed(fi_getname(&self.ep->fid, self.own.name, &name_bytes), "fi_getname", error) ||
+             pool_open(self.domain, self.ep, info, error) != CAIRN_OK);
 }
 
 static cairn_status attempt(struct fid_fabric *fabric, struct fi_info *info, cairn_error *error)
@@ -110,7 +133,7 @@ static cairn_status open_endpoint(endpoint_request *request, cairn_error *error)
     if (!self.peers || !self.operations)
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for an endpoint");
     for (uint32_t rank = 0; rank < self.ranks; rank++)
-        self.peers[rank] = FI_ADDR_NOTAVAIL;
+        self.peers[rank].address = FI_ADDR_NOTAVAIL;
     if (provider_choose(self.ranks, attempt, error) != CAIRN_OK)
         return CAIRN_E_IO;
     memcpy(request->data, &self.own, sizeof self.own);
@@ -118,79 +141,136 @@ static cairn_status open_endpoint(endpoint_request *request, cairn_error *error)
     return CAIRN_OK;
 }
 
-static cairn_status add_peer(const endpoint_request *request, cairn_error *error)
+/* The error, which is described already, concerns only this rank. */
+static cairn_status lose(endpoint_request *request, uint32_t rank)
+{
+    request->outcome = ENDPOINT_LOST;
+    request->rank = rank;
+    return CAIRN_E_IO;
+}
+
+static cairn_status add_peer(endpoint_request *request, cairn_error *error)
 {
     address other;
     memcpy(&other, request->data, sizeof other);
     if (request->rank >= self.ranks)
         return cairn_fail(error, CAIRN_E_INVALID, "there is no rank %u", request->rank);
-    if (memcmp(&other, &self.own, offsetof(address, name)) != 0)
-        return cairn_fail(error, CAIRN_E_INVALID, "rank %u has the provider %.*s, which cannot reach %s", request->rank,
-                          (int)NAME_BYTES, other.provider, self.description);
-    int added = fi_av_insert(self.vector, other.name, 1, &self.peers[request->rank], 0, NULL);
-    return provider_failed(added == 0 ? -FI_EADDRNOTAVAIL : added, "fi_av_insert", error) ? CAIRN_E_IO : CAIRN_OK;
+    if (memcmp(&other, &self.own, offsetof(address, name)) != 0) {
+        (void)cairn_fail(error, CAIRN_E_INVALID, "rank %u has the provider %.*s, which cannot reach %s", request->rank,
+                         (int)NAME_BYTES, other.provider, self.description);
+        return lose(request, request->rank);
+    }
+    int added = fi_av_insert(self.vector, other.name, 1, &self.peers[request->rank].address, 0, NULL);
+    if (provider_failed(added == 0 ? -FI_EADDRNOTAVAIL : added, "fi_av_insert", error))
+        return lose(request, request->rank);
+    return CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- messages */
 
-static operation *take_operation(void)
+static operation *take_operation(const endpoint_request *request, pool_part part)
 {
     operation *taken = self.free;
     if (taken)
         self.free = taken->next_free;
     else if (self.used < self.capacity)
         taken = &self.operations[self.used++];
+    else
+        return NULL;
+    taken->id = request->id;
+    taken->part = part;
+    taken->rank = part == POOL_FRAMES ? ENDPOINT_NO_RANK : request->rank;
+    taken->is_open = true;
+    taken->data = request->data;
+    taken->held = 0;
+    self.open_sends += part == POOL_SENDS;
     return taken;
 }
 
 static void release_operation(operation *done)
 {
+    if (done->part == POOL_SENDS) {
+        self.open_sends--;
+        self.peers[done->rank].held -= done->held;
+    }
+    pool_release(&done->buffer);
+    done->is_open = false;
     done->next_free = self.free;
     self.free = done;
+}
+
+/* The provider copies an injected frame into registered memory of its own, if it needs any. */
+static bool is_injected(const endpoint_request *request)
+{
+    return request->operation == ENDPOINT_SEND && request->bytes <= self.inject_bytes &&
+           (request->bytes <= ENDPOINT_COPIED_MAX || pool_is_used());
+}
+
+static cairn_status prepare_buffer(const endpoint_request *request, operation *posted, cairn_error *error)
+{
+    if (is_injected(request)) {
+        posted->buffer.data = posted->data;
+        return CAIRN_OK;
+    }
+    if (request->operation == ENDPOINT_SEND && request->bytes <= ENDPOINT_COPIED_MAX)
+        posted->data = memcpy(posted->copy, request->data, request->bytes);
+    if (pool_take(posted->part, posted->data, request->bytes, &posted->buffer, error) != CAIRN_OK)
+        return CAIRN_E_IO;
+    if (posted->part == POOL_SENDS) {
+        posted->held = request->bytes;
+        self.peers[posted->rank].held += posted->held;
+        if (posted->buffer.data != posted->data)
+            memcpy(posted->buffer.data, posted->data, request->bytes);
+    }
+    return CAIRN_OK;
 }
 
 /* Every send has a completion, also a short one: only that shows whether it needs further polls. */
 static ssize_t post_send(const endpoint_request *request, operation *send)
 {
-    fi_addr_t peer = self.peers[request->rank];
+    pool_buffer *const buffer = &send->buffer;
+    fi_addr_t to = self.peers[request->rank].address;
     if (request->operation == ENDPOINT_SEND_BULK)
-        return fi_tsend(self.ep, request->data, request->bytes, NULL, peer, request->tag, send);
-    struct iovec data = {request->data, request->bytes};
-    struct fi_msg message = {.msg_iov = &data, .iov_count = 1, .addr = peer, .context = send};
-    uint64_t flags = FI_COMPLETION;
-    if (request->bytes <= ENDPOINT_COPIED_MAX && request->bytes <= self.inject_bytes)
-        flags |= FI_INJECT;
-    else if (request->bytes <= ENDPOINT_COPIED_MAX)
-        data.iov_base = memcpy(send->copy, request->data, request->bytes);
-    return fi_sendmsg(self.ep, &message, flags);
+        return fi_tsend(self.ep, buffer->data, request->bytes, buffer->descriptor, to, request->tag, send);
+    struct iovec data = {buffer->data, request->bytes};
+    struct fi_msg message = {
+        .msg_iov = &data, .desc = &buffer->descriptor, .iov_count = 1, .addr = to, .context = send};
+    return fi_sendmsg(self.ep, &message, FI_COMPLETION | (is_injected(request) ? FI_INJECT : 0));
 }
 
 static ssize_t post_receive(const endpoint_request *request, operation *receive)
 {
+    const pool_buffer *const buffer = &receive->buffer;
     if (request->operation == ENDPOINT_RECEIVE_BULK)
-        return fi_trecv(self.ep, request->data, request->bytes, NULL, FI_ADDR_UNSPEC, request->tag, 0, receive);
-    return fi_recv(self.ep, request->data, request->bytes, NULL, FI_ADDR_UNSPEC, receive);
+        return fi_trecv(self.ep, buffer->data, request->bytes, buffer->descriptor, FI_ADDR_UNSPEC, request->tag, 0,
+                        receive);
+    return fi_recv(self.ep, buffer->data, request->bytes, buffer->descriptor, FI_ADDR_UNSPEC, receive);
 }
 
-static cairn_status post(endpoint_request *request, bool is_send, cairn_error *error)
+static bool must_wait(const endpoint_request *send)
 {
-    if (is_send && (request->rank >= self.ranks || self.peers[request->rank] == FI_ADDR_NOTAVAIL))
+    return self.open_sends == SENDS_MAX ||
+           (!is_injected(send) && pool_delays_send(self.peers[send->rank].held, send->bytes));
+}
+
+static cairn_status post(endpoint_request *request, pool_part part, cairn_error *error)
+{
+    const bool is_send = part == POOL_SENDS;
+    if (is_send && (request->rank >= self.ranks || self.peers[request->rank].address == FI_ADDR_NOTAVAIL))
         return cairn_fail(error, CAIRN_E_INVALID, "the address of rank %u is unknown", request->rank);
-    operation *posted = is_send && self.open_sends == SENDS_MAX ? NULL : take_operation();
+    operation *posted = is_send && must_wait(request) ? NULL : take_operation(request, part);
     ssize_t result = -FI_EAGAIN;
     if (posted) {
-        posted->id = request->id;
-        posted->is_send = is_send;
+        if (prepare_buffer(request, posted, error) != CAIRN_OK)
+            return CAIRN_E_IO;
         result = is_send ? post_send(request, posted) : post_receive(request, posted);
     }
-    if (result == 0) {
-        self.open_sends += is_send;
+    if (result == 0)
         return CAIRN_OK;
-    }
     if (posted)
         release_operation(posted);
     if (result != -FI_EAGAIN && provider_failed(result, is_send ? "a send" : "a receive", error))
-        return CAIRN_E_IO;
+        return is_send ? lose(request, request->rank) : CAIRN_E_IO;
     request->outcome = ENDPOINT_BUSY;
     return CAIRN_OK;
 }
@@ -198,10 +278,11 @@ static cairn_status post(endpoint_request *request, bool is_send, cairn_error *e
 static void complete(endpoint_request *request, operation *done, size_t bytes)
 {
     endpoint_event *events = request->data;
-    if (done->is_send)
-        self.open_sends--;
-    else
+    if (done->part != POOL_SENDS) {
+        if (done->buffer.data != done->data)
+            memcpy(done->data, done->buffer.data, bytes);
         events[request->count++] = (endpoint_event){.id = done->id, .bytes = bytes};
+    }
     release_operation(done);
 }
 
@@ -211,13 +292,17 @@ static cairn_status read_error(endpoint_request *request, cairn_error *error)
     if (provider_failed(fi_cq_readerr(self.queue, &entry, 0), "fi_cq_readerr", error))
         return CAIRN_E_IO;
     int code = abs(entry.err);
-    if (code == FI_ETRUNC && entry.op_context) {
-        complete(request, entry.op_context, 0);
-        return CAIRN_OK;
-    }
+    operation *const failed = entry.op_context;
     (void)provider_failed(code ? -code : -FI_EOTHER,
                           code == FI_ECANCELED ? "a connection was lost" : "a message failed", error);
-    return CAIRN_E_IO;
+    /* An error that belongs to none of the open operations may concern any of them. */
+    if ((uintptr_t)failed - (uintptr_t)self.operations >= self.used * sizeof *failed || !failed->is_open)
+        return CAIRN_E_IO;
+    if (code == FI_ETRUNC || failed->part == POOL_FRAMES)
+        complete(request, failed, 0);
+    else
+        release_operation(failed);
+    return code == FI_ETRUNC ? CAIRN_OK : lose(request, failed->rank);
 }
 
 /* Reads the queue once unless it is full, since each read may cost a system call. */
@@ -245,7 +330,7 @@ static cairn_status poll_queue(endpoint_request *request, cairn_error *error)
 
 static cairn_status carry_out(endpoint_request *request, cairn_error *error)
 {
-    if (request->version != ENDPOINT_VERSION)
+    if (request->version == 0 || request->version > ENDPOINT_VERSION)
         return cairn_fail(error, CAIRN_E_INVALID, "the program began with another release of Cairn");
     if (request->operation == ENDPOINT_OPEN)
         return open_endpoint(request, error);
@@ -260,10 +345,11 @@ static cairn_status carry_out(endpoint_request *request, cairn_error *error)
         return add_peer(request, error);
     case ENDPOINT_SEND:
     case ENDPOINT_SEND_BULK:
-        return post(request, true, error);
+        return post(request, POOL_SENDS, error);
     case ENDPOINT_RECEIVE:
+        return post(request, POOL_FRAMES, error);
     case ENDPOINT_RECEIVE_BULK:
-        return post(request, false, error);
+        return post(request, POOL_BULKS, error);
     case ENDPOINT_POLL:
         return poll_queue(request, error);
     default:
@@ -277,7 +363,8 @@ void endpoint_serve(void *argument)
     cairn_error error;
     request->outcome = ENDPOINT_DONE;
     if (carry_out(request, &error) != CAIRN_OK) {
-        request->outcome = ENDPOINT_FAILED;
+        if (request->outcome != ENDPOINT_LOST || request->version == 1)
+            request->outcome = ENDPOINT_FAILED;
         (void)snprintf(request->text, ENDPOINT_TEXT_BYTES, "%.*s", (int)ENDPOINT_TEXT_BYTES - 1, error.text);
     }
     request->open_sends = self.open_sends;

@@ -153,8 +153,8 @@ static struct fi_info *list_devices(const char *name, const char *address)
     hints->domain_attr->threading = FI_THREAD_DOMAIN;
     hints->domain_attr->control_progress = hints->domain_attr->data_progress = FI_PROGRESS_MANUAL;
     hints->domain_attr->resource_mgmt = FI_RM_ENABLED;
-    /* These concern only remote memory access, which is not used. */
-    hints->domain_attr->mr_mode = FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_VIRT_ADDR | FI_MR_ENDPOINT;
+    /* A provider that keeps FI_MR_LOCAL gets the buffers of pool.h. */
+    hints->domain_attr->mr_mode = FI_MR_LOCAL | FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_VIRT_ADDR | FI_MR_ENDPOINT;
     hints->fabric_attr->prov_name = strdup(name);
     uint32_t built = FI_VERSION(FI_MAJOR_VERSION, FI_MINOR_VERSION), loaded = library.version();
     if (library.getinfo(built < loaded ? built : loaded, address, NULL, address != NULL ? FI_SOURCE : 0, hints,

@@ -6,6 +6,9 @@
 #define TICKS_TO_ASK  2U
 #define TICKS_TO_FAIL 7U
 
+/* An odd number, by whose multiples the keys of generations differ in all their parts. */
+#define KEY_STEP UINT64_C(0x9e3779b97f4a7c15)
+
 /* Counts of pieces wrap around. */
 static bool is_before(uint32_t one, uint32_t other)
 {
@@ -33,17 +36,58 @@ static void limit_unasked(kept_rank *own, kept_pair *pair, uint64_t bytes)
 
 /* ---------------------------------------------------------------- the handshake */
 
-void kept_invite(kept_pair *pair)
+static uint64_t key_of(uint32_t generation, uint64_t launch_key)
 {
-    pair->owes_address = !pair->has_told;
+    return launch_key ^ (generation * KEY_STEP);
+}
+
+uint64_t kept_key(const kept_rank *own, uint64_t launch_key)
+{
+    return key_of(own->generation, launch_key);
+}
+
+bool kept_is_allowed(const kept_rank *own, const kept_pair *pair)
+{
+    return own->generation < own->limits.generations && (pair == NULL || pair->failures < own->limits.failures);
+}
+
+void kept_invite(const kept_rank *own, kept_pair *pair)
+{
+    pair->owes_address = !pair->has_told && kept_is_allowed(own, pair);
 }
 
 /* Only the lower rank begins, so that two connections never cross. */
 void kept_addressed(const kept_rank *own, kept_pair *pair, uint32_t peer)
 {
-    kept_invite(pair);
+    kept_invite(own, pair);
     pair->has_address = true;
     pair->owes_frame = pair->owes_frame || own->rank < peer;
+}
+
+/* ---------------------------------------------------------------- failures */
+
+static void remind(kept_pair *pair)
+{
+    pair->owes_reminder = true;
+    pair->awaits_reply = true;
+}
+
+/* Before a pair is open, its messages are only those of the handshake, which may remain
+ * incomplete. */
+void kept_doubt(kept_pair *pair)
+{
+    pair->is_doubted = pair->is_open;
+    if (pair->is_doubted && !pair->awaits_reply) {
+        remind(pair);
+    }
+}
+
+void kept_failed(kept_rank *own, kept_pair *pair)
+{
+    own->generation++;
+    if (pair != NULL) {
+        pair->failures++;
+    }
 }
 
 void kept_closed(kept_rank *own, kept_pair *pair, bool withdraws)
@@ -52,8 +96,9 @@ void kept_closed(kept_rank *own, kept_pair *pair, bool withdraws)
     *pair = (kept_pair){.first = pair->first,
                         .last = pair->last,
                         .bytes = pair->bytes,
-                        .owes_withdrawal = withdraws && (pair->has_told || pair->owes_withdrawal),
-                        .repeats = pair->first != NULL};
+                        .owes_withdrawal = withdraws && (pair->has_told || pair->has_address || pair->owes_withdrawal),
+                        .repeats = pair->first != NULL,
+                        .failures = withdraws ? pair->failures : 0};
 }
 
 /* ---------------------------------------------------------------- sending */
@@ -121,8 +166,7 @@ bool kept_tick(kept_rank *own, kept_pair *pair)
     if (++pair->quiet_ticks == TICKS_TO_ASK) {
         kept_ask(own, pair);
     } else if (pair->quiet_ticks > TICKS_TO_ASK) {
-        pair->owes_reminder = true;
-        pair->awaits_reply = true;
+        remind(pair);
     }
     return pair->quiet_ticks < TICKS_TO_FAIL;
 }
@@ -149,23 +193,34 @@ kept_step kept_next(const kept_pair *pair, uint32_t taken)
     if (pair->has_acknowledged && pair->first != pair->unsent && is_before(pair->first->number, pair->acknowledged)) {
         return KEPT_RELEASE;
     }
+    if (pair->is_doubted) {
+        return KEPT_NOTHING; /* later pieces would only fill the peer's buffers */
+    }
     if (pair->unsent != NULL) {
         return KEPT_SEND;
     }
     return pair->has_address && (pair->owes_frame || answers(pair, taken)) ? KEPT_SIGNAL : KEPT_NOTHING;
 }
 
-kept_frame kept_frame_for(const kept_rank *own, const kept_pair *pair, uint64_t key, uint32_t taken, uint64_t stamp)
+kept_frame kept_frame_for(const kept_rank *own, const kept_pair *pair, uint64_t launch_key, uint32_t taken,
+                          uint64_t stamp)
 {
     const bool is_lent = pair->unsent != NULL && pair->unsent->is_lent;
 
-    return (kept_frame){.key = key,
+    return (kept_frame){.key = kept_key(own, launch_key),
                         .stamp = stamp,
                         .from = own->rank,
                         .taken = taken,
                         .asked = pair->asked,
                         .flags = (pair->has_heard ? KEPT_HEARD : 0U) | (pair->asks ? KEPT_ASKS : 0U) |
                                  (is_lent ? KEPT_LENT : 0U)};
+}
+
+/* A withdrawal has the key of the generation that has ended. */
+kept_note kept_note_for(const kept_rank *own, kept_step step, uint64_t launch_key, uint32_t taken)
+{
+    return (kept_note){
+        .step = step, .taken = taken, .key = key_of(own->generation - (step == KEPT_WITHDRAW), launch_key)};
 }
 
 static kept_piece *remove_first(kept_rank *own, kept_pair *pair)
@@ -194,6 +249,7 @@ kept_piece *kept_done(kept_rank *own, kept_pair *pair, kept_step step, uint32_t 
         return NULL;
     case KEPT_REMIND:
         pair->owes_reminder = false;
+        pair->is_probed = pair->is_doubted;
         return NULL;
     case KEPT_REPLY:
         pair->owes_reply = false;
@@ -215,9 +271,9 @@ kept_piece *kept_done(kept_rank *own, kept_pair *pair, kept_step step, uint32_t 
 
 /* ---------------------------------------------------------------- receiving */
 
-kept_turn kept_frame_turn(const kept_frame *frame, uint64_t stamp, uint64_t key)
+kept_turn kept_frame_turn(const kept_rank *own, const kept_frame *frame, uint64_t stamp, uint64_t launch_key)
 {
-    if (frame->key != key) {
+    if (frame->key != kept_key(own, launch_key)) {
         return KEPT_PAST;
     }
     return frame->stamp <= stamp ? KEPT_DUE : KEPT_EARLY;
@@ -248,21 +304,56 @@ void kept_took(kept_pair *pair, const kept_frame *frame)
     pair->owes_frame = pair->owes_frame || (frame->flags & KEPT_LENT) != 0;
 }
 
-void kept_reminded(kept_pair *pair)
-{
-    pair->owes_reply = true;
-}
-
-void kept_replied(kept_pair *pair, uint32_t taken)
-{
-    pair->awaits_reply = false;
-    acknowledge(pair, taken);
-}
-
 kept_turn kept_piece_turn(uint32_t number, uint32_t taken)
 {
     if (number == taken) {
         return KEPT_DUE;
     }
     return is_before(number, taken) ? KEPT_PAST : KEPT_EARLY;
+}
+
+/* The peer may have closed its endpoint after a reply to a reminder from before the error. */
+static kept_news read_reply(kept_pair *pair, uint32_t taken)
+{
+    if (pair->is_probed) {
+        return KEPT_BROKEN;
+    }
+    pair->awaits_reply = false;
+    acknowledge(pair, taken);
+    if (pair->is_doubted) {
+        remind(pair);
+    }
+    return KEPT_NO_NEWS;
+}
+
+kept_news kept_read_note(kept_rank *own, kept_pair *pair, const kept_note *note, uint64_t launch_key)
+{
+    uint32_t theirs = 0;
+
+    while (key_of(theirs, launch_key) != note->key) {
+        if (++theirs == own->limits.generations) {
+            return KEPT_NO_NEWS; /* of another launch */
+        }
+    }
+    theirs += note->step == KEPT_WITHDRAW;
+    if (theirs > own->generation) {
+        own->generation = theirs;
+        return KEPT_OUTDATED;
+    }
+    if (theirs < own->generation) {
+        /* A peer that has had no address of this rank may not know that its generation is over. */
+        pair->owes_withdrawal = pair->owes_withdrawal || note->step == KEPT_TELL;
+        return KEPT_NO_NEWS;
+    }
+    switch (note->step) {
+    case KEPT_TELL:
+        return kept_is_allowed(own, pair) && !own->is_finishing ? KEPT_ADDRESS : KEPT_NO_NEWS;
+    case KEPT_REMIND:
+        pair->owes_reply = true;
+        return KEPT_NO_NEWS;
+    case KEPT_REPLY:
+        return read_reply(pair, note->taken);
+    default:
+        return KEPT_NO_NEWS;
+    }
 }

@@ -8,7 +8,12 @@
 #define SILENT_PIECES  256U
 #define SILENT_SECONDS 10.0
 
-static const kept_limits limits = {.pair = 4U << 20, .copies = 16U << 20, .reserve = 32U << 10, .unasked = 128U << 10};
+static const kept_limits limits = {.pair = 4U << 20,
+                                   .copies = 16U << 20,
+                                   .reserve = 32U << 10,
+                                   .unasked = 128U << 10,
+                                   .failures = 2,
+                                   .generations = 8};
 
 /* ---------------------------------------------------------------- the lane as a whole */
 
@@ -50,7 +55,7 @@ bool direct_reaches(uint32_t rank)
 
 cairn_route direct_route(uint32_t rank)
 {
-    if (!pairs_review()) {
+    if (!pairs_review() || !kept_is_allowed(&pairs.own, &pairs.peers[rank].pair)) {
         return CAIRN_ROUTE_COMPANIONS;
     }
     return pairs.peers[rank].pair.is_open ? CAIRN_ROUTE_FABRIC : CAIRN_ROUTE_PENDING;
@@ -77,7 +82,7 @@ static void invite(peer *p)
         pairs_mark_busy(p);
     } else if (p->pair.has_address && p->relayed <= SILENT_PIECES && ++p->relayed > SILENT_PIECES) {
         if (cairn_monotonic() - p->addressed_at > SILENT_SECONDS) {
-            pairs_warn("the ranks cannot connect to each other; is there a firewall?", true);
+            pairs_warn_silent(p);
         } else {
             p->relayed = SILENT_PIECES;
         }
@@ -110,7 +115,7 @@ kept_way direct_put(const port_piece *piece, const void *body, uint32_t bytes)
 
     if (way == KEPT_DIRECT) {
         keep(p, piece, body, bytes);
-    } else if (way == KEPT_RELAYED && is_usable && !pairs.own.is_finishing &&
+    } else if (way == KEPT_RELAYED && is_usable && !pairs.own.is_finishing && kept_is_allowed(&pairs.own, &p->pair) &&
                remote_port.addresses[piece->peer].pid == 0) {
         invite(p);
     }
@@ -136,23 +141,9 @@ uint64_t direct_releases(void)
 void direct_note_relayed(const port_piece *piece, uint32_t bytes)
 {
     pairs.lately_relayed = RELAYED_MEMORY;
-    if (piece->kind != PIECE_LANE || !pairs_review() || piece->value != pairs_key(pairs.port_key)) {
-        return;
+    if (piece->kind == PIECE_LANE && pairs_review()) {
+        pairs_read_note(piece, bytes);
     }
-    peer *const p = &pairs.peers[piece->peer];
-
-    if (piece->word == KEPT_WITHDRAW) {
-        pairs_give_up();
-    } else if (piece->word == KEPT_REMIND) {
-        kept_reminded(&p->pair);
-    } else if (piece->word == KEPT_REPLY) {
-        kept_replied(&p->pair, piece->number);
-    } else if (bytes == sizeof(endpoint_address) && !pairs.own.is_finishing && (fabric_is_open() || fabric_open()) &&
-               fabric_add(piece->peer, (const endpoint_address *)(piece + 1))) {
-        kept_addressed(&pairs.own, &p->pair, piece->peer);
-        p->addressed_at = cairn_monotonic();
-    }
-    pairs_mark_busy(p);
 }
 
 static bool is_well_formed(const fabric_arrival *arrival)
@@ -173,7 +164,7 @@ static bool read_frame(fabric_arrival *arrival)
     const kept_frame *const head = &arrival->frame->head;
     const uint64_t stamp = atomic_load(&remote_port.header->stamp);
     const uint64_t key = pairs_key(atomic_load(&remote_port.header->lane_key));
-    const kept_turn turn = is_well_formed(arrival) ? kept_frame_turn(head, stamp, key) : KEPT_PAST;
+    const kept_turn turn = is_well_formed(arrival) ? kept_frame_turn(&pairs.own, head, stamp, key) : KEPT_PAST;
 
     if (turn == KEPT_DUE) {
         kept_read(&pairs.peers[head->from].pair, head);
@@ -192,7 +183,7 @@ bool direct_poll(void)
 
     if (pairs_review() && pairs.is_wanted) {
         pairs.is_wanted = false;
-        if (!fabric_is_open() && !fabric_open()) {
+        if (!pairs_open()) {
             return true;
         }
     }

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#define BUFFERS        32U
+#define BUFFERS        ENDPOINT_FRAMES
 #define EVENTS         16U
 #define SETTINGS_BYTES (64U << 10)
 #define SETTINGS_MAX   512U
@@ -22,6 +22,8 @@ static fabric_arrival *unposted;
 static char *buffers;
 static endpoint_address address;
 static char text[ENDPOINT_TEXT_BYTES];
+static char device[ENDPOINT_TEXT_BYTES];
+static fabric_loss *report_loss;
 static bool is_open, has_failed, is_sending;
 
 static bool call(endpoint_request *request)
@@ -36,7 +38,10 @@ static bool call(endpoint_request *request)
         request->outcome = ENDPOINT_FAILED;
     }
     has_failed = request->outcome == ENDPOINT_FAILED;
-    return request->outcome == ENDPOINT_DONE;
+    if (request->outcome == ENDPOINT_LOST && request->rank < back_size()) {
+        report_loss(request->rank, text);
+    }
+    return request->outcome == ENDPOINT_DONE || request->outcome == ENDPOINT_LOST;
 }
 
 /* ---------------------------------------------------------------- opening and closing */
@@ -89,11 +94,13 @@ static void post_buffers(void)
     }
 }
 
-bool fabric_open(void)
+bool fabric_open(fabric_loss *on_loss)
 {
+    report_loss = on_loss;
     has_failed = !start_guest();
     is_open = call(&(endpoint_request){.operation = ENDPOINT_OPEN, .rank = back_size(), .data = &address});
     if (is_open) {
+        memcpy(device, text, sizeof device);
         buffers = buffers != NULL ? buffers : memory_alloc((size_t)BUFFERS * ENDPOINT_FRAME_MAX);
         for (size_t i = 0; i < BUFFERS; i++) {
             arrivals[i] = (fabric_arrival){.next = unposted, .frame = (void *)(buffers + (i * ENDPOINT_FRAME_MAX))};
@@ -134,7 +141,7 @@ const endpoint_address *fabric_address(void)
 
 const char *fabric_device(void)
 {
-    return text;
+    return device;
 }
 
 const char *fabric_failure(void)
@@ -146,7 +153,9 @@ const char *fabric_failure(void)
 
 bool fabric_add(uint32_t rank, const endpoint_address *theirs)
 {
-    return call(&(endpoint_request){.operation = ENDPOINT_ADD, .rank = rank, .data = (void *)theirs});
+    endpoint_request add = {.operation = ENDPOINT_ADD, .rank = rank, .data = (void *)theirs};
+
+    return call(&add) && add.outcome == ENDPOINT_DONE;
 }
 
 bool fabric_send(uint32_t to, const void *frame, size_t bytes)
@@ -183,6 +192,7 @@ bool fabric_is_sending(void)
 bool fabric_land(fabric_arrival *arrival, char *place)
 {
     const bool has_begun = call(&(endpoint_request){.operation = ENDPOINT_RECEIVE_BULK,
+                                                    .rank = arrival->frame->head.from,
                                                     .tag = tag_of(arrival->frame),
                                                     .id = (uint64_t)(arrival - arrivals),
                                                     .data = place,

@@ -41,9 +41,12 @@ typedef struct fabric_arrival {
 /* Those that have a frame, oldest first. */
 extern fabric_arrival *fabric_arrivals;
 
+/* A message to or from this rank is lost, or its address is refused. The endpoint still works. */
+typedef void fabric_loss(uint32_t rank, const char *cause);
+
 /* Starts the endpoint with the environment that the companion offers. It reuses all buffers, so no
- * frame may be in use. false: it has failed. */
-bool fabric_open(void);
+ * frame may be in use. Any later call may call `on_loss`. false: it has failed. */
+bool fabric_open(fabric_loss *on_loss);
 /* Afterwards there are no arrivals, and nothing touches the program's memory. */
 void fabric_close(void);
 bool fabric_is_open(void);
@@ -53,8 +56,9 @@ const char *fabric_device(void);
 /* The cause of a failure since fabric_open, after which all calls fail; or NULL. */
 const char *fabric_failure(void);
 
-/* These return false if the endpoint is busy or has failed. */
+/* false: the address is refused, or the endpoint has failed. */
 bool fabric_add(uint32_t rank, const endpoint_address *address);
+/* These return false if the endpoint is busy or has failed. A lost message counts as sent. */
 bool fabric_send(uint32_t to, const void *frame, size_t bytes);
 bool fabric_send_bulk(uint32_t to, const fabric_frame *frame, const void *body);
 /* Begins to receive the bulk of an arrival that is read. */

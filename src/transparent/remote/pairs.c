@@ -1,8 +1,8 @@
 /* A restore needs no care here until it is noticed, by the port's new key: the endpoint's calls
  * fail, no frame of the old key is read, and pieces are kept as usual.
  *
- * Only a closed endpoint is sure to touch no buffer, so any failure closes it for all peers. These
- * then close theirs. The next rollback or launch tries again. */
+ * When a pair fails, the endpoint is closed, and the next piece for another host opens a new one.
+ * A rank whose endpoint fails as a whole opens none until the next rollback or launch. */
 #include "transparent/remote/pairs.h"
 
 #include "foundation/os/time.h"
@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #define NOTICE_BYTES (ENDPOINT_TEXT_BYTES + 128)
+#define SLOWER       "go through the companions, which is slower"
 #define TICK_SECONDS 2.0
 #define RETRY_SHARE  (1.0 / 8) /* of the time since the address came, between two tries to connect */
 
@@ -18,6 +19,8 @@ pairs_state pairs;
 
 static peer *busy;
 static bool is_given_up;
+static bool has_named_pair; /* that cannot connect: one for a rank is enough, where a host is cut off */
+static char last_loss[ENDPOINT_TEXT_BYTES];
 static double tick_at;
 
 static struct {
@@ -39,7 +42,7 @@ void pairs_mark_busy(peer *p)
     }
 }
 
-/* ---------------------------------------------------------------- closing */
+/* ---------------------------------------------------------------- warnings */
 
 static void put_notice(void)
 {
@@ -48,12 +51,59 @@ static void put_notice(void)
     }
 }
 
-void pairs_warn(const char *cause, bool may_be_death)
+/* `p` is NULL if the warning concerns all other hosts. Both ranks of a pair write the same words,
+ * which are then printed once. */
+static void warn(const peer *p, const char *effect, const char *cause, bool may_be_death)
 {
-    notice.piece = (port_piece){.kind = PIECE_NOTICE, .peer = pairs.own.rank, .word = may_be_death};
-    (void)snprintf(notice.text, sizeof notice.text,
-                   "messages between hosts go through the companions, which is slower: %s", cause);
+    const uint32_t own = pairs.own.rank;
+    char parties[48] = "hosts";
+
+    if (p != NULL) {
+        const uint32_t other = rank_of(p);
+
+        (void)snprintf(parties, sizeof parties, "ranks %u and %u", own < other ? own : other,
+                       own < other ? other : own);
+    }
+    notice.piece = (port_piece){.kind = PIECE_NOTICE, .peer = own, .word = may_be_death};
+    (void)snprintf(notice.text, sizeof notice.text, "messages between %s %s: %s", parties, effect, cause);
     put_notice();
+}
+
+static void warn_of_pair(const peer *p, const char *cause, bool may_be_death)
+{
+    if (!has_named_pair) {
+        has_named_pair = true;
+        warn(p, SLOWER, cause, may_be_death);
+    }
+}
+
+void pairs_warn_silent(const peer *p)
+{
+    static const char cause[] = "the ranks cannot connect to each other; is there a firewall?";
+
+    for (uint32_t i = 0; i < back_size(); i++) {
+        if (pairs.peers[i].pair.is_open) {
+            warn_of_pair(p, cause, true);
+            return;
+        }
+    }
+    warn(NULL, SLOWER, cause, true);
+}
+
+/* ---------------------------------------------------------------- opening and closing */
+
+static void note_loss(uint32_t rank, const char *cause)
+{
+    peer *const p = &pairs.peers[rank];
+
+    (void)snprintf(last_loss, sizeof last_loss, "%s", cause);
+    kept_doubt(&p->pair);
+    pairs_mark_busy(p);
+}
+
+bool pairs_open(void)
+{
+    return fabric_is_open() || fabric_open(note_loss);
 }
 
 static void close_endpoint(bool withdraws)
@@ -65,7 +115,8 @@ static void close_endpoint(bool withdraws)
     for (uint32_t i = 0; i < back_size(); i++) {
         peer *const p = &pairs.peers[i];
 
-        if (p->is_busy || p->pair.has_told || p->pair.has_heard || p->pair.first != NULL) {
+        if (p->is_busy || p->is_invited || p->pair.has_told || p->pair.has_heard || p->pair.first != NULL ||
+            p->pair.failures > 0) {
             kept_closed(&pairs.own, &p->pair, withdraws);
             p->half_sent = NULL;
             p->is_invited = false;
@@ -75,10 +126,21 @@ static void close_endpoint(bool withdraws)
     }
 }
 
-void pairs_give_up(void)
+/* The core has begun a new generation. */
+static void end_generation(void)
 {
     close_endpoint(true);
-    is_given_up = true;
+    if (!kept_is_allowed(&pairs.own, NULL)) {
+        warn(NULL, SLOWER, "the network has failed too often", false);
+    }
+}
+
+/* The peer has just replied, so its death is not the cause. */
+static void fail_pair(peer *p, const char *cause)
+{
+    kept_failed(&pairs.own, &p->pair);
+    warn(p, kept_is_allowed(&pairs.own, &p->pair) ? "are sent again" : SLOWER, cause, false);
+    end_generation();
 }
 
 bool pairs_review(void)
@@ -90,25 +152,57 @@ bool pairs_review(void)
         pairs.peers = pairs.peers != NULL ? pairs.peers : memory_zeroed(back_size() * sizeof *pairs.peers);
         close_endpoint(false);
         pairs.port_key = key;
+        pairs.own.generation = 0;
         is_given_up = false;
+        has_named_pair = false;
     } else if (failure != NULL) {
         if (!pairs.own.is_finishing) { /* or else a peer has merely ended */
-            pairs_warn(failure, fabric_is_open());
+            warn(NULL, SLOWER, failure, fabric_is_open());
         }
-        pairs_give_up();
+        kept_failed(&pairs.own, NULL);
+        close_endpoint(true);
+        is_given_up = true;
     }
-    return pairs.port_key != 0 && !is_given_up;
+    return pairs.port_key != 0 && !is_given_up && kept_is_allowed(&pairs.own, NULL);
+}
+
+static void add_address(peer *p, const endpoint_address *address)
+{
+    if (pairs_open() && fabric_add(rank_of(p), address)) {
+        kept_addressed(&pairs.own, &p->pair, rank_of(p));
+        p->addressed_at = cairn_monotonic();
+    } else if (fabric_failure() == NULL) {
+        warn_of_pair(p, last_loss, false);
+    }
+}
+
+void pairs_read_note(const port_piece *piece, uint32_t bytes)
+{
+    const kept_note note = {.step = (kept_step)piece->word, .taken = piece->number, .key = piece->value};
+    peer *const p = &pairs.peers[piece->peer];
+    kept_news news = KEPT_NO_NEWS;
+
+    while ((news = kept_read_note(&pairs.own, &p->pair, &note, pairs_key(pairs.port_key))) == KEPT_OUTDATED) {
+        end_generation();
+    }
+    if (news == KEPT_BROKEN) {
+        fail_pair(p, last_loss);
+    } else if (news == KEPT_ADDRESS && bytes == sizeof(endpoint_address)) {
+        add_address(p, (const endpoint_address *)(piece + 1));
+    }
+    pairs_mark_busy(p);
 }
 
 /* ---------------------------------------------------------------- the steps of a pair */
 
 static bool relay_step(const peer *p, kept_step step, uint32_t taken)
 {
+    const kept_note note = kept_note_for(&pairs.own, step, pairs_key(pairs.port_key), taken);
     const port_piece piece = {.kind = PIECE_LANE,
                               .peer = rank_of(p),
-                              .word = step,
-                              .value = pairs_key(pairs.port_key),
-                              .number = taken,
+                              .word = note.step,
+                              .value = note.key,
+                              .number = note.taken,
                               .session = (uint16_t)(pairs.session - PORT_LANE_SKEW)};
 
     return pairs.user.relay(&piece, fabric_address(), step == KEPT_TELL ? sizeof(endpoint_address) : 0);
@@ -207,7 +301,7 @@ bool pairs_serve_busy(void)
         next = p->next_busy;
         p->is_busy = false;
         if (p->is_invited && fabric_is_open()) {
-            kept_invite(&p->pair);
+            kept_invite(&pairs.own, &p->pair);
         }
         has_moved = pairs_serve(p) || has_moved;
     }
@@ -239,8 +333,7 @@ void pairs_watch(void)
     tick_at = now + TICK_SECONDS;
     for (uint32_t i = 0; i < back_size(); i++) {
         if (!kept_tick(&pairs.own, &pairs.peers[i].pair)) {
-            pairs_warn("the network has lost messages", true);
-            pairs_give_up();
+            fail_pair(&pairs.peers[i], "the network has lost messages");
         } else if (pairs.peers[i].pair.first != NULL) {
             pairs_mark_busy(&pairs.peers[i]);
         }

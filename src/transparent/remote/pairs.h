@@ -48,9 +48,12 @@ static inline uint64_t pairs_key(uint64_t lane_key)
 
 /* Notices a restore or a failure. Returns whether the lane may be used. */
 bool pairs_review(void);
-/* Closes the endpoint until the next restore. */
-void pairs_give_up(void);
-void pairs_warn(const char *cause, bool may_be_death);
+/* Opens the endpoint unless it is open. false: it has failed. */
+bool pairs_open(void);
+/* Reads a PIECE_LANE, whose body has `bytes`. Call it only if the lane may be used. */
+void pairs_read_note(const port_piece *piece, uint32_t bytes);
+/* Warns that the handshake with this peer does not complete. */
+void pairs_warn_silent(const peer *p);
 
 /* Makes the pair's steps, and marks it as busy if one has to wait. Returns whether it made any. */
 bool pairs_serve(peer *p);

@@ -73,7 +73,7 @@ has_fabric() {
 }
 
 # The warning of a run that cannot use the fabric.
-fallback='messages between hosts go through the companions'
+fallback='messages between [a-z0-9 ]* go through the companions'
 
 # --- waiting: each of these gives the test up if the run ends first ---
 

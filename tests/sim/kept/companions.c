@@ -127,7 +127,7 @@ bool companions_launch(uint32_t unused, uint32_t unused_too)
     (void)companions_abandon(unused, unused_too);
     sim.key = has_fabric ? chance_draw(&sim.chance) | 1 : 0;
     sim.has_lost = false;
-    sim.has_closed = false;
+    sim.has_broken = false;
     TRACE("launch on %u hosts, fabric %d, firewall %d\n", hosts, has_fabric, has_firewall);
     for (uint32_t from = 0; from < sim.count; from++) {
         sim.ranks[from] = (rank){.image = sim.committed[from], .stamp = sim.attempt};
@@ -139,7 +139,9 @@ bool companions_launch(uint32_t unused, uint32_t unused_too)
             w->is_near = from % hosts == to % hosts;
             w->is_filtered = has_firewall && chance_one_in(&sim.chance, 3);
             w->is_stuck = false;
-            w->has_carried = false;
+            w->has_broken = false;
+            w->has_error = false;
+            w->carried = 0;
         }
     }
     sim.totals->restores += sim.totals->events > 0;

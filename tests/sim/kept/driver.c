@@ -43,6 +43,9 @@ static bool open_endpoint(uint32_t self)
     image *m = image_of(self);
 
     if (m->endpoint == 0 && !m->has_failed) {
+        if (m->own.generation >= m->own.limits.generations) {
+            fail("retries", "opens an endpoint after too many failures, as", self, self);
+        }
         m->endpoint = ++sim.endpoints;
         sim.ranks[self].endpoint = m->endpoint;
     }
@@ -58,12 +61,12 @@ static void close_endpoint(uint32_t self, bool withdraws)
     memset(m->arrivals, 0, sizeof m->arrivals);
     m->endpoint = 0;
     m->has_failed = false;
-    m->is_given_up = withdraws;
-    sim.has_closed = sim.has_closed || withdraws;
     for (uint32_t i = 0; i < sim.count; i++) {
         kept_closed(&m->own, &m->peers[i].pair, withdraws);
         m->peers[i].half_sent = NULL;
         m->peers[i].is_invited = false;
+        m->peers[i].has_asked = false;
+        m->peers[i].endpoint = 0;
     }
 }
 
@@ -75,8 +78,43 @@ bool driver_review(uint32_t self, uint32_t unused)
     if (!is_idle(self) || (m->key == sim.key && !m->has_failed)) {
         return false;
     }
-    close_endpoint(self, m->key == sim.key);
+    m->is_given_up = m->key == sim.key;
+    if (m->is_given_up) {
+        kept_failed(&m->own, NULL);
+    } else {
+        m->own.generation = 0;
+    }
+    close_endpoint(self, m->is_given_up);
+    for (uint32_t i = 0; i < sim.count && !m->is_given_up; i++) {
+        m->peers[i].failures = 0;
+    }
     m->key = sim.key;
+    return true;
+}
+
+static bool is_usable(const image *m)
+{
+    return m->key != 0 && !m->is_given_up && kept_is_allowed(&m->own, NULL);
+}
+
+static void fail_pair(uint32_t self, uint32_t other)
+{
+    image *m = image_of(self);
+
+    TRACE("%u finds that its pair with %u has failed\n", self, other);
+    m->peers[other].failures++;
+    kept_failed(&m->own, &m->peers[other].pair);
+    close_endpoint(self, true);
+}
+
+bool driver_doubt(uint32_t self, uint32_t to)
+{
+    if (!is_idle(self) || !sim.ways[self][to].has_error) {
+        return false;
+    }
+    TRACE("%u gets an error for %u\n", self, to);
+    sim.ways[self][to].has_error = false;
+    kept_doubt(&image_of(self)->peers[to].pair);
     return true;
 }
 
@@ -89,7 +127,8 @@ bool driver_invite(uint32_t self, uint32_t to)
     }
     p->is_invited = false;
     if (open_endpoint(self)) {
-        kept_invite(&p->pair);
+        kept_invite(&image_of(self)->own, &p->pair);
+        p->has_asked = true;
     }
     return true;
 }
@@ -100,7 +139,7 @@ bool driver_tick(uint32_t self)
 
     for (uint32_t i = 0; i < sim.count && is_polling(self); i++) {
         if (!kept_tick(&m->own, &m->peers[i].pair)) {
-            m->has_failed = true;
+            fail_pair(self, i);
             sim.totals->timeouts++;
             return false;
         }
@@ -133,6 +172,10 @@ static void keep(uint32_t self, uint32_t to)
         ask_all(m);
     }
     sim.totals->direct++;
+    sim.totals->renewed += m->own.generation > 0;
+    if (p->failures >= m->own.limits.failures) {
+        fail("retries", "uses a lane that has failed too often, to", self, to);
+    }
 }
 
 /* The last piece of each pair is that of the barrier in MPI_Finalize. */
@@ -158,7 +201,7 @@ bool driver_put(uint32_t self, uint32_t to)
     if (chosen == KEPT_DIRECT) {
         keep(self, to);
     } else if (companions_relay(to, (relayed){KEPT_SEND, self, p->sent, content_of(self, to, p->sent)})) {
-        p->is_invited = m->key != 0 && !m->is_given_up && !sim.ways[self][to].is_near;
+        p->is_invited = is_usable(m) && !sim.ways[self][to].is_near;
         sim.totals->relayed++;
     } else {
         return false;
@@ -176,7 +219,7 @@ static bool send_bulk(uint32_t self, uint32_t to)
 {
     peer *p = &image_of(self)->peers[to];
     const packet bulk = {.kind = PACKET_BULK,
-                         .head = {.key = image_of(self)->key, .from = self},
+                         .head = {.key = kept_key(&image_of(self)->own, image_of(self)->key), .from = self},
                          .number = p->half_sent->kept.number,
                          .endpoint = p->endpoint,
                          .source = &p->half_sent->content};
@@ -245,9 +288,11 @@ static bool make_step(uint32_t self, const pending *call)
         sim.totals->repeats++;
         return companions_relay(call->index, (relayed){KEPT_REPEAT, self, first->kept.number, first->content});
     }
+    const kept_note note = kept_note_for(&m->own, call->step, m->key, call->taken);
+
     return call->step == KEPT_RELEASE ||
            companions_relay(call->index,
-                            (relayed){call->step, self, call->step == KEPT_TELL ? m->endpoint : call->taken, m->key});
+                            (relayed){note.step, self, note.step == KEPT_TELL ? m->endpoint : note.taken, note.key});
 }
 
 static void finish_step(uint32_t self, const pending *call)
@@ -291,7 +336,7 @@ bool driver_read(uint32_t self, uint32_t index)
     if (!is_polling(self) || m->arrivals[index].state != ARRIVAL_UNREAD) {
         return false;
     }
-    if (kept_frame_turn(&m->arrivals[index].packet.head, stamp, sim.key) == KEPT_EARLY) {
+    if (kept_frame_turn(&m->own, &m->arrivals[index].packet.head, stamp, sim.key) == KEPT_EARLY) {
         sim.totals->early++;
         return false;
     }
@@ -303,7 +348,7 @@ static void finish_reading(uint32_t self, const pending *call)
 {
     image *m = image_of(self);
     arrival *a = &m->arrivals[call->index];
-    const kept_turn turn = kept_frame_turn(&a->packet.head, call->stamp, sim.key);
+    const kept_turn turn = kept_frame_turn(&m->own, &a->packet.head, call->stamp, sim.key);
 
     TRACE("%u reads a frame of %u with %u taken: turn %d\n", self, a->packet.head.from, a->packet.head.taken,
           (int)turn);
@@ -354,7 +399,7 @@ bool driver_take_relayed(uint32_t self, uint32_t unused)
 
     if (item.kind != KEPT_SEND && item.kind != KEPT_REPEAT) {
         (void)driver_review(self, unused);
-        if (m->key != 0 && !m->is_given_up && item.value == m->key) {
+        if (is_usable(m)) {
             m->pending = (pending){.kind = PENDING_NOTE, .note = item};
         }
     } else if (kept_piece_turn(item.number, m->peers[item.from].taken) == KEPT_PAST) {
@@ -365,21 +410,27 @@ bool driver_take_relayed(uint32_t self, uint32_t unused)
     return true;
 }
 
-static void finish_note(uint32_t self, const relayed *note)
+static void finish_note(uint32_t self, const relayed *item)
 {
+    const kept_note note = {.step = item->kind, .taken = item->number, .key = item->value};
+    const uint32_t from = item->from;
     image *m = image_of(self);
-    peer *p = &m->peers[note->from];
+    peer *p = &m->peers[from];
+    kept_news news = KEPT_NO_NEWS;
 
-    TRACE("%u notes step %d of %u\n", self, (int)note->kind, note->from);
-    if (note->kind == KEPT_WITHDRAW) {
+    TRACE("%u notes step %d of %u\n", self, (int)note.step, from);
+    while ((news = kept_read_note(&m->own, &p->pair, &note, m->key)) == KEPT_OUTDATED) {
         close_endpoint(self, true);
-    } else if (note->kind == KEPT_REMIND) {
-        kept_reminded(&p->pair);
-    } else if (note->kind == KEPT_REPLY) {
-        kept_replied(&p->pair, note->number);
-    } else if (!m->own.is_finishing && open_endpoint(self)) {
-        p->endpoint = note->number;
-        kept_addressed(&m->own, &p->pair, note->from);
+    }
+    if (news == KEPT_BROKEN) {
+        if (m->key == sim.key && !sim.ways[self][from].has_broken) {
+            fail("blame", "takes another pair's failure for that of its pair with", self, from);
+        }
+        fail_pair(self, from);
+        sim.totals->broken++;
+    } else if (news == KEPT_ADDRESS && open_endpoint(self)) {
+        p->endpoint = item->number;
+        kept_addressed(&m->own, &p->pair, from);
     }
 }
 

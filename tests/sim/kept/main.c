@@ -9,9 +9,12 @@
  *   lost       nor one sent that is neither taken, kept, nor in a channel
  *   memory     the limits hold, and the counters are the sums of what is kept
  *   reserve    pieces for other ranks never hold up a pair
- *   handshake  the lower rank connects, and a pair that can go directly does so
- *   stall      nothing waits for a tick, unless the network has lost something or a rank computes
- *   timeout    ticks give an endpoint up only after a loss, however long a receiver computes
+ *   handshake  the lower rank connects, and a pair that can go directly does so, also after the
+ *              failure of another
+ *   blame      an error that a peer's closing has caused does not count as the pair's failure
+ *   retries    no pair is tried again beyond the limits
+ *   stall      nothing waits for a tick, unless a loss has had no error or a rank computes
+ *   timeout    ticks end a generation only after a loss, however long a receiver computes
  *   hang       all ranks end
  *
  * Ticks normally come only when nothing else can happen. One of the faults is a tick at any
@@ -103,15 +106,22 @@ static void check_memory(uint32_t self)
     }
 }
 
+static bool can_reach(uint32_t from, uint32_t to)
+{
+    const image *m = &sim.ranks[from].image;
+    const way *w = &sim.ways[from][to];
+
+    return !w->is_filtered && !w->has_broken && !m->is_given_up && m->own.generation < m->own.limits.generations;
+}
+
 /* Nothing can happen, and no rank is finishing. */
 static void check_handshakes(void)
 {
-    for (uint32_t from = 0; from < sim.count && !sim.has_lost && !sim.has_closed; from++) {
+    for (uint32_t from = 0; from < sim.count && !sim.has_lost; from++) {
         for (uint32_t to = 0; to < sim.count; to++) {
-            const kept_pair *pair = &sim.ranks[from].image.peers[to].pair;
+            const peer *p = &sim.ranks[from].image.peers[to];
 
-            if (pair->has_told && !pair->is_open && !sim.ways[from][to].is_filtered &&
-                !sim.ways[to][from].is_filtered) {
+            if (p->has_asked && !p->pair.is_open && can_reach(from, to) && can_reach(to, from)) {
                 fail("handshake", "never gets a lane to", from, to);
             }
         }
@@ -139,11 +149,11 @@ static bool compute(uint32_t self, uint32_t unused)
     return true;
 }
 
-static event *const steps[] = {driver_put,      driver_serve,     driver_review,       driver_invite,    driver_read,
-                               driver_take,     driver_continue,  driver_take_relayed, driver_finish,    network_fetch,
-                               network_deliver, network_complete, companions_deliver,  companions_record};
-static event *const faults[] = {companions_begin, companions_abandon, companions_launch, network_fail,
-                                network_lose,     network_forge,      tick_early,        compute};
+static event *const steps[] = {driver_put,      driver_serve,     driver_review,       driver_invite,     driver_read,
+                               driver_take,     driver_continue,  driver_take_relayed, driver_finish,     network_fetch,
+                               network_deliver, network_complete, companions_deliver,  companions_record, driver_doubt};
+static event *const faults[] = {companions_begin, companions_abandon, companions_launch, network_fail, network_lose,
+                                network_forge,    tick_early,         compute,           network_break};
 
 #define STEPS  (sizeof steps / sizeof *steps)
 #define FAULTS (sizeof faults / sizeof *faults)
@@ -151,6 +161,7 @@ static event *const faults[] = {companions_begin, companions_abandon, companions
 static uint32_t slowness[STEPS];
 static uint32_t faults_left[FAULTS];
 static uint32_t fault_one_in, marker_slowness;
+static bool is_fragile; /* the last fault is frequent */
 
 static bool try_step(uint32_t kind, uint32_t self, uint32_t other)
 {
@@ -200,7 +211,8 @@ static bool make_any_step(void)
 
 static void make_fault(void)
 {
-    const uint64_t kind = chance_one_in(&sim.chance, 3) ? 0 : chance_below(&sim.chance, FAULTS);
+    const uint64_t favourite = is_fragile && chance_one_in(&sim.chance, 2) ? FAULTS - 1 : 0;
+    const uint64_t kind = chance_one_in(&sim.chance, 3) ? favourite : chance_below(&sim.chance, FAULTS);
     const uint32_t self = (uint32_t)chance_below(&sim.chance, sim.count);
 
     /* Most faults wait until the lane is in use. */
@@ -235,7 +247,7 @@ static bool pass_time(void)
     }
     TRACE("tick\n");
     for (uint32_t i = 0; i < sim.count; i++) {
-        if (!driver_tick(i) && !sim.has_lost) {
+        if (!driver_tick(i) && !sim.has_lost && !sim.has_broken) {
             fail("timeout", "gives up although nothing is lost, as", i, i);
         }
         sim.ranks[i].asleep -= sim.ranks[i].asleep > 0;
@@ -253,6 +265,8 @@ static void draw_programs(void)
                           .unasked = chance_scale(&sim.chance, 200, 6400)};
 
     limits.reserve = chance_between(&sim.chance, 1, limits.pair);
+    limits.failures = (uint32_t)chance_between(&sim.chance, 1, 2);
+    limits.generations = (uint32_t)chance_between(&sim.chance, 1, 6);
     for (uint32_t from = 0; from < sim.count; from++) {
         sim.committed[from].own = (kept_rank){.limits = limits, .rank = from};
         for (uint32_t to = 0; to < sim.count; to++) {
@@ -278,6 +292,7 @@ static void draw_world(void)
     sim.busy_one_in = 2 * (uint32_t)chance_below(&sim.chance, 4);
     sim.bulks_block = chance_one_in(&sim.chance, 2);
     sim.filter_drops = chance_one_in(&sim.chance, 2);
+    sim.reuses_ports = chance_one_in(&sim.chance, 2);
     sim.is_slow = chance_one_in(&sim.chance, 4);
     sim.may_finish = chance_one_in(&sim.chance, 2);
     fault_one_in = (uint32_t)chance_between(&sim.chance, 2, 10) * sim.count;
@@ -289,6 +304,11 @@ static void draw_world(void)
         const uint64_t one_in = faults[i] == network_fail ? 4 : 2;
 
         faults_left[i] = chance_one_in(&sim.chance, one_in) ? (uint32_t)chance_between(&sim.chance, 1, 3) : 0;
+    }
+    is_fragile = chance_one_in(&sim.chance, 3);
+    if (is_fragile) {
+        fault_one_in = 2;
+        faults_left[FAULTS - 1] = (uint32_t)chance_between(&sim.chance, 1, 6);
     }
     faults_left[0] = (uint32_t)chance_below(&sim.chance, 16);
     draw_programs();
@@ -340,6 +360,8 @@ static void print(const void *sum)
     printf("%" PRIu64 " snapshots, %" PRIu64 " abandoned, %" PRIu64 " restores, %" PRIu64 " failures, %" PRIu64
            " losses, %" PRIu64 " timeouts, %" PRIu64 " foreign frames\n",
            t->snapshots, t->abandoned, t->restores, t->failures, t->losses, t->timeouts, t->foreign);
+    printf("%" PRIu64 " errors, %" PRIu64 " pairs found broken, %" PRIu64 " direct pieces after a failure\n", t->errors,
+           t->broken, t->renewed);
 }
 
 int main(int argc, char **argv)

@@ -23,10 +23,14 @@ bool network_send(uint32_t from, uint32_t to, const packet *sent)
     if (network_is_full(from, to) || chance_one_in(&sim.chance, sim.busy_one_in)) {
         return false;
     }
-    if (from > to && sent->head.key == sim.key && !sim.ways[to][from].has_carried) {
-        fail("handshake", "begins a connection to the lower rank", from, to);
+    const kept_rank *own = &sim.ranks[from].image.own;
+
+    if (sent->head.key == kept_key(own, sim.key)) {
+        if (from > to && sim.ways[to][from].carried <= own->generation) {
+            fail("handshake", "begins a connection to the lower rank", from, to);
+        }
+        w->carried = own->generation + 1;
     }
-    w->has_carried = true;
     if (!w->is_filtered) {
         w->packets[w->packet_count++] = *sent;
     }
@@ -40,6 +44,7 @@ void network_close(uint32_t self)
     for (uint32_t to = 0; to < sim.count; to++) {
         way *w = &sim.ways[self][to];
 
+        w->has_error = false;
         for (uint32_t i = 0; i < w->packet_count; i++) {
             if (w->packets[i].source != NULL) {
                 w->packet_count = i;
@@ -110,10 +115,10 @@ bool network_deliver(uint32_t from, uint32_t to)
     for (uint32_t i = 0; i < w->packet_count && !w->is_stuck; i++) {
         packet *p = &w->packets[i];
 
-        if (p->endpoint != sim.ranks[to].endpoint) {
-            if (chance_one_in(&sim.chance, 2)) {
-                (void)network_fail(from, to);
-            }
+        if (p->endpoint != sim.ranks[to].endpoint &&
+            !(sim.reuses_ports && sim.ranks[to].endpoint != 0 && p->kind != PACKET_BULK)) {
+            w->has_error = w->has_error ||
+                           (p->endpoint == sim.ranks[from].image.peers[to].endpoint && chance_one_in(&sim.chance, 2));
         } else if (p->kind == PACKET_BULK ? !land(to, p) : !fill_buffer(to, p)) {
             if (p->kind == PACKET_BULK && !sim.bulks_block) {
                 continue;
@@ -159,6 +164,29 @@ bool network_lose(uint32_t from, uint32_t to)
     return true;
 }
 
+/* The sender gets an error. */
+bool network_break(uint32_t from, uint32_t to)
+{
+    way *w = &sim.ways[from][to];
+    const image *m = &sim.ranks[from].image;
+
+    if (w->packet_count == 0) {
+        return false;
+    }
+    const uint32_t index = (uint32_t)chance_below(&sim.chance, w->packet_count);
+
+    if (w->packets[index].head.key != kept_key(&m->own, sim.key)) {
+        return false;
+    }
+    TRACE("a message from %u to %u fails\n", from, to);
+    remove_packet(w, index);
+    sim.has_broken = true;
+    w->has_broken = true;
+    w->has_error = true;
+    sim.totals->errors++;
+    return true;
+}
+
 /* The endpoint continues to move data until it is closed. */
 bool network_fail(uint32_t self, uint32_t unused)
 {
@@ -173,12 +201,13 @@ bool network_fail(uint32_t self, uint32_t unused)
 bool network_forge(uint32_t from, uint32_t to)
 {
     const peer *p = &sim.ranks[to].image.peers[from];
-    packet forged = {.kind = chance_one_in(&sim.chance, 2) ? PACKET_PIECE : PACKET_SIGNAL,
-                     .head = {.key = sim.key ^ (UINT64_C(1) << chance_below(&sim.chance, 64)),
-                              .from = from,
-                              .taken = p->sent,
-                              .flags = KEPT_HEARD},
-                     .number = p->taken};
+    packet forged = {
+        .kind = chance_one_in(&sim.chance, 2) ? PACKET_PIECE : PACKET_SIGNAL,
+        .head = {.key = kept_key(&sim.ranks[to].image.own, sim.key) ^ (UINT64_C(1) << chance_below(&sim.chance, 64)),
+                 .from = from,
+                 .taken = p->sent,
+                 .flags = KEPT_HEARD},
+        .number = p->taken};
 
     if (from == to || sim.ranks[to].endpoint == 0 || !fill_buffer(to, &forged)) {
         return false;

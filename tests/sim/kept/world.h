@@ -62,7 +62,9 @@ typedef struct peer {
     const outgoing *half_sent;
     uint32_t sent, taken;
     uint32_t endpoint;
+    uint32_t failures; /* in this launch */
     bool is_invited;
+    bool has_asked; /* for a handshake, with the present endpoint */
 } peer;
 
 /* A call of the driver that is half done: a cut may fall here. */
@@ -105,12 +107,15 @@ typedef struct way {
     bool is_near;     /* on one host in this launch */
     bool is_filtered; /* no frame ever passes */
     bool is_stuck;    /* none passes any more */
-    bool has_carried;
+    bool has_broken;  /* a packet was lost with an error */
+    bool has_error;   /* which the sender's endpoint has yet to report */
+    uint32_t carried; /* the generations before this one have had frames, or have ended */
 } way;
 
 typedef struct totals {
     uint64_t events, direct, relayed, repeats, duplicates, early, waits;
     uint64_t snapshots, abandoned, restores, failures, losses, timeouts, foreign;
+    uint64_t errors, broken, renewed;
 } totals;
 
 typedef struct world {
@@ -118,6 +123,7 @@ typedef struct world {
     uint32_t lent_one_in, busy_one_in;
     bool bulks_block; /* nothing overtakes a bulk that has no buffer yet */
     bool filter_drops;
+    bool reuses_ports; /* a rank's new endpoint has the address of its old one */
     bool is_slow;
     bool may_finish;
 
@@ -125,7 +131,7 @@ typedef struct world {
     way ways[RANKS_MAX][RANKS_MAX];
     uint64_t key; /* 0: this launch has no fabric */
     uint32_t endpoints;
-    bool has_lost, has_closed; /* in this launch */
+    bool has_lost, has_broken; /* in this launch: without an error, and with one */
 
     uint64_t attempt;
     bool is_attempt_open;
@@ -152,12 +158,13 @@ bool driver_put(uint32_t self, uint32_t to);
 bool driver_serve(uint32_t self, uint32_t to);
 bool driver_review(uint32_t self, uint32_t unused);
 bool driver_invite(uint32_t self, uint32_t to);
+bool driver_doubt(uint32_t self, uint32_t to);
 bool driver_read(uint32_t self, uint32_t index);
 bool driver_take(uint32_t self, uint32_t index);
 bool driver_take_relayed(uint32_t self, uint32_t unused);
 bool driver_continue(uint32_t self, uint32_t unused);
 bool driver_finish(uint32_t self, uint32_t unused);
-/* false: the core has given the endpoint up. */
+/* false: the core has found that a pair has failed. */
 bool driver_tick(uint32_t self);
 
 /* --- network.c --- */
@@ -169,6 +176,7 @@ bool network_fetch(uint32_t from, uint32_t to);
 bool network_deliver(uint32_t from, uint32_t to);
 bool network_complete(uint32_t self, uint32_t index);
 bool network_lose(uint32_t from, uint32_t to);
+bool network_break(uint32_t from, uint32_t to);
 bool network_fail(uint32_t self, uint32_t unused);
 bool network_forge(uint32_t from, uint32_t to);
 
