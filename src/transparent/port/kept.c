@@ -64,6 +64,11 @@ void kept_addressed(const kept_rank *own, kept_pair *pair, uint32_t peer)
     pair->owes_frame = pair->owes_frame || own->rank < peer;
 }
 
+void kept_refused(const kept_rank *own, kept_pair *pair)
+{
+    pair->failures = (uint8_t)own->limits.failures;
+}
+
 /* ---------------------------------------------------------------- failures */
 
 static void remind(kept_pair *pair)
@@ -84,7 +89,7 @@ void kept_doubt(kept_pair *pair)
 
 void kept_failed(kept_rank *own, kept_pair *pair)
 {
-    own->generation++;
+    own->generation += own->generation < own->limits.generations;
     if (pair != NULL) {
         pair->failures++;
     }

@@ -97,6 +97,8 @@ bool kept_is_allowed(const kept_rank *own, const kept_pair *pair);
 void kept_invite(const kept_rank *own, kept_pair *pair);
 /* After KEPT_ADDRESS: the rank has an endpoint, which has accepted the peer's address. */
 void kept_addressed(const kept_rank *own, kept_pair *pair, uint32_t peer);
+/* The endpoint has refused the address instead, so the pair is not tried again. */
+void kept_refused(const kept_rank *own, kept_pair *pair);
 
 /* ---------------------------------------------------------------- failures */
 

@@ -172,6 +172,7 @@ static void add_address(peer *p, const endpoint_address *address)
         kept_addressed(&pairs.own, &p->pair, rank_of(p));
         p->addressed_at = cairn_monotonic();
     } else if (fabric_failure() == NULL) {
+        kept_refused(&pairs.own, &p->pair);
         warn_of_pair(p, last_loss, false);
     }
 }

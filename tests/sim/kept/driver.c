@@ -428,6 +428,8 @@ static void finish_note(uint32_t self, const relayed *item)
         }
         fail_pair(self, from);
         sim.totals->broken++;
+    } else if (news == KEPT_ADDRESS && sim.ways[self][from].is_filtered && chance_one_in(&sim.chance, 4)) {
+        kept_refused(&m->own, &p->pair);
     } else if (news == KEPT_ADDRESS && open_endpoint(self)) {
         p->endpoint = item->number;
         kept_addressed(&m->own, &p->pair, from);
