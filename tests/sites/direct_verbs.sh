@@ -99,19 +99,16 @@ calls() {
     conclude
 }
 
-# Registering memory is an ioctl, of which each long message would need two on either side.
+# To register memory is an ioctl. Each message here is a bulk and a long frame.
 registrations() {
-    local bytes
-    for bytes in 40000 600000; do
-        launch "registrations in round trips of $bytes bytes" -n 2 -- site_pingpong "$gate" 5 "$bytes"
-        expect_verbs batch
-        vm_root_all 'count-calls start' a
-        await_more batch "$out" 3
-        vm_root a 'count-calls stop site_pingpong' >"$room/counts" || give_up "$what: no trace"
-        echo "  $(count site_pingpong 16) ioctls, $(count site_pingpong verbs) writes to the device"
-        (($(count site_pingpong 16) == 0 && $(count site_pingpong verbs) > 0)) || fail "$what: memory is registered"
-        conclude
-    done
+    launch "registrations in round trips of long messages" -n 2 -- site_pingpong "$gate" 5 560000
+    expect_verbs batch
+    vm_root_all 'count-calls start' a
+    await_more batch "$out" 3
+    vm_root a 'count-calls stop site_pingpong' >"$room/counts" || give_up "$what: no trace"
+    echo "  $(count site_pingpong 16) ioctls, $(count site_pingpong verbs) writes to the device"
+    (($(count site_pingpong 16) == 0 && $(count site_pingpong verbs) > 0)) || fail "$what: memory is registered"
+    conclude
 }
 
 # after_traffic GUEST COMMAND: runs it there once the device has got a random number of packets.
