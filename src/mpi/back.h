@@ -180,8 +180,14 @@ bool back_receive_into(uint32_t from, const back_target *target, void *data, siz
  * ranks are served. Returns whether there was a message. */
 bool back_serve(void);
 /* The same for the front's progress thread. It does nothing while the program is in a call of Cairn,
- * and always returns: the program's next call learns of an error or a rollback. */
-bool back_serve_in_background(void);
+ * and always returns: the program's next call learns of an error or a rollback. `will_doze`: if there
+ * is no message, the front has nothing to do until the next one. */
+bool back_serve_in_background(bool will_doze);
+/* Follows such a call that has found nothing, while other threads may use the back. It sleeps for
+ * `seconds`, or for up to a second if every message is sure to end the sleep. It may return sooner. */
+void back_doze(double seconds);
+/* Ends that sleep, even if it has yet to begin. It comes before any other call after such a one. */
+void back_rouse(void);
 
 /* ---------------------------------------------------------------- flow control */
 

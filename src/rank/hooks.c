@@ -40,6 +40,9 @@ static void timers(cairn_process *p)
 {
     double now = cairn_monotonic();
 
+    if (p->coords != NULL || cairn_stacks_pending(p) != 0) { /* these have timers of their own */
+        cairn_note_need(p);
+    }
     cairn_signals_drive(p, now);
     cairn_kills_drive(p, now);
     cairn_attendance_drive(p);

@@ -38,6 +38,15 @@ static inline uint64_t cairn_monotonic_ns(void)
 #define CAIRN_GAP_SECONDS 1.0
 double cairn_attended(void);
 
+/* The pause between two polls for something that has not happened for `quiet` seconds. It is a
+ * 16th of that time, within the limits; `shortest` counts if they disagree. */
+static inline double cairn_pause_after(double quiet, double shortest, double longest)
+{
+    const double pause = quiet / 16 < longest ? quiet / 16 : longest;
+
+    return pause > shortest ? pause : shortest;
+}
+
 /* Time since 1970. It may jump. */
 static inline uint64_t cairn_wall_ns(void)
 {

@@ -191,7 +191,7 @@ static void rest(unsigned round)
     if (round < spins) {
         return;
     }
-    if (round < spins + YIELD_ROUNDS && no_yields == 0) {
+    if (no_yields == 0 && (round < spins + YIELD_ROUNDS || cairn_keeps_polling(back.process))) {
         const double before = cairn_monotonic();
 
         (void)sched_yield();

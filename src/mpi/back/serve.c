@@ -2,13 +2,16 @@
 #include "mpi/back/parts.h"
 
 #include "rank/runtime/gate.h"
+#include "rank/runtime/messages/channels.h"
 
 #include <setjmp.h>
 
 #define SERVE_MAX    256 /* messages at once: the program may be waiting to make a call */
+#define DOZE_NS      999000000L
 #define POLL_SECONDS 2.0 /* see release_held */
 
 static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
+static enum { DOZE_UNARMED, DOZE_SHORT, DOZE_LONG } next_doze;
 
 void serve_abandon(cairn_status status)
 {
@@ -62,7 +65,15 @@ static bool is_running(void)
            !back.process->finishing;
 }
 
-bool back_serve_in_background(void)
+/* During a snapshot release_held needs its calls, and a replay has messages that no rank sends. */
+static void arm(void)
+{
+    const bool is_sure = cairn_link_arm(back.process->link);
+
+    next_doze = is_sure && !back.process->is_active && !back_is_replaying() ? DOZE_LONG : DOZE_SHORT;
+}
+
+bool back_serve_in_background(bool will_doze)
 {
     jmp_buf end;
     volatile bool served = false;
@@ -73,9 +84,27 @@ bool back_serve_in_background(void)
     background_end = &end;
     if (setjmp(end) == 0) { // NOLINT(cert-err52-cpp): see serve_abandon
         served = is_running() && back_serve();
+        if (will_doze && !served && is_running() && !cairn_has_message(back.process)) {
+            arm();
+        }
     }
     background_end = NULL;
     back.is_serving = false;
     cairn_gate_return(back.process);
     return served;
+}
+
+void back_doze(double seconds)
+{
+    if (next_doze == DOZE_UNARMED) {
+        cairn_sleep(seconds);
+    } else {
+        cairn_link_await(back.process->link, next_doze == DOZE_LONG ? DOZE_NS : (long)(seconds * 1e9));
+    }
+    next_doze = DOZE_UNARMED;
+}
+
+void back_rouse(void)
+{
+    cairn_link_rouse(back.process->link);
 }

@@ -29,20 +29,31 @@ static _Thread_local bool is_counted;
 static unsigned callers;    /* threads that have called */
 static bool has_background; /* the progress thread exists */
 static bool is_background;  /* and has the lock */
+static bool is_dozing;      /* it has left the lock for back_doze */
+static bool has_called;     /* since it has left */
 /* A call that began without the lock has not returned, such as the one that creates the first
  * window. The progress thread stays out until it has. */
 static bool in_unlocked_call;
 
-static inline void take_gate(bool enters)
+static void await_gate(bool enters)
 {
-    if (pthread_mutex_trylock(&gate) == 0) {
-        return;
-    }
     (void)__atomic_add_fetch(&wanted, 1, __ATOMIC_RELAXED);
     (void)__atomic_add_fetch(&entering, enters, __ATOMIC_RELAXED);
     (void)pthread_mutex_lock(&gate);
     (void)__atomic_sub_fetch(&entering, enters, __ATOMIC_RELAXED);
     (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);
+}
+
+static inline void take_gate(bool enters)
+{
+    if (pthread_mutex_trylock(&gate) != 0) {
+        await_gate(enters);
+    }
+    has_called = true;
+    if (is_dozing) {
+        is_dozing = false;
+        back_rouse();
+    }
 }
 
 static threads_absent set_aside(unsigned held)
@@ -132,8 +143,15 @@ bool threads_background_enter(void)
     return true;
 }
 
-void threads_background_leave(void)
+bool threads_have_called(void)
 {
+    return has_called;
+}
+
+void threads_background_leave(bool dozes)
+{
+    is_dozing = dozes;
+    has_called = false;
     is_background = false;
     depth = 0;
     (void)pthread_mutex_unlock(&gate);

@@ -39,7 +39,10 @@ void threads_alone(bool begins); /* the same two, as a call of its own */
 void threads_background_begins(void);
 /* For that thread. It never waits for the lock; false: the program is in a call. */
 bool threads_background_enter(void);
-void threads_background_leave(void);
+/* Whether the program has made a call since that thread has last left. */
+bool threads_have_called(void);
+/* `dozes`: the program's next call has to call back_rouse. */
+void threads_background_leave(bool dozes);
 
 /* The first line of a function that calls a callback of the program: other threads may call MPI until
  * it ends, since the callback may wait for one of them. */

@@ -176,7 +176,13 @@ bool cairn_link_put_back(cairn_link *link);
 
 /* Sleep for less than a second, or until a process of this host has sent something. */
 void cairn_link_rest(cairn_link *link, long nanoseconds);
-void cairn_link_rouse(cairn_link *link); /* ends that, or the next one if there is none. In any thread */
+/* The same, but frames with CAIRN_FLAG_ROUTINE do not end it. */
+void cairn_link_doze(cairn_link *link, long nanoseconds);
+/* Such a doze in two steps, for a thread that sleeps while others use the link. The first returns
+ * whether the second is sure to end when a frame comes. A rest or doze of another thread ends it too. */
+bool cairn_link_arm(cairn_link *link);
+void cairn_link_await(cairn_link *link, long nanoseconds);
+void cairn_link_rouse(cairn_link *link); /* ends a sleep, or the next rest if there is none. In any thread */
 /* Whatever comes ends it, and nothing else is to be looked after: no process is on another host,
  * and nothing is on its way. */
 bool cairn_link_may_rest(const cairn_link *link);

@@ -163,16 +163,40 @@ static bool has_come(const cairn_link *link)
     return link->knocked != NULL && atomic_load(link->knocked);
 }
 
-void cairn_link_rest(cairn_link *link, long nanoseconds)
+static void rest(cairn_link *link, uint32_t how, long nanoseconds)
 {
     cairn_bell *bell = link_bell(link);
 
-    atomic_store(&bell->sleeps, 1);
+    cairn_futex_wake(&bell->sleeps); /* a thread in cairn_link_await has to leave the bell to this one */
+    atomic_store(&bell->sleeps, how);
     if (atomic_exchange(&bell->rung, 0) == 0 && !has_come(link)) {
-        cairn_futex_sleep(&bell->sleeps, nanoseconds);
+        cairn_futex_sleep(&bell->sleeps, how, nanoseconds);
         (void)atomic_exchange(&bell->rung, 0); /* the caller looks at everything next */
     }
     atomic_store_explicit(&bell->sleeps, 0, memory_order_relaxed);
+}
+
+void cairn_link_rest(cairn_link *link, long nanoseconds)
+{
+    rest(link, CAIRN_FUTEX_WAITS, nanoseconds);
+}
+
+void cairn_link_doze(cairn_link *link, long nanoseconds)
+{
+    rest(link, CAIRN_FUTEX_DOZES, nanoseconds);
+}
+
+/* A writer may have missed the new value, but not one that was there at the last call already. */
+bool cairn_link_arm(cairn_link *link)
+{
+    const bool was_armed = atomic_exchange(&link_bell(link)->sleeps, CAIRN_FUTEX_DOZES) == CAIRN_FUTEX_DOZES;
+
+    return was_armed && !has_come(link) && cairn_link_may_rest(link);
+}
+
+void cairn_link_await(cairn_link *link, long nanoseconds)
+{
+    cairn_futex_sleep(&link_bell(link)->sleeps, CAIRN_FUTEX_DOZES, nanoseconds);
 }
 
 void cairn_link_rouse(cairn_link *link)

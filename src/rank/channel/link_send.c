@@ -22,13 +22,15 @@ typedef struct frame_body {
 
 /* The frame is written before the flags are read, but without a fence, which each message would pay
  * for. link_poll.c and cairn_link_rest allow for that. */
-static inline void notify(const cairn_link *link, const link_peer *peer)
+static inline void notify(const cairn_link *link, const link_peer *peer, const cairn_envelope *sent)
 {
     atomic_signal_fence(memory_order_seq_cst);
     if (__builtin_expect(!atomic_load_explicit(&peer->out.lane->is_polled, memory_order_relaxed), 0)) {
         link_knock(link, peer);
     }
-    if (__builtin_expect(atomic_load_explicit(&peer->bell->sleeps, memory_order_relaxed) != 0, 0)) {
+    const uint32_t sleeps = atomic_load_explicit(&peer->bell->sleeps, memory_order_relaxed);
+
+    if (__builtin_expect(sleeps != 0, 0) && (sleeps != CAIRN_FUTEX_DOZES || (sent->flags & CAIRN_FLAG_ROUTINE) == 0)) {
         cairn_futex_wake(&peer->bell->sleeps);
     }
 }
@@ -126,7 +128,7 @@ static bool post_first(cairn_link *link, link_peer *peer, bool last)
         const bool has_space = lane_put(&peer->out, &first->envelope, first + 1,
                                         (size_t)first->length - sizeof(cairn_envelope), NULL, 0, last);
 
-        notify(link, peer);
+        notify(link, peer, &first->envelope);
         if (!has_space) {
             return false;
         }
@@ -355,6 +357,6 @@ cairn_status cairn_link_send(cairn_link *link, uint32_t to, const cairn_envelope
         !lane_put(&peer->out, envelope, vector, link->vector_bytes, payload, body.bytes, false)) {
         return postpone(link, peer, envelope, vector, body);
     }
-    notify(link, peer);
+    notify(link, peer, envelope);
     return CAIRN_OK;
 }

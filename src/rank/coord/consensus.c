@@ -195,7 +195,9 @@ void cairn_consensus_drive(cairn_process *p, double seconds)
     drive_log(p);
     if (!c->failed && now >= c->next_tick) {
         c->next_tick = now + TICK_US;
+        cairn_set_routine(p, true);
         consensus_check(p, cairn_replica_tick(c->replica, now));
+        cairn_set_routine(p, false);
         /* Learners send their requests to the leader, and hear nothing else from it directly. */
         if (c->has_moved && !c->leads && cairn_consensus_leads(p) && c->announce_until < now + CONSENSUS_ANNOUNCE_US) {
             c->announce_until = now + CONSENSUS_ANNOUNCE_US;

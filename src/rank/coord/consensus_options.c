@@ -17,6 +17,9 @@
 /* The same where who dies is replaced: the leader, too, is to be missed soon. */
 #define ELECTION_RECOVER   0.2
 #define BEATS_PER_ELECTION 6
+/* Where a rank's death ends the launch, only a leader that stalls is replaced, and ranks that are
+ * not needed send and answer heartbeats seldom. */
+#define ELECTION_QUIET (8 * CAIRN_QUIET_SECONDS)
 
 /* Levels of the tree up to which these timeouts hold as they are. */
 #define SMALL_DEPTH 3
@@ -55,7 +58,8 @@ uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
 
 mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *group)
 {
-    uint64_t election = election_us(p);
+    const uint64_t least = p->survive || cairn_config_is_set(CONFIG_ELECTION) ? 0 : (uint64_t)(ELECTION_QUIET * 1e6);
+    const uint64_t election = election_us(p) > least ? election_us(p) : least;
     bool leases = cairn_config_number(CONFIG_LEASES, 0.0) > 0.0;
     mp_options o = {.self = p->consensus->self,
                     .count = group->count,
@@ -63,7 +67,7 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
                     .window = WINDOW,
                     .value_max = CONSENSUS_VALUE_MAX,
                     .pipeline = PIPELINE,
-                    .heartbeat = election / BEATS_PER_ELECTION,
+                    .heartbeat = cairn_consensus_heartbeat_us(p),
                     .election = election,
                     .lease = leases ? election / 2 : 0,
                     .backoff_max = size_factor(p->count) > 1.0 ? BACKOFF_MAX : 0,

@@ -57,6 +57,7 @@ static struct {
     uint64_t done; /* at the last update; cairn_progress changes the heartbeat in between */
     uint32_t gained_mib;
     double active_at, ticked_at, next_tick;
+    double ticks_due; /* the fraction of a tick that was left over */
 
     beat_relay relay;
     uint32_t timeout_ticks; /* of the usual length */
@@ -334,10 +335,28 @@ static void pace_root(double began)
     state.relay.timeout_ticks = (uint32_t)fmax(ceil(state.timeout_ticks * TICK_SECONDS / seconds), BEAT_PUBLISHINGS);
 }
 
+/* A rank that is not needed looks less often than once a tick, and makes up for that. Any other
+ * delay counts as one tick, so that a rank that was silent itself blames nobody. */
+static beat_actions make_ticks(cairn_process *p, double elapsed, double length)
+{
+    const double due = state.ticks_due + fmax(1, fmin(elapsed, cairn_next_pause(p, 0)) / length);
+    beat_actions all = {0};
+
+    for (uint32_t i = 0; i < (uint32_t)due; i++) {
+        const beat_actions one = beat_relay_tick(&state.relay);
+
+        all = (beat_actions){all.send || one.send, all.publish || one.publish, all.renew || one.renew};
+    }
+    state.ticks_due = due - floor(due);
+    return all;
+}
+
 static void tick(cairn_process *p, double now)
 {
+    const double elapsed = now - state.ticked_at;
+    const double length = fmax(state.next_tick - state.ticked_at, TICK_SECONDS);
     /* After a long pause of this rank's own, its parent may be gone with the whole launch. */
-    const bool was_paused = now - state.ticked_at > state.timeout_ticks * TICK_SECONDS;
+    const bool was_paused = elapsed > state.timeout_ticks * TICK_SECONDS;
 
     state.ticked_at = now;
     state.next_tick = now + TICK_SECONDS;
@@ -350,7 +369,7 @@ static void tick(cairn_process *p, double now)
         state.paced_incarnation = p->incarnation;
         state.counters = state.summary = (cairn_look){0};
     }
-    const beat_actions actions = beat_relay_tick(&state.relay);
+    const beat_actions actions = make_ticks(p, elapsed, length);
     const bool writes = actions.publish && (state.relay.parent != SPANNING_NONE || needs_file(p));
     const bool withdraws = state.has_detached_file && !beat_relay_is_detached(&state.relay);
     if (((writes || withdraws || was_paused) && cairn_is_superseded(p)) || !write_if_due(p, actions.renew)) {
@@ -373,7 +392,9 @@ static void tick(cairn_process *p, double now)
     if (actions.send) {
         const beat_report report = report_now(p);
 
+        cairn_set_routine(p, true);
         cairn_send_control_bytes(p, state.relay.parent, CONTROL_SUMMARY, 0, &report, sizeof report);
+        cairn_set_routine(p, false);
     }
 }
 

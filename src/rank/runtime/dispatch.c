@@ -309,6 +309,23 @@ static void dispatch_flow(cairn_process *p, const cairn_frame *frame)
     }
 }
 
+/* A frame of one of the modules. What they send in reply to a routine one is routine too. */
+static void take_module_frame(cairn_process *p, const cairn_frame *frame)
+{
+    runtime *own = runtime_of(p);
+    const cairn_envelope *e = frame->envelope;
+    const bool was_routine = own->is_routine;
+
+    own->is_routine = (e->flags & CAIRN_FLAG_ROUTINE) != 0;
+    if (!own->is_routine) {
+        cairn_note_need(p);
+    }
+    if (!p->hooks->frame(p, frame)) {
+        cairn_set_fatal(p, CAIRN_E_PEER, "rank %u sent a message of unknown kind %u", frame->from, e->kind);
+    }
+    own->is_routine = was_routine;
+}
+
 static void take_frame(cairn_process *p, const cairn_frame *frame)
 {
     const cairn_envelope *e = frame->envelope;
@@ -319,14 +336,16 @@ static void take_frame(cairn_process *p, const cairn_frame *frame)
         drop_frame(p, frame);
     } else if (e->kind == CAIRN_KIND_DATA || e->kind == CAIRN_KIND_COLLECTIVE) {
         if (frame->from < p->count) { /* a spare has no channels */
+            runtime_of(p)->job_frames += e->flags == 0 ? 1 : DRIVER_FRAMES;
             dispatch_message(p, frame, e->kind == CAIRN_KIND_DATA ? 0 : 1);
         }
     } else if (e->kind == CAIRN_KIND_FLOW) {
         if (frame->from < p->count) {
+            runtime_of(p)->job_frames += DRIVER_FRAMES;
             dispatch_flow(p, frame);
         }
-    } else if (!p->hooks->frame(p, frame)) {
-        cairn_set_fatal(p, CAIRN_E_PEER, "rank %u sent a message of unknown kind %u", frame->from, e->kind);
+    } else {
+        take_module_frame(p, frame);
     }
 }
 

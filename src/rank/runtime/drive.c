@@ -77,12 +77,12 @@ static long next_sleep(uint32_t slept)
     return slept >= LONG_ROUNDS ? LONG_SLEEP_NS : sleep;
 }
 
-void cairn_rest_alone(cairn_process *p, double seconds)
+void cairn_rest_alone(cairn_process *p, double seconds, bool dozes)
 {
     runtime *own = runtime_of(p);
 
     atomic_store_explicit(&own->is_idle, true, memory_order_relaxed);
-    cairn_link_rest(p->link, (long)(seconds * 1e9));
+    (dozes ? cairn_link_doze : cairn_link_rest)(p->link, (long)(seconds * 1e9));
     atomic_store_explicit(&own->is_idle, false, memory_order_relaxed);
     if (cairn_monotonic() - own->timers_at >= TIMERS_SECONDS) {
         own->timers_at = cairn_monotonic();
@@ -187,10 +187,11 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     const double crowded = own->is_crowded ? crowded_sleep(p, w) : 0.0;
 
     if (crowded > 0.0) {
-        cairn_rest_alone(p, crowded);
+        cairn_rest_alone(p, crowded, false);
     } else if (may_rest) {
         cairn_link_rest(p->link, w->rounds < LONG_ROUNDS ? SLEEP_MAX_NS : LONG_SLEEP_NS);
-    } else if (w->rounds < own->spin_rounds + YIELD_ROUNDS && own->no_yields == 0) {
+    } else if (own->no_yields == 0 &&
+               (w->rounds < own->spin_rounds + YIELD_ROUNDS || (!w->patient && cairn_keeps_polling(p)))) {
         give_core_away(own);
     } else {
         uint32_t slept = w->rounds - own->spin_rounds;
@@ -226,6 +227,11 @@ uint32_t cairn_spins(const cairn_process *p)
 bool cairn_shares_cores(const cairn_process *p)
 {
     return runtime_of(p)->shares_cores;
+}
+
+bool cairn_keeps_polling(const cairn_process *p)
+{
+    return p->layer != NULL && !runtime_of(p)->shares_cores && !cairn_link_may_rest(p->link);
 }
 
 void cairn_spin_less(cairn_process *p, uint32_t rounds)

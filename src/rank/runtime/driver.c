@@ -16,8 +16,9 @@
 #define SLEEP_SLACK_NS  1000
 #define PERIOD_MS       5
 #define PERIOD_BUSY_MS  1
-#define PERIOD_IDLE_MS  100 /* the job's thread wakes more often than that in cairn_idle */
-#define PERIOD_SPARE_MS 100 /* its own thread looks after all */
+#define PERIOD_IDLE_MS  100  /* the job's thread wakes more often than that in cairn_idle */
+#define PERIOD_QUIET_MS 1000 /* the same, once that thread has its longest pause */
+#define PERIOD_SPARE_MS 100  /* its own thread looks after all */
 
 enum { FD_ENDS, FD_WAKE, FD_WATCHED };
 
@@ -46,7 +47,7 @@ static size_t copy_watched(watched_set *set, polled *fds)
     return count;
 }
 
-static int period_ms(cairn_process *p, const polled *fds)
+static int usual_period_ms(cairn_process *p, const polled *fds)
 {
     const runtime *own = runtime_of(p);
 
@@ -60,6 +61,26 @@ static int period_ms(cairn_process *p, const polled *fds)
         return (int)(CAIRN_CROWDED_SECONDS * 1000);
     }
     return p->is_active || own->hurries ? PERIOD_BUSY_MS : PERIOD_MS;
+}
+
+static int period_ms(cairn_process *p, const polled *fds)
+{
+    runtime *own = runtime_of(p);
+    const int usual = usual_period_ms(p, fds);
+
+    if (fds->had_event || p->is_active || own->hurries) {
+        return usual;
+    }
+    atomic_store(&own->is_slow, true); /* first: see cairn_note_need */
+    const double pause = cairn_next_pause(p, 0);
+    const bool is_replaced = pause >= CAIRN_QUIET_SECONDS && atomic_load(&own->is_idle);
+    const int quiet = is_replaced ? PERIOD_QUIET_MS : (int)(pause * 1000);
+
+    if (quiet > usual) {
+        return quiet;
+    }
+    atomic_store(&own->is_slow, false);
+    return usual;
 }
 
 /* Sleeps for a period, or until somebody wants the thread. false: the period is over. */
@@ -88,20 +109,33 @@ static bool sleep_a_while(cairn_process *p, polled *fds)
     return woken || all[FD_WAKE].revents != 0;
 }
 
+static void drive(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+
+    own->job_frames = 0;
+    cairn_drive(p);
+    cairn_drive_incoming(p); /* no receive is about to take what was left */
+    if (own->job_frames >= DRIVER_FRAMES || own->incoming_count > 0 || cairn_link_has_transfers(p->link)) {
+        cairn_note_need(p);
+    }
+}
+
 static void *driver_main(void *argument)
 {
     cairn_process *p = argument;
     polled fds = {0};
 
     while (!atomic_load(&runtime_of(p)->driver_stop)) {
-        bool woken = sleep_a_while(p, &fds);
+        const bool woken = sleep_a_while(p, &fds);
+        const bool was_slow = atomic_exchange(&runtime_of(p)->is_slow, false);
+        const bool was_due = atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed);
 
         /* A job that has driven since the last round does without help, unless somebody asked for
-         * it. */
-        if ((atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed) || woken) && cairn_gate_borrow(p)) {
+         * it or the rounds are rare. */
+        if ((was_due || woken || was_slow) && cairn_gate_borrow(p)) {
             if (p->fatal == CAIRN_OK || p->fatal == CAIRN_E_ROLLBACK) {
-                cairn_drive(p);
-                cairn_drive_incoming(p); /* no receive is about to take what was left */
+                drive(p);
             }
             cairn_gate_return(p);
         } else if (woken) { /* the job's thread is in a call, where it may sleep */
@@ -117,6 +151,7 @@ bool cairn_driver_start(cairn_process *p, cairn_error *error)
     runtime *own = runtime_of(p);
     int failed;
 
+    cairn_quiet_open(p);
     /* Of the job's thread: see cairn_pause. */
     (void)prctl(PR_SET_TIMERSLACK, (unsigned long)SLEEP_SLACK_NS);
     own->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -136,6 +171,9 @@ bool cairn_driver_start(cairn_process *p, cairn_error *error)
 void cairn_driver_hurry(cairn_process *p, bool hurry)
 {
     runtime_of(p)->hurries = hurry;
+    if (hurry) {
+        cairn_note_need(p);
+    }
 }
 
 void cairn_driver_doze(cairn_process *p, bool dozes)

@@ -3,13 +3,11 @@
 #include "rank/runtime/idle.h"
 
 #include "foundation/base/array.h"
-#include "foundation/rundir/config.h"
 #include "rank/runtime/runtime_parts.h"
 
-/* The longest sleep. Heartbeats and the failure detector set its limit. */
+/* The longest sleep of a rank that was needed lately. The failure detector sets the second. */
 #define IDLE_SECONDS    0.05
 #define SURVIVE_SECONDS 0.02
-#define ELECTION_SHARE  (1.0 / 8)
 #define BUSY_SECONDS    0.001 /* during a snapshot, and after the end of a rank */
 #define ALERT_SECONDS   0.3   /* for this long */
 #define SPIN_SECONDS    0.001
@@ -63,17 +61,14 @@ static bool has_event(watched_set *set, const cairn_idling *idling)
 static double longest_sleep(cairn_process *p)
 {
     runtime *own = runtime_of(p);
-
-    if (own->idle_longest <= 0) {
-        const double usual = p->survive ? SURVIVE_SECONDS : IDLE_SECONDS;
-        const double share = cairn_config_number(CONFIG_ELECTION, usual / ELECTION_SHARE) * ELECTION_SHARE;
-
-        own->idle_longest = share < usual ? share : usual;
-    }
+    const double usual = p->survive ? SURVIVE_SECONDS : IDLE_SECONDS;
     const bool is_alert =
         cairn_monotonic() < atomic_load_explicit(&own->end_seen_at, memory_order_relaxed) + ALERT_SECONDS;
 
-    return p->is_active || own->hurries || is_alert ? BUSY_SECONDS : own->idle_longest;
+    if (p->is_active || own->hurries || is_alert) {
+        return BUSY_SECONDS;
+    }
+    return cairn_next_pause(p, usual < own->longest_pause ? usual : own->longest_pause);
 }
 
 /* Long payloads move only while both sides poll. The other side may take long, so the pauses
@@ -117,7 +112,7 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling)
     const double seconds = returns || idling->seconds <= 0 ? 0 : sleep_seconds(p, idling);
 
     if (seconds > 0) {
-        cairn_rest_alone(p, seconds);
+        cairn_rest_alone(p, seconds, seconds > IDLE_SECONDS);
     }
     returns = returns || p->is_active; /* the snapshot may be waiting for a safe point */
     cairn_exit_call(p);

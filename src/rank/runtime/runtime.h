@@ -306,6 +306,21 @@ bool cairn_shares_cores(const cairn_process *p);
 /* Each look at the links costs more from now on: waits spin for so many rounds at most. */
 void cairn_spin_less(cairn_process *p, uint32_t rounds);
 
+/* Whether a long wait goes on polling, as in Open MPI: it is that of an MPI program with a core of
+ * its own, and what it waits for may wake nobody. */
+bool cairn_keeps_polling(const cairn_process *p);
+
+/* ---------------------------------------------------------------- a rank that is not needed */
+
+#define CAIRN_QUIET_SECONDS 0.25 /* the longest pause between two looks for work */
+
+/* There is work, and more may follow: the pauses are the usual ones again. By any thread. */
+void cairn_note_need(cairn_process *p);
+/* The pause until the next look, which is at least the usual one. By any thread. */
+double cairn_next_pause(cairn_process *p, double usual);
+/* The frames that this rank sends meanwhile are heartbeats. Replies to such frames are, too. */
+void cairn_set_routine(cairn_process *p, bool is_routine);
+
 /* ---------------------------------------------------------------- the driver thread */
 
 bool cairn_driver_start(cairn_process *p, cairn_error *error);

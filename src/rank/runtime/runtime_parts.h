@@ -126,7 +126,15 @@ typedef struct runtime {
     watched_set watched;
     uint64_t idle_progress; /* frames in and messages out, and since when there were no more */
     double idle_since;
-    double idle_longest, timers_at;
+    double timers_at;
+
+    /* quiet.c */
+    atomic_bool is_needed; /* since needed_at was set */
+    atomic_bool is_slow;   /* the driver thread sleeps for longer than usual */
+    _Atomic double needed_at;
+    double longest_pause;
+    bool is_routine;
+    uint32_t job_frames; /* taken in during a round of the driver thread; see DRIVER_FRAMES */
 } runtime;
 
 /* The same address: no way to a channel is longer for it. */
@@ -235,8 +243,13 @@ static inline bool is_there(const node *n)
 void cairn_end_incoming(cairn_process *p, uint32_t from);
 
 /* --- drive.c --- */
-/* Sleeps, and takes over the driver thread's timers meanwhile. */
-void cairn_rest_alone(cairn_process *p, double seconds);
+/* Sleeps, and takes over the driver thread's timers meanwhile. `dozes`: routine frames can wait. */
+void cairn_rest_alone(cairn_process *p, double seconds, bool dozes);
+
+/* --- quiet.c --- */
+/* So many short messages may fill a lane, and then their sender needs the driver thread. */
+#define DRIVER_FRAMES 8U
+void cairn_quiet_open(cairn_process *p);
 
 /* --- channels.c --- */
 /* The link is open: the table of channels, and the clocks. */

@@ -88,7 +88,12 @@ void cairn_set_parting(cairn_process *p, bool is_parting)
 
 void cairn_set_active(cairn_process *p, bool is_active)
 {
+    const bool changes = p->is_active != is_active;
+
     p->is_active = is_active;
+    if (changes) {
+        cairn_note_need(p);
+    }
 }
 
 void cairn_set_reports_sends(cairn_process *p, bool reports)

@@ -19,6 +19,7 @@ void cairn_driver_wake(cairn_process *p)
 /* The job's thread drives inside a call, and may sleep there. */
 void cairn_wake(cairn_process *p)
 {
+    cairn_note_need(p);
     if (atomic_load(&p->gate.inside) != 0) {
         cairn_link_rouse(p->link);
     }

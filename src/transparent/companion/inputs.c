@@ -14,6 +14,8 @@
 #include <linux/futex.h>
 
 #define PAUSE_SECONDS 0.1
+#define DOZE_SECONDS  4.0                        /* an agent may be killed before it rings */
+#define RINGING_SLOT  (CAIRN_READS_PER_BELL - 1) /* the agent that gets it rings the bell */
 #define DECK_BYTES    ((uint64_t)1 << 20)
 #define PYTHON_CACHE  "/__pycache__/"
 
@@ -42,7 +44,23 @@ struct cairn_inputs {
     jn_table seen;                     /* the paths that have been queued */
     opened_file *queue;
     size_t first, count, capacity;
+    bool dozes; /* the thread waits for the bell; `reads` is not NULL then */
 };
+
+static void ring(cairn_reads *reads)
+{
+    reads->bell++;
+    (void)syscall(SYS_futex, &reads->bell, FUTEX_WAKE, 1, NULL, NULL, 0);
+}
+
+/* The caller holds `lock`. */
+static void rouse(cairn_inputs *inputs)
+{
+    if (inputs->dozes) {
+        inputs->dozes = false;
+        ring(inputs->reads);
+    }
+}
 
 /* ---------------------------------------------------------------- sets of paths */
 
@@ -197,6 +215,7 @@ void cairn_inputs_note_read(cairn_inputs *inputs, const char *path)
     (void)pthread_mutex_lock(&inputs->lock);
     if (!contains(&inputs->seen, path, strlen(path)) && access(path, R_OK) == 0) {
         enqueue(inputs, path, cairn_wall_ns());
+        rouse(inputs);
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 }
@@ -206,6 +225,7 @@ static void collect(cairn_inputs *inputs)
 {
     cairn_reads *const reads = inputs->reads;
 
+    rouse(inputs); /* no agent would, after the next two lines */
     inputs->bell = reads->bell;
     reads->next = 0; /* so that the same few pages are used */
     for (uint32_t i = 0; i < CAIRN_COUNT_OF(reads->states); i++) {
@@ -248,11 +268,33 @@ static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *err
     return status;
 }
 
+/* After a whole pause without an open, the next one is made to ring the bell. Returns the next pause. */
+static double look(cairn_inputs *inputs)
+{
+    cairn_reads *const reads = inputs->reads;
+
+    (void)pthread_mutex_lock(&inputs->examining);
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool was_quiet = reads->next == (inputs->dozes ? RINGING_SLOT : 0);
+
+    inputs->dozes = false;
+    (void)pthread_mutex_unlock(&inputs->lock);
+    (void)catch_up(inputs, true, NULL);
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool dozes =
+        was_quiet && inputs->count == 0 && atomic_compare_exchange_strong(&reads->next, &(uint32_t){0}, RINGING_SLOT);
+
+    inputs->dozes = dozes;
+    (void)pthread_mutex_unlock(&inputs->lock);
+    (void)pthread_mutex_unlock(&inputs->examining);
+    return dozes ? DOZE_SECONDS : PAUSE_SECONDS;
+}
+
 static void *follow(void *context)
 {
     cairn_inputs *const inputs = context;
     _Atomic uint32_t *const bell = &inputs->reads->bell;
-    const struct timespec pause = cairn_timespec(PAUSE_SECONDS);
+    struct timespec pause = cairn_timespec(PAUSE_SECONDS);
 
     /* A read allocates the pages that are mostly used, so that no open has to. */
     for (uint32_t i = 0; i < CAIRN_READS_PER_BELL; i++) {
@@ -261,9 +303,7 @@ static void *follow(void *context)
     for (uint32_t seen = 0; !inputs->is_ending;) {
         (void)syscall(SYS_futex, bell, FUTEX_WAIT, seen, &pause, NULL, 0);
         seen = *bell;
-        (void)pthread_mutex_lock(&inputs->examining);
-        (void)catch_up(inputs, true, NULL);
-        (void)pthread_mutex_unlock(&inputs->examining);
+        pause = cairn_timespec(look(inputs));
     }
     return NULL;
 }
@@ -300,8 +340,7 @@ void cairn_inputs_unwatch(cairn_inputs *inputs)
         return;
     }
     inputs->is_ending = true;
-    inputs->reads->bell++;
-    (void)syscall(SYS_futex, &inputs->reads->bell, FUTEX_WAKE, 1, NULL, NULL, 0);
+    ring(inputs->reads);
     (void)pthread_join(inputs->thread, NULL);
     (void)pthread_mutex_lock(&inputs->examining);
     (void)catch_up(inputs, false, NULL);

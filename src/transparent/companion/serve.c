@@ -6,7 +6,6 @@
 #include "transparent/companion/companion.h"
 
 #include "foundation/base/array.h"
-#include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
 #include "rank/membership/membership.h"
@@ -15,14 +14,12 @@
 #include "transparent/companion/pause.h"
 #include "transparent/companion/script.h"
 
-#include <errno.h>
+#include <math.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/timerfd.h>
-#include <unistd.h>
 
-#define TICK_SECONDS     0.25
-#define SIGNALS_SECONDS  1.0 /* between two looks for them, on another host than the supervisor */
+#define TICK_SECONDS     0.25 /* a tick has no timer, but follows the first wait that ends after this */
+#define SIGNALS_SECONDS  1.0  /* between two looks for them, on another host than the supervisor */
 #define TICKS_PER_SAMPLE 4
 /* When the run ends, the other programs may be about to print why. mpirun gives them as long. */
 #define LAST_WORDS_SECONDS 1.0
@@ -50,11 +47,11 @@ typedef struct note {
     companion_warning warning; /* only in NOTE_WARNING and NOTE_OBSTACLE */
 } note;
 
-enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_REQUESTS, POLL_COUNT };
+enum { POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_REQUESTS, POLL_COUNT };
 
 typedef struct loop {
     companion *c;
-    int timer;
+    double tick_at;
     uint64_t ticks;
     cairn_relay_phase phase; /* when it was last looked at */
     bool has_told_mpi, has_told_done;
@@ -297,9 +294,8 @@ static cairn_status pass_signals(loop *l)
 static cairn_status tick(loop *l)
 {
     companion *const c = l->c;
-    uint64_t expirations = 0;
 
-    (void)!read(l->timer, &expirations, sizeof expirations);
+    l->tick_at = fmax(l->tick_at + TICK_SECONDS, cairn_monotonic() + (TICK_SECONDS / 2));
     if (l->ticks++ % TICKS_PER_SAMPLE == 0) {
         program_sample(c);
     }
@@ -328,7 +324,6 @@ static cairn_status wait_for_events(loop *l)
     companion *const c = l->c;
     const program *const own = &c->program;
     struct pollfd fds[POLL_COUNT] = {
-        [POLL_TICK] = {.fd = l->timer, .events = POLLIN},
         [POLL_HOLD] = {.fd = c->hold.timer, .events = POLLIN},
         [POLL_REQUESTS] = {.fd = c->is_script ? cairn_beat_descriptor() : -1, .events = POLLIN},
         [POLL_OUTPUT] = {.fd = c->is_ending ? -1 : cairn_streams_descriptor(c->streams), .events = POLLIN},
@@ -359,7 +354,7 @@ static cairn_status wait_for_events(loop *l)
         l->phase = phase;
         (void)program_observe(c);
     }
-    return fds[POLL_TICK].revents != 0 ? tick(l) : CAIRN_OK;
+    return cairn_monotonic() >= l->tick_at ? tick(l) : CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- the handlers */
@@ -430,26 +425,13 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
 cairn_status serve_program(companion *c)
 {
     static const cairn_handlers handlers = {.on_message = on_message, .on_idle = on_idle};
-    const struct itimerspec period = {.it_interval = cairn_timespec(TICK_SECONDS),
-                                      .it_value = cairn_timespec(TICK_SECONDS)};
-    loop l = {.c = c,
-              .timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK),
-              .with_mpi = NO_RANK,
-              .done_without_mpi = NO_RANK};
+    loop l = {.c = c, .tick_at = cairn_monotonic() + TICK_SECONDS, .with_mpi = NO_RANK, .done_without_mpi = NO_RANK};
 
-    if (l.timer < 0 || timerfd_settime(l.timer, 0, &period, NULL) != 0) {
-        const int cause = errno;
-
-        cairn_close(&l.timer);
-        cairn_enter(c->process);
-        return cairn_say(c->process, CAIRN_E_IO, "timerfd: %s", strerror(cause));
-    }
     if (c->rank == 0) { /* a rollback removes all obstacles */
         obstacles_withdraw(c);
     }
     c->stacks.request = 0; /* the new program has not been asked */
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
     free(l.signals.known);
-    cairn_close(&l.timer);
     return status;
 }

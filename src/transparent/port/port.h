@@ -98,6 +98,7 @@ typedef struct port_header {
     /* The program writes these too. */
     _Alignas(STAMPED_LINE) _Atomic uint64_t clock;
     _Alignas(STAMPED_LINE) _Atomic uint32_t sleeps; /* a futex (channel/bell.h) */
+    _Atomic uint32_t parked; /* another, of transparent/remote/background.c; a restore clears it */
 
     stamped_control up, down;
     char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */

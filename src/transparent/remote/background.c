@@ -5,6 +5,7 @@
 
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
+#include "rank/channel/bell.h"
 #include "transparent/remote/direct.h"
 
 #include <signal.h>
@@ -12,16 +13,16 @@
 /* The pause is short after progress, and doubles from there. */
 #define PAUSE_MIN_SECONDS 30e-6
 #define PAUSE_MAX_SECONDS 0.004
-#define KEPT_SECONDS      0.05 /* between two looks at pieces that have left, and are only kept */
+#define STALLED_SECONDS   0.25 /* the longest pause, for sends whose receivers compute too */
+#define KEPT_SECONDS      1.0  /* between two looks at pieces that have left, and are only kept */
 
 static pthread_t thread;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t is_needed;
 static bool is_started, has_ended;
 
 typedef enum work { WORK_NONE, WORK_KEPT, WORK_URGENT } work;
 
-static work parked_with = WORK_URGENT; /* the thread waits for the condition unless it is that */
+static work parked_with = WORK_URGENT; /* a call that leaves more work than this wakes the thread */
 
 static inline work present_work(void)
 {
@@ -49,24 +50,51 @@ static bool make_progress(void)
     return has_taken || has_put;
 }
 
-static void park(work left)
+/* Sleeps without the lock. The futex is in the port, so that a restore ends the sleep; an earlier
+ * restore is noticed by the poll. Returns whether there may be new work. */
+static bool park(double seconds)
 {
-    parked_with = left;
-    if (left == WORK_NONE) {
-        (void)pthread_cond_wait(&is_needed, &lock);
-    } else {
-        const struct timespec until = cairn_timespec(cairn_monotonic() + KEPT_SECONDS);
+    _Atomic uint32_t *const parked = &remote_port.header->parked;
 
-        if (pthread_cond_timedwait(&is_needed, &lock, &until) != 0 && !has_ended) {
-            (void)make_progress();
+    atomic_store(parked, CAIRN_FUTEX_DOZES);
+    const work before = present_work();
+    const bool has_moved = before != WORK_NONE && make_progress();
+
+    if (before == WORK_URGENT ? has_moved : present_work() > before) {
+        return true;
+    }
+    const struct timespec time = cairn_timespec(before == WORK_URGENT ? seconds : KEPT_SECONDS);
+
+    parked_with = before == WORK_NONE ? WORK_NONE : WORK_KEPT;
+    (void)pthread_mutex_unlock(&lock);
+    (void)syscall(SYS_futex, parked, FUTEX_WAIT, CAIRN_FUTEX_DOZES, before == WORK_NONE ? NULL : &time, NULL, 0);
+    (void)pthread_mutex_lock(&lock);
+    parked_with = WORK_URGENT;
+    return atomic_load(parked) == 0;
+}
+
+/* Works until the thread should pause without the lock. Returns whether anything has moved. */
+static bool work_a_while(double *moved_at)
+{
+    while (!has_ended) {
+        const double pause = cairn_pause_after(cairn_monotonic() - *moved_at, 0, STALLED_SECONDS);
+        const bool polls = present_work() == WORK_URGENT && pause <= PAUSE_MAX_SECONDS;
+
+        if (polls ? make_progress() : park(pause)) {
+            *moved_at = cairn_monotonic();
+            return polls;
+        }
+        if (polls) {
+            break;
         }
     }
-    parked_with = WORK_URGENT;
+    return false;
 }
 
 static void *run(void *unused)
 {
     double pause = PAUSE_MAX_SECONDS;
+    double moved_at = cairn_monotonic();
     sigset_t fault;
 
     (void)unused;
@@ -77,14 +105,10 @@ static void *run(void *unused)
         cairn_sleep(pause);
         pause = 2 * pause < PAUSE_MAX_SECONDS ? 2 * pause : PAUSE_MAX_SECONDS;
         if (pthread_mutex_trylock(&lock) != 0) {
+            moved_at = cairn_monotonic(); /* the program is in a call, and may begin a send */
             continue;
         }
-        if (!has_ended && present_work() == WORK_URGENT) {
-            pause = make_progress() ? PAUSE_MIN_SECONDS : pause;
-        } else if (!has_ended) {
-            park(present_work());
-            pause = PAUSE_MAX_SECONDS;
-        }
+        pause = work_a_while(&moved_at) ? PAUSE_MIN_SECONDS : pause;
         ends = has_ended;
         (void)pthread_mutex_unlock(&lock);
     }
@@ -107,11 +131,10 @@ static __attribute__((noinline)) void leave_with_work(void)
     if (is_started) {
         if (present_work() > parked_with) {
             parked_with = WORK_URGENT;
-            (void)pthread_cond_signal(&is_needed);
+            cairn_futex_wake(&remote_port.header->parked);
         }
         (void)pthread_mutex_unlock(&lock);
     } else {
-        cairn_condition_init(&is_needed);
         const int error = cairn_thread_start(&thread, run, NULL);
 
         if (error != 0) {
@@ -133,7 +156,7 @@ void background_end(void)
     if (is_started) {
         (void)pthread_mutex_lock(&lock);
         has_ended = true;
-        (void)pthread_cond_signal(&is_needed);
+        cairn_futex_wake(&remote_port.header->parked);
         (void)pthread_mutex_unlock(&lock);
         (void)pthread_join(thread, NULL);
         is_started = false;

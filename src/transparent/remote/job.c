@@ -1,10 +1,12 @@
 /* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
+#include "rank/channel/bell.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
+#define DOZE_NS   999000000L
 
 static const back_events *front;
 static uint64_t run;
@@ -104,9 +106,33 @@ bool back_serve(void)
     return served > 0;
 }
 
-bool back_serve_in_background(void)
+/* The doze is announced before the last poll, so a writer that this poll misses will end it. */
+bool back_serve_in_background(bool will_doze)
 {
-    return back_serve();
+    if (will_doze) {
+        atomic_store(&remote_port.header->sleeps, CAIRN_FUTEX_DOZES);
+    }
+    const bool has_served = back_serve();
+
+    if (will_doze && has_served) {
+        atomic_store(&remote_port.header->sleeps, 0);
+    }
+    return has_served;
+}
+
+/* A restore ends the sleep too, since the new port has 0 in the futex. */
+void back_doze(double seconds)
+{
+    port_header *const header = remote_port.header;
+
+    cairn_futex_sleep(&header->sleeps, CAIRN_FUTEX_DOZES, header->needs_polling ? (long)(seconds * 1e9) : DOZE_NS);
+}
+
+void back_rouse(void)
+{
+    if (remote_port.header != NULL) { /* or this is a forked child */
+        cairn_futex_wake(&remote_port.header->sleeps);
+    }
 }
 
 void back_trace_call(const char *function)

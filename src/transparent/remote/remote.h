@@ -186,6 +186,7 @@ typedef struct waiter {
     uint32_t rounds;
     bool is_armed, has_slept;
     double since;
+    double ring_at; /* when a wait that spins rings the companion next */
 } waiter;
 
 /* Makes progress, or else spins or sleeps a little. A wait calls it until it is over, then

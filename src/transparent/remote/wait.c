@@ -1,7 +1,7 @@
 /* A rank with a core of its own spins while it waits for a lane, as Open MPI does, and sleeps only
  * after a while. For a piece through the companions it sleeps at once, because its own needs the
- * core to poll. The fabric wakes nobody, so with an endpoint a sleep is a share of the wait so
- * far. */
+ * core to poll. The fabric wakes nobody, so a rank with an endpoint spins for as long as no other
+ * process wants its core, and otherwise sleeps for a share of the wait so far. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/arch/core.h"
@@ -78,7 +78,7 @@ static void sleep_soon(waiter *w, long nanoseconds, bool rings)
         if (!w->has_slept) {
             atomic_fetch_add_explicit(&header->waits, 1, memory_order_relaxed);
         }
-        atomic_store(&header->sleeps, 1);
+        atomic_store(&header->sleeps, CAIRN_FUTEX_WAITS);
         w->is_armed = true;
         return;
     }
@@ -87,7 +87,7 @@ static void sleep_soon(waiter *w, long nanoseconds, bool rings)
         remote_ring_companion();
     }
     if (atomic_load(&header->sleeps) != 0) { /* or the companion has taken the core, and is done */
-        cairn_futex_sleep(&header->sleeps, nanoseconds);
+        cairn_futex_sleep(&header->sleeps, CAIRN_FUTEX_WAITS, nanoseconds);
     }
     w->has_slept = true;
     wait_end(w);
@@ -98,6 +98,13 @@ static bool needs_companion(uint32_t awaited, double elapsed)
 {
     return remote_port.header->needs_polling &&
            (!fabric_is_open() || elapsed > FABRIC_RING_SECONDS || routes_are_relayed(awaited));
+}
+
+static long fabric_pause_ns(double elapsed)
+{
+    const long share = FABRIC_SLEEP_MIN_NS + (long)(elapsed * FABRIC_SLEEP_SHARE * 1e9);
+
+    return share < FABRIC_SLEEP_MAX_NS ? share : FABRIC_SLEEP_MAX_NS;
 }
 
 static void rest(waiter *w, bool may_spin, long longest_ns)
@@ -111,19 +118,28 @@ static void rest(waiter *w, bool may_spin, long longest_ns)
     if (may_spin && elapsed < YIELD_SECONDS) {
         return;
     }
-    if ((may_spin || direct_reaches(w->awaited)) && elapsed < SPIN_SECONDS && now > shy_until && !w->is_armed) {
+    const bool may_yield = now > shy_until && !w->is_armed;
+
+    if (may_yield && (may_spin || direct_reaches(w->awaited)) && elapsed < SPIN_SECONDS) {
         yield(now);
         return;
     }
     const bool is_receiving = w->is_fetching || (w->wanted != NULL && w->wanted->is_described);
     const bool is_asked = !is_receiving && stacks_answer(now);
+
+    if (may_yield && may_spin && fabric_is_open()) {
+        if (now >= w->ring_at) { /* for a marker, or a piece through the companions */
+            w->ring_at = now + ((double)fabric_pause_ns(elapsed) * 1e-9);
+            remote_ring_companion();
+        }
+        yield(now);
+        return;
+    }
     long nanoseconds = elapsed < LONG_SECONDS || is_asked ? SLEEP_NS : SLEEP_LONG_NS;
 
     nanoseconds = outbox_is_empty() ? nanoseconds : SLEEP_SPACE_NS;
     if (fabric_is_open()) {
-        const long share = FABRIC_SLEEP_MIN_NS + (long)(elapsed * FABRIC_SLEEP_SHARE * 1e9);
-
-        nanoseconds = share < FABRIC_SLEEP_MAX_NS ? share : FABRIC_SLEEP_MAX_NS;
+        nanoseconds = fabric_pause_ns(elapsed);
     }
     sleep_soon(w, nanoseconds < longest_ns ? nanoseconds : longest_ns, needs_companion(w->awaited, elapsed));
 }

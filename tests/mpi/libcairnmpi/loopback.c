@@ -161,9 +161,19 @@ bool back_serve(void)
     return has_message;
 }
 
-bool back_serve_in_background(void)
+bool back_serve_in_background(bool will_doze)
 {
+    (void)will_doze;
     return back_serve();
+}
+
+void back_doze(double seconds)
+{
+    (void)nanosleep(&(struct timespec){.tv_nsec = (long)(seconds * 1e9)}, NULL);
+}
+
+void back_rouse(void)
+{
 }
 
 /* ---------------------------------------------------------------- shared memory */

@@ -466,6 +466,7 @@ void cairn_tables_drive(cairn_process *p, double seconds)
     if (t->failed) {
         end_failed(t);
     } else if (t->copies != NULL && p->self < p->count) {
+        cairn_note_need(p); /* replicas have timers of their own */
         tables_drive_session(p, now);
         open_copies(p, now);
         for (table_copy *c = t->copies; c != NULL && !t->failed; c = c->next) {

@@ -16,6 +16,9 @@
 /* One order is usually followed by more, so the pause is short after each, and grows from there. */
 #define PAUSE_MIN_SECONDS 20e-6
 #define PAUSE_MAX_SECONDS 2e-3
+/* When neither orders nor calls of the program come, the thread dozes until a message wakes it.
+ * Those of other hosts cannot, and an origin may visit many ranks in turn, so they are polled for. */
+#define DOZE_MAX_SECONDS 0.02
 
 static pthread_t thread;
 static bool is_started;
@@ -45,29 +48,43 @@ static bool await_need(void)
     return is_needed;
 }
 
+typedef enum outcome { HAS_SERVED, IS_BUSY, MAY_DOZE } outcome;
+
 /* A message may advance a nonblocking reduction. If the program has operations of its own, that
  * must happen in the program's threads. */
-static bool serve(void)
+static outcome serve(bool is_quiet)
 {
-    bool served;
-
     if (!threads_background_enter()) {
-        return false;
+        return IS_BUSY;
     }
-    served = !(types_have_program_ops() && schedule_under_way()) && back_serve_in_background();
-    threads_background_leave();
-    return served;
+    const bool has_schedule = schedule_under_way(); /* it also advances when a send is complete */
+    const bool will_doze = is_quiet && !has_schedule && !threads_have_called();
+    const bool served = !(has_schedule && types_have_program_ops()) && back_serve_in_background(will_doze);
+
+    threads_background_leave(will_doze && !served);
+    if (served) {
+        return HAS_SERVED;
+    }
+    return will_doze ? MAY_DOZE : IS_BUSY;
 }
 
 static void *run(void *unused)
 {
     double pause = PAUSE_MAX_SECONDS;
+    double busy_at = cairn_monotonic();
 
     (void)unused;
     while (await_need()) {
-        cairn_sleep(pause);
-        pause = serve() ? PAUSE_MIN_SECONDS : 1.25 * pause;
+        const outcome found = serve(pause >= PAUSE_MAX_SECONDS);
+
+        if (found == MAY_DOZE) {
+            back_doze(cairn_pause_after(cairn_monotonic() - busy_at, PAUSE_MAX_SECONDS, DOZE_MAX_SECONDS));
+            continue;
+        }
+        pause = found == HAS_SERVED ? PAUSE_MIN_SECONDS : 1.25 * pause;
         pause = pause < PAUSE_MAX_SECONDS ? pause : PAUSE_MAX_SECONDS;
+        busy_at = cairn_monotonic();
+        cairn_sleep(pause);
     }
     return NULL;
 }

@@ -189,6 +189,7 @@ void cairn_channels_release_held(cairn_process *p, uint32_t from, bool (*stays)(
     for (channel *c = first; c < end; c++) {
         while (c->held.first != NULL && !stays(p, c->held.first)) {
             box_push(table, c, cairn_queue_pop(&c->held));
+            cairn_link_rouse(p->link); /* the progress thread of libcairnmpi may be dozing */
         }
     }
 }

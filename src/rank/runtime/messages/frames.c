@@ -41,6 +41,7 @@ static cairn_envelope envelope_of(const cairn_process *p, const cairn_outgoing *
                             .incarnation = p->incarnation,
                             .tag = frame->tag,
                             .kind = (uint8_t)frame->kind,
+                            .flags = runtime_of(p)->is_routine ? CAIRN_FLAG_ROUTINE : 0,
                             .vector = (uint16_t)(p->vector != NULL ? p->count : 0),
                             .magic = CAIRN_MAGIC};
 }
@@ -58,6 +59,9 @@ static cairn_status send_any_length(cairn_process *p, uint32_t to, const cairn_e
     if (runtime_of(p)->is_parting && whole->kind != CAIRN_KIND_SPREAD &&
         (whole->kind != CAIRN_KIND_CONTROL || (whole->tag != CONTROL_LEAVING && whole->tag != CONTROL_END))) {
         return CAIRN_OK;
+    }
+    if ((whole->flags & CAIRN_FLAG_ROUTINE) == 0 && whole->kind != CAIRN_KIND_FLOW) {
+        cairn_note_need(p); /* for the reply */
     }
     if (whole->bytes <= max) {
         return cairn_link_send(p->link, to, whole, vector, payload);

@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "rank/channel/bell.h"
 #include "rank/runtime/idle.h"
 #include "rank/snapshot/checkpoint.h"
 
@@ -257,8 +258,13 @@ static cairn_idling plan_idling(cairn_relay *relay, double now)
 {
     const port_header *header = relay->own.header;
     const uint32_t waits = header->waits;
-    const bool program_waits = header->sleeps != 0;
-    cairn_idling idling = {.seconds = header->needs_polling ? POLL_SECONDS : RETURN_SECONDS,
+    const bool program_waits = header->sleeps == CAIRN_FUTEX_WAITS;
+
+    if (relay->has_moved) {
+        cairn_note_need(relay->process);
+    }
+    cairn_idling idling = {.seconds =
+                               cairn_next_pause(relay->process, header->needs_polling ? POLL_SECONDS : RETURN_SECONDS),
                            .has_core = program_waits && !header->is_oversubscribed};
 
     if (relay->has_moved || waits != relay->waits) {

@@ -41,7 +41,7 @@ void cairn_relay_cut(cairn_relay *relay, uint64_t attempt);
 cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *message, const void *payload);
 /* For cairn_handlers.on_idle, and the only place where a companion waits. It carries messages until
  * the runtime needs the thread, one of these descriptors has an event, or the report changes; and
- * for at most a tenth of a second. */
+ * for at most 0.05 s and one pause of the runtime (cairn_next_pause). */
 cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t count);
 /* All that the program has sent has left this rank. */
 bool cairn_relay_is_drained(const cairn_relay *relay);
