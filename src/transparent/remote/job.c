@@ -110,7 +110,10 @@ bool back_serve(void)
 bool back_serve_in_background(bool will_doze)
 {
     if (will_doze) {
+        remote_enter();
+        wait_before_doze();
         atomic_store(&remote_port.header->sleeps, CAIRN_FUTEX_DOZES);
+        remote_leave();
     }
     const bool has_served = back_serve();
 

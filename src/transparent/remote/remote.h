@@ -197,6 +197,7 @@ void wait_end(waiter *w);
 void wait_hit(void);
 void wait_missed(const back_sending *offer);
 void wait_yielded(void);
+void wait_before_doze(void);
 void wait_idle(void);
 
 /* ---------------------------------------------------------------- background.c */

@@ -229,6 +229,17 @@ void wait_yielded(void)
     polls.has_yielded = true;
 }
 
+/* The polls for a window ring the companion only if it may have an order. */
+void wait_before_doze(void)
+{
+    for (uint32_t rank = 0; rank < back_size(); rank++) {
+        if (rank != back_rank() && routes_are_relayed(rank)) {
+            return;
+        }
+    }
+    polls.ring_at = cairn_monotonic() + FABRIC_RING_SECONDS;
+}
+
 /* The front polls again after each call, so this needs no poll between announcing and sleeping. */
 void wait_idle(void)
 {

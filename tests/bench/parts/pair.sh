@@ -100,6 +100,8 @@ bench_pair() {
     where='two hosts' program=("$build/bin/mpi_calls")
     by_name=yes pair_rows 'round trip of 8 B' '<=1.25' 'round trip of 8 KiB' '<=1.25' 'round trip of 4 MiB' '<=1.25' \
         'Allreduce 8 B' '<=1.25' 'Allreduce 1 MiB' '<=1.25' 'Bcast 1 MiB' '<=1.25'
+    program=("$build/bin/mpi_idle" first)
+    pair_rows 'round trip after a wait of 200 ms' '<=1.25'
     if [ "${ways[0]}" = transparent ]; then
         ways=(transparent)
         pair_lammps
