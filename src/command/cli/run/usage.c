@@ -171,7 +171,7 @@ static const cairn_usage_row rows[] = {
     USAGE_TERM("CAIRN_LIVENESS_PORTS", "FIRST-LAST: TCP and UDP ports for failure detection (default: any)"),
     USAGE_TERM("CAIRN_LIVENESS_INTERFACE", "their network interface (default: loopback on one host, else all)"),
     USAGE_TERM("CAIRN_LOST_AFTER", "seconds without a heartbeat after which a rank is lost"),
-    USAGE_TERM("CAIRN_ELECTION", "seconds without a leader before an election starts (default 0.4)"),
+    USAGE_TERM("CAIRN_ELECTION", "seconds without a leader before an election starts (default 2)"),
     USAGE_PARAGRAPH("`man cairn` lists all variables."),
     USAGE_END,
 };
