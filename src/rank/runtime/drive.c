@@ -231,7 +231,7 @@ bool cairn_shares_cores(const cairn_process *p)
 
 bool cairn_keeps_polling(const cairn_process *p)
 {
-    return p->layer != NULL && !runtime_of(p)->shares_cores && !cairn_link_may_rest(p->link);
+    return p->layer != NULL && !runtime_of(p)->shares_cores && !p->is_active && !cairn_link_may_rest(p->link);
 }
 
 void cairn_spin_less(cairn_process *p, uint32_t rounds)

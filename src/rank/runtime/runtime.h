@@ -307,7 +307,7 @@ bool cairn_shares_cores(const cairn_process *p);
 void cairn_spin_less(cairn_process *p, uint32_t rounds);
 
 /* Whether a long wait goes on polling, as in Open MPI: it is that of an MPI program with a core of
- * its own, and what it waits for may wake nobody. */
+ * its own, what it waits for may wake nobody, and no snapshot needs the core. */
 bool cairn_keeps_polling(const cairn_process *p);
 
 /* ---------------------------------------------------------------- a rank that is not needed */
