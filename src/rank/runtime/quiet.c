@@ -21,19 +21,6 @@ void cairn_quiet_open(cairn_process *p)
     }
 }
 
-/* The driver thread sets is_slow before it reads is_needed, so one of the two sees the other. */
-void cairn_note_need(cairn_process *p)
-{
-    runtime *own = runtime_of(p);
-
-    if (!atomic_load(&own->is_needed)) {
-        atomic_store(&own->is_needed, true);
-    }
-    if (atomic_load(&own->is_slow) && atomic_exchange(&own->is_slow, false)) {
-        cairn_driver_wake(p);
-    }
-}
-
 double cairn_next_pause(cairn_process *p, double usual)
 {
     runtime *own = runtime_of(p);

@@ -2,9 +2,10 @@
  *
  * + table.c        the channels that are in use
  *   gate.c         the gate, for threads other than that of the job
+ *   wake.c         what wakes the driver thread
+ *   quiet.c        how long a rank pauses that is not needed
  *   self.c         who this process is, how it stands, its clocks
  *   hosts.c        the host of each rank
- *   wake.c         what wakes the driver thread
  *   writer.c       the thread that makes things durable
  *   tracing.c      what the trace is told
  * + frames.c       to other runtimes: one, all, or in fragments

@@ -16,6 +16,19 @@ void cairn_driver_wake(cairn_process *p)
     }
 }
 
+/* The driver thread sets is_slow before it reads is_needed, so one of the two sees the other. */
+void cairn_note_need(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+
+    if (!atomic_load(&own->is_needed)) {
+        atomic_store(&own->is_needed, true);
+    }
+    if (atomic_load(&own->is_slow) && atomic_exchange(&own->is_slow, false)) {
+        cairn_driver_wake(p);
+    }
+}
+
 /* The job's thread drives inside a call, and may sleep there. */
 void cairn_wake(cairn_process *p)
 {
