@@ -26,7 +26,8 @@
 
 #define BACK_ANY UINT32_MAX /* any sender */
 
-#define BACK_STATE_BYTES_MIN 8 /* what back_events.save writes if there is no message */
+#define BACK_STATE_BYTES_MIN 8    /* what back_events.save writes if there is no message */
+#define BACK_POST_BYTES      3992 /* the longest message for back_post */
 
 /* Each back defines these for itself. */
 typedef struct back_sending back_sending;   /* a send that still reads the caller's buffer */
@@ -123,7 +124,10 @@ cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 /* Sends the bytes and a word of the front's. Returns when the buffer may be reused, which does not
  * depend on a receive. */
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* The same without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
+/* The same for a short message, which the back copies if the receiver has no space for it. The caller
+ * limits how many there are. */
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* back_send without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* The same for MPI_Bsend: the send completes even if the receiver makes no call. */
 back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes);

@@ -17,7 +17,13 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
     require(cairn_send(back.process, to, word, data, bytes), "sending");
 }
 
-back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+/* It fits a frame, which the link copies. */
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_send(to, word, data, bytes);
+}
+
+static __attribute__((noinline)) back_sending *begin_long(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     cairn_request *request = NULL;
 
@@ -29,6 +35,15 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     }
     require(cairn_isend(back.process, to, word, data, bytes, &request), "sending");
     return (back_sending *)(void *)request;
+}
+
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (bytes > BACK_POST_BYTES) {
+        return begin_long(to, word, data, bytes);
+    }
+    back_post(to, word, data, bytes);
+    return NULL;
 }
 
 /* The receiver's driver thread takes any message. */

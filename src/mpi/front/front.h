@@ -133,6 +133,8 @@ bool request_complete(request *r, bool wait);
 bool request_borrows(const request *r);
 /* One round of a wait for something that is no message: other ranks and threads make progress. */
 void request_idle(void);
+/* The same for a wait that a message of this rank, or of BACK_ANY, may end too. */
+void request_poll(uint32_t from);
 /* The process whose message it waits for. */
 uint32_t request_awaits(const request *r);
 /* Counts how often all have gone back. What began in an earlier round is void: nothing comes of it,
@@ -171,7 +173,7 @@ void message_release(request *r);
 bool message_release_sends(void);
 cairn_status message_save(back_sink *sink);
 cairn_status message_load(const void *data, size_t bytes);
-/* Take what has come, without waiting for more; true: something had. */
+/* Takes a message that has come, or else continues stalled collective calls. false: there was nothing to do. */
 bool message_look(uint32_t from);
 /* Wait until something comes: from this process, or from any if there are more receives than the
  * caller's own. */
@@ -180,7 +182,10 @@ void message_wait(uint32_t from, unsigned own);
 /* A short message of this context, without a request. false: it needs one. */
 bool message_send_short(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
                         int to, int tag);
-/* The same for a blocking send of the program, which may be a long one. */
+/* The same for a call that must not wait. It also needs a request if the receiver is congested. */
+bool message_post(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type, int to,
+                  int tag);
+/* message_send_short for a blocking send of the program, which may be a long one. */
 bool message_send_now(const communicator *c, const void *data, int64_t count, MPI_Datatype type, int to, int tag);
 bool message_is_short(uint32_t context); /* one with a few bytes and 20 bits of tag is */
 /* A blocking receive of this context. The error of it. */
@@ -249,6 +254,11 @@ window *window_with(uint32_t context);
 void window_serve(window *w, uint32_t from, const void *asks);
 
 /* ---------------------------------------------------------------- schedule.c */
+
+/* The calls whose next steps need no message, but cannot begin yet (schedule.h). While there is one,
+ * every wait polls. */
+extern schedule *schedule_stalled;
+bool schedule_resume(void); /* false: none of them has advanced */
 
 void schedule_arrived(const request *r); /* this receive of r->of has its message */
 bool schedule_complete(schedule *s, bool wait);

@@ -139,6 +139,11 @@ void threads_background_leave(void)
     (void)pthread_mutex_unlock(&gate);
 }
 
+bool threads_is_background(void)
+{
+    return is_background;
+}
+
 threads_absent threads_step_out(void)
 {
     const threads_absent absent = set_aside(is_background ? 0 : depth); /* as in threads_rest */

@@ -40,6 +40,7 @@ void threads_background_begins(void);
 /* For that thread. It never waits for the lock; false: the program is in a call. */
 bool threads_background_enter(void);
 void threads_background_leave(void);
+bool threads_is_background(void); /* the caller, which has the lock, is that thread */
 
 /* The first line of a function that calls a callback of the program: other threads may call MPI until
  * it ends, since the callback may wait for one of them. */

@@ -64,6 +64,15 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
     leave();
 }
 
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    remote_enter();
+    if (must_leave(to, word, data, bytes)) {
+        outbox_post(to, PIECE_MESSAGE, word, bytes, data, bytes);
+    }
+    leave();
+}
+
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     back_sending sending;

@@ -101,6 +101,11 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
     end = &one->next;
 }
 
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_send(to, word, data, bytes);
+}
+
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     back_send(to, word, data, bytes);

@@ -50,12 +50,15 @@ struct schedule {
     schedule *earlier, *later;
     schedule *next_starting;
     bool is_starting;
+    schedule *next_stalled;
+    bool is_stalled;
+    bool is_awaited; /* the program is in a call that returns only when this one is complete */
     step *steps;
     uint32_t count, capacity;
     unsigned at;    /* the next one to begin */
     unsigned first; /* whose request is not freed */
     unsigned look;  /* no receive before this one is open */
-    unsigned open;  /* receives, and one more while steps are begun */
+    unsigned open;  /* receives, and one more while steps are begun or it is stalled */
     /* Under --watch mpi the first steps compare the call with those of the other ranks. */
     call_check *check;
     uint32_t check_steps;
@@ -66,6 +69,8 @@ struct schedule {
     bool kept;              /* it can be started again */
     int error;
 };
+
+schedule *schedule_stalled;
 
 static schedule *spare;
 /* Nonblocking calls that have steps left to begin, by their number; the newest first. */
@@ -258,13 +263,21 @@ schedule *schedule_checked(schedule *s, const char *call, int *code)
 
 /* ---------------------------------------------------------------- carrying it out */
 
+/* A wait for a send serves nothing else, so no other call may need this rank meanwhile. A setup phase
+ * that is recorded must send in the same order as its replay, whose sends are complete at once. No send
+ * is deferred then, so the wait does not depend on the receiver's program. */
+static bool may_wait(const schedule *s)
+{
+    return (s->is_awaited && begun <= (unsigned)s->holds && !threads_many) || back_is_recorded();
+}
+
 static void communicate(schedule *s, step *one, request_kind kind, const void *buffer)
 {
     const uint32_t context = one->on->context + 1; /* apart from the program's messages */
     request *r;
 
-    if (kind == REQUEST_SEND &&
-        message_send_short(one->on, context, buffer, one->count, one->type, one->peer, (int)s->tag)) {
+    if (kind == REQUEST_SEND && (s->holds || threads_many || begun > 0 ? message_post : message_send_short)(
+                                    one->on, context, buffer, one->count, one->type, one->peer, (int)s->tag)) {
         return;
     }
     r = request_new(kind, one->on, buffer, one->count, one->type, one->peer, (int)s->tag);
@@ -304,8 +317,7 @@ static void carry_out(schedule *s, step *one)
     s->error = error != MPI_SUCCESS ? error : s->error;
 }
 
-/* All receives are complete. Sends need nothing of this layer on the other side, so waiting for
- * them here ends. */
+/* Frees the requests of the steps so far. All receives are complete; false: a send is not. */
 static bool finish_begun(schedule *s, bool wait)
 {
     for (; s->first < s->at; s->first++) {
@@ -343,10 +355,27 @@ static schedule *end_starting(schedule *s)
     return s->later;
 }
 
+/* Operations of the program run only in its own threads, and not in the progress thread. */
+static bool can_continue(schedule *s)
+{
+    if (threads_is_background() && types_have_program_ops()) {
+        return false;
+    }
+    const bool needs_sends = s->at > 0 && s->steps[s->at - 1].kind != STEP_THEN_RECEIVED;
+
+    return finish_begun(s, needs_sends && may_wait(s)) || !needs_sends;
+}
+
 static void begin_steps(schedule *s)
 {
     while (s->open == 0 && s->at < s->count) {
-        (void)finish_begun(s, s->at > 0 && s->steps[s->at - 1].kind != STEP_THEN_RECEIVED);
+        if (!can_continue(s)) {
+            s->is_stalled = true;
+            s->open = 1;
+            s->next_stalled = schedule_stalled;
+            schedule_stalled = s;
+            return;
+        }
         s->open = 1;
         while (s->at < s->count && s->steps[s->at].kind < STEP_THEN) {
             carry_out(s, &s->steps[s->at++]);
@@ -362,6 +391,26 @@ static void advance(schedule *s)
         begin_steps(s);
         s = s->is_starting && s->earlier == NULL && s->at == s->count ? end_starting(s) : NULL;
     }
+}
+
+bool schedule_resume(void)
+{
+    schedule *next = schedule_stalled;
+    bool has_advanced = false;
+
+    waits_handlers++;
+    for (schedule_stalled = NULL; next != NULL;) {
+        schedule *s = next;
+        const unsigned at = s->at;
+
+        next = s->next_stalled;
+        s->is_stalled = false;
+        s->open = 0;
+        advance(s);
+        has_advanced = has_advanced || s->at != at;
+    }
+    waits_handlers--;
+    return has_advanced;
 }
 
 /* Numbers wrap around. Two calls with one number match in the right order if each rank posts all
@@ -430,6 +479,9 @@ uint32_t schedule_awaits(schedule *s)
     if (s->earlier != NULL) {
         return BACK_ANY;
     }
+    if (s->is_stalled) {
+        return back_rank(); /* as in request_idle */
+    }
     s->look = s->look > s->first ? s->look : s->first;
     while (s->steps[s->look].kind != STEP_RECEIVE || s->steps[s->look].request->open == 0) {
         s->look++;
@@ -454,6 +506,7 @@ static void free_memory(schedule *s, const memory_of *last, bool drops_types)
 
 bool schedule_complete(schedule *s, bool wait)
 {
+    s->is_awaited = wait;
     while (s->open > 0) {
         if (wait) {
             message_wait(schedule_awaits(s), s->open);
@@ -461,8 +514,12 @@ bool schedule_complete(schedule *s, bool wait)
             return false;
         }
     }
-    if (!finish_begun(s, wait)) {
-        return false;
+    while (!finish_begun(s, wait && may_wait(s))) {
+        if (!wait) {
+            (void)(back_is_recorded() || message_look(back_rank())); /* its replay does not get here */
+            return false;
+        }
+        request_idle();
     }
     if (s->holds) {
         free_memory(s, s->held_memory, false);
@@ -486,6 +543,7 @@ static void drop_operations(void)
 void schedule_undone(void)
 {
     begun = doing = 0;
+    schedule_stalled = NULL;
     memset((void *)starting, 0, sizeof starting);
     if (kept == 0) {
         drop_operations();
@@ -519,6 +577,7 @@ void schedule_free(schedule *s)
 void schedule_run(schedule *s)
 {
     doing++;
+    s->is_awaited = true;
     if (begun > 0) {
         follow_earlier(s);
     }
@@ -590,6 +649,7 @@ void schedule_start(schedule *s)
         s->steps[i].request = NULL;
     }
     s->at = s->first = s->look = s->open = 0;
+    s->is_stalled = s->is_awaited = false;
     s->error = MPI_SUCCESS;
     start_nonblocking(s);
 }

@@ -3,7 +3,10 @@
  *
  * Steps begin in their order. After schedule_then, the next ones begin when all before are
  * complete: only then may a buffer that was received into be read, or one that was sent be
- * written. */
+ * written.
+ *
+ * Only the call that the program waits for may wait there for its sends. Any other one is stalled:
+ * it gives way, and the program's later calls of MPI continue it. */
 #ifndef CAIRN_MPI_SCHEDULE_H
 #define CAIRN_MPI_SCHEDULE_H
 

@@ -69,7 +69,7 @@ static bool was_stuck;      /* they have waited for STUCK_SECONDS, so all later 
 void message_acknowledge(const match_head *head)
 {
     if (head->answer != 0) {
-        back_send(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
+        back_post(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
     }
 }
 
@@ -87,7 +87,7 @@ static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t a
     if (answer == 0 && (bytes < LONG_BYTES || defers || back_is_zero_copy(to, bytes)) && has_word(context, tag)) {
         return context << TAG_BITS | tag;
     }
-    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
+    back_post(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
               answer != 0 ? sizeof head : offsetof(wire_head, answer));
     return WORD_BODY;
 }
@@ -97,7 +97,7 @@ static uint32_t announce_labelled(const request *r, uint32_t to, uint64_t answer
     const labelled_head labelled = {
         .head = {.context = r->context, .tag = (uint32_t)r->tag, .answer = answer, .bytes = bytes}, .label = *r->label};
 
-    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &labelled, sizeof labelled);
+    back_post(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &labelled, sizeof labelled);
     return WORD_BODY;
 }
 
@@ -129,17 +129,11 @@ static __attribute__((noinline)) void start_any_send(request *r)
     r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
     word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
                             : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
-    if (defers || r->is_local || bytes > SHORT_BYTES) {
-        r->sending = defers ? back_send_deferred(to, word, data, bytes)
-                            : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
-        if (r->sending != NULL) {
-            r->open++;
-            return;
-        }
-    } else {
-        back_send(to, word, data, bytes);
-    }
-    if (r->packed != NULL) {
+    r->sending = defers ? back_send_deferred(to, word, data, bytes)
+                        : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
+    if (r->sending != NULL) {
+        r->open++;
+    } else if (r->packed != NULL) {
         free(r->packed);
         r->packed = NULL;
     }
@@ -157,7 +151,12 @@ inline void message_start_send(request *r)
         start_any_send(r);
         return;
     }
-    back_send(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
+    back_sending *sending = back_send_begin(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
+
+    if (__builtin_expect(sending != NULL, 0)) {
+        r->sending = sending;
+        r->open++;
+    }
 }
 
 bool message_is_short(uint32_t context)
@@ -184,6 +183,20 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
     } else {
         back_send(c->members[to], word, data, bytes);
     }
+    return true;
+}
+
+bool message_post(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type, int to,
+                  int tag)
+{
+    const size_t flat = types_flat(type);
+    const size_t bytes = flat * (size_t)count;
+
+    if (to == MPI_PROC_NULL || flat == 0 || bytes > BACK_POST_BYTES || !has_word(context, (uint32_t)tag) ||
+        back_is_congested(c->members[to], bytes)) {
+        return false;
+    }
+    back_post(c->members[to], context << TAG_BITS | (uint32_t)tag, data, bytes);
     return true;
 }
 
@@ -485,7 +498,7 @@ bool message_look(uint32_t from)
     back_message m;
 
     if (!back_receive(from, BACK_POLL, slot, sizeof slot, &m)) {
-        return false;
+        return schedule_stalled != NULL && schedule_resume();
     }
     threads_found();
     arrived(&m);
@@ -504,6 +517,10 @@ void message_wait(uint32_t from, unsigned own)
         if (!message_look(from)) {
             waits_rest();
         }
+        return;
+    }
+    if (schedule_stalled != NULL) { /* no message tells of the end of a send */
+        request_poll(from);
         return;
     }
     if (strict_sends > 0 && from == BACK_ANY) { /* only a wait for one rank ends for message_release_sends */
@@ -548,11 +565,11 @@ inline void message_start_receive(request *r)
 }
 
 /* Nothing else can get the next message of this process: no receive that is posted, no window, no
- * other thread. And nothing that has come is for this one. */
+ * other thread, no stalled collective call. And nothing that has come is for this one. */
 static bool is_next(const match_envelope *envelope)
 {
     return !threads_many && envelope->from != MATCH_ANY && match_posted(message_core) == 0 && !windows_open() &&
-           match_probe(message_core, envelope) == NULL;
+           schedule_stalled == NULL && match_probe(message_core, envelope) == NULL;
 }
 
 /* As it nearly always is: the next message is the one. */

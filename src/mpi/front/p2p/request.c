@@ -186,14 +186,19 @@ bool request_borrows(const request *r)
     return r->kind == REQUEST_GENERAL || (r->kind == REQUEST_SCHEDULE ? schedule_borrows(r->of) : r->sending != NULL);
 }
 
-void request_idle(void)
+void request_poll(uint32_t from)
 {
-    if (!message_look(back_rank())) { /* no snapshot holds back what a process sends to itself */
+    if (!message_look(from)) {
         if (!threads_many) {
             back_idle();
         }
         waits_rest();
     }
+}
+
+void request_idle(void)
+{
+    request_poll(back_rank()); /* no snapshot holds back what a process sends to itself */
 }
 
 uint32_t request_awaits(const request *r)
@@ -218,11 +223,12 @@ static bool give_back(request *r, bool wait)
     return back_send_complete(&r->sending, wait) && was_given_back(r);
 }
 
-/* The receiver of a deferred send may itself be waiting for a receive, a window or another thread of
- * this process, so these are served meanwhile. */
+/* The receiver of a deferred send may itself be waiting for a receive, a window, a collective call or
+ * another thread of this process, so these are served meanwhile. */
 static __attribute__((noinline)) bool complete_send(request *r, bool wait)
 {
-    while (r->deferred && (match_posted(message_core) > 0 || threads_many || windows_open())) {
+    while (r->deferred &&
+           (match_posted(message_core) > 0 || threads_many || windows_open() || schedule_stalled != NULL)) {
         if (give_back(r, false)) {
             return true;
         }

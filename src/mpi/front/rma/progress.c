@@ -8,7 +8,6 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "mpi/front/rma/window.h"
-#include "mpi/front/types.h"
 
 #include <pthread.h>
 #include <string.h>
@@ -45,8 +44,6 @@ static bool await_need(void)
     return is_needed;
 }
 
-/* A message may advance a nonblocking reduction. If the program has operations of its own, that
- * must happen in the program's threads. */
 static bool serve(void)
 {
     bool served;
@@ -54,7 +51,7 @@ static bool serve(void)
     if (!threads_background_enter()) {
         return false;
     }
-    served = !(types_have_program_ops() && schedule_under_way()) && back_serve_in_background();
+    served = back_serve_in_background();
     threads_background_leave();
     return served;
 }
