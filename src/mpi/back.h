@@ -6,7 +6,7 @@
  * with Cairn's channels; tests/mpi/libcairnmpi/loopback.c is the smallest back.
  *
  * The front calls only the functions below, and a back calls the front only through back_events.
- * Only numbers and bytes cross, and no pointer is kept after a call unless its comment says so. A
+ * Only numbers, bytes and copiers cross, and no pointer is kept after a call unless its comment says so. A
  * back can therefore do its work in another process.
  *
  * - Ranks are those of MPI_COMM_WORLD. Each ordered pair has a reliable FIFO channel, and each rank
@@ -18,6 +18,8 @@
  *   it alone: it receives what its predecessor did, and what it sends is dropped. */
 #ifndef CAIRN_MPI_BACK_H
 #define CAIRN_MPI_BACK_H
+
+#include "foundation/base/copier.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -202,6 +204,16 @@ bool back_may_defer(void);
 const void *back_deferred_bytes(const back_deferred *deferred);
 /* Replaces back_fetch after a rollback or a restart. */
 void back_discard(back_deferred *deferred);
+
+/* ---------------------------------------------------------------- derived datatypes */
+
+/* Whether a message of this size, to or from this rank, is to be packed or unpacked in pieces while it
+ * travels. Its other end need not do the same. */
+bool back_takes_pieces(uint32_t peer, size_t bytes);
+/* back_send_begin, or back_send_deferred if `defers`. The copier is kept as `data` would be. */
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers);
+/* The same for back_fetch_begin. It returns NULL for a deferred message. */
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier);
 
 /* ---------------------------------------------------------------- shared memory */
 

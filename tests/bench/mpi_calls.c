@@ -15,11 +15,12 @@ enum { BATCHES = 31, MIN_CALLS = 3, WINDOW = 64, KIB = 1024, MIB = 1024 * KIB };
 #define BATCH_SECONDS   0.003
 
 /* The largest case needs this many doubles, on up to 4,096 ranks. */
-#define CAPACITY ((size_t)4 * MIB / sizeof(double))
+#define CAPACITY ((size_t)8 * MIB / sizeof(double))
 
 static int rank, size;
 static double *out, *in; /* out[i] is i on every rank */
-static MPI_Datatype every_other;
+static MPI_Datatype vector;
+static int vector_end; /* the index behind its last double */
 
 static void ping_pong(int count, MPI_Datatype type)
 {
@@ -42,10 +43,9 @@ static bool round_trip(int count)
 
 static bool strided(int count)
 {
-    const int last = 2 * (count - 1);
-
-    ping_pong(1, every_other);
-    return in[last] == last && in[last - 1] < 0;
+    (void)count;
+    ping_pong(1, vector);
+    return in[vector_end - 1] == vector_end - 1 && in[vector_end] < 0;
 }
 
 static bool window(int count)
@@ -92,20 +92,25 @@ typedef struct bench_case {
     const char *name, *group;
     bool (*call)(int count);
     int bytes;
+    int block, stride; /* of a strided message, in bytes */
 } bench_case;
 
 static const bench_case cases[] = {
-    {"round trip of 8 B", "pingpong", round_trip, 8},
-    {"round trip of 8 KiB", "", round_trip, 8 * KIB},
-    {"round trip of 64 KiB", "pingpong", round_trip, 64 * KIB},
-    {"round trip of 4 MiB", "pingpong", round_trip, 4 * MIB},
-    {"strided round trip of 8 KiB", "", strided, 8 * KIB},
-    {"strided round trip of 512 KiB", "", strided, 512 * KIB},
-    {"64 messages of 8 B at a time", "", window, 8},
-    {"Allreduce 8 B", "collective", allreduce, 8},
-    {"Allreduce 1 MiB", "collective", allreduce, MIB},
-    {"Bcast 1 MiB", "", broadcast, MIB},
-    {"Alltoall 1 KiB", "collective", alltoall, KIB},
+    {"round trip of 8 B", "pingpong", round_trip, 8, 0, 0},
+    {"round trip of 8 KiB", "", round_trip, 8 * KIB, 0, 0},
+    {"round trip of 64 KiB", "pingpong", round_trip, 64 * KIB, 0, 0},
+    {"round trip of 4 MiB", "pingpong", round_trip, 4 * MIB, 0, 0},
+    {"strided round trip of 8 KiB", "", strided, 8 * KIB, 8, 16},
+    {"strided round trip of 512 KiB", "", strided, 512 * KIB, 8, 16},
+    {"1 MiB in blocks of 8 B, 16 B apart", "", strided, MIB, 8, 16},
+    {"8 KiB in blocks of 8 B, 8 KiB apart", "", strided, 8 * KIB, 8, 8 * KIB},
+    {"128 KiB in blocks of 128 B, 256 B apart", "", strided, 128 * KIB, 128, 256},
+    {"512 KiB in blocks of 1 KiB, 2 KiB apart", "", strided, 512 * KIB, KIB, 2 * KIB},
+    {"64 messages of 8 B at a time", "", window, 8, 0, 0},
+    {"Allreduce 8 B", "collective", allreduce, 8, 0, 0},
+    {"Allreduce 1 MiB", "collective", allreduce, MIB, 0, 0},
+    {"Bcast 1 MiB", "", broadcast, MIB, 0, 0},
+    {"Alltoall 1 KiB", "collective", alltoall, KIB, 0, 0},
 };
 
 /* The seconds of one call, by the clock of rank 0, until all ranks have completed the last one. */
@@ -140,8 +145,13 @@ static void measure(const bench_case *which)
         out[i] = (double)i;
         in[i] = -1;
     }
-    MPI_Type_vector(which->bytes / (int)sizeof *out, 1, 2, MPI_DOUBLE, &every_other);
-    MPI_Type_commit(&every_other);
+    const int blocks = which->block > 0 ? which->bytes / which->block : 1;
+    const int block = which->block / (int)sizeof *out;
+    const int stride = which->stride / (int)sizeof *out;
+
+    vector_end = ((blocks - 1) * stride) + block;
+    MPI_Type_vector(blocks, block, stride, MPI_DOUBLE, &vector);
+    MPI_Type_commit(&vector);
     (void)time_batch(which, 1); /* makes the connections */
     for (double warm = 0; warm < WARM_UP_SECONDS;) {
         const double seconds = time_batch(which, calls);
@@ -152,7 +162,7 @@ static void measure(const bench_case *which)
     for (int batch = 0; batch < BATCHES; batch++) {
         took[batch] = time_batch(which, calls);
     }
-    MPI_Type_free(&every_other);
+    MPI_Type_free(&vector);
     qsort(took, BATCHES, sizeof *took, compare);
     mpi_took(which->name, took[BATCHES / 2]);
 }

@@ -362,6 +362,15 @@ back_landing *back_fetch_begin(const back_message *message, void *data)
     return (back_landing *)(void *)landing;
 }
 
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier)
+{
+    node *deferred = message->deferred != NULL ? &message->deferred->message : NULL;
+    node *landing = NULL;
+
+    require(cairn_recv_pieces(back.process, message->from, deferred, copier, &landing), "receiving");
+    return (back_landing *)(void *)landing;
+}
+
 bool back_fetch_await(back_landing *landing)
 {
     const cairn_status status = cairn_await_landing(back.process, &landing->message);

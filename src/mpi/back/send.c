@@ -6,6 +6,8 @@
 
 #include <cairn/cairn.h>
 
+#define PIECES_BYTES (64U << 10) /* a shorter message is not worth the handshakes of several pieces */
+
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     if (is_in_setup()) {
@@ -112,4 +114,19 @@ bool back_is_zero_copy(uint32_t to, size_t bytes)
     (void)to;
     (void)bytes;
     return !is_in_setup();
+}
+
+/* A setup phase records whole messages. Pieces go through MPI, which would keep their memory for ever if
+ * the other rank died. */
+bool back_takes_pieces(uint32_t peer, size_t bytes)
+{
+    return bytes >= PIECES_BYTES && peer != back.process->self && !is_in_setup() && !back.process->survive;
+}
+
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers)
+{
+    cairn_request *request = NULL;
+
+    require(cairn_isend_pieces(back.process, defers, to, word, copier, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
 }

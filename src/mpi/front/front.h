@@ -75,7 +75,7 @@ typedef struct request {
     size_t flat; /* types_flat of it */
     bool holds;  /* the type is held */
     back_sending *sending;
-    void *packed;            /* what is sent, if that is not the buffer */
+    void *packed;            /* from malloc: what is sent instead of the buffer, or its copier */
     struct general *general; /* general.c */
     schedule *of;            /* the collective call that this is a part of, or is */
     struct request *next_free;

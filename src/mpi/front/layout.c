@@ -9,8 +9,10 @@
 #include <string.h>
 
 /* What layout_if_short may spend on a datatype, in runs that it appends and datatypes that it
- * visits. */
+ * visits. A long message allows one for every STEP_BYTES, so that its layout is far smaller than it. */
 #define SHORT_STEPS 4096
+#define STEP_BYTES  256
+#define RARE_STEPS  (INT64_C(1) << 32) /* more than any message allows */
 
 static int64_t steps_left; /* once it is negative, the description that is being made is incomplete */
 
@@ -252,7 +254,7 @@ static layout describe(MPI_Datatype type)
     }
     const contents c = contents_of(type);
 
-    steps_left -= is_rare(c.combiner) ? SHORT_STEPS + 1 : 1;
+    steps_left -= is_rare(c.combiner) ? RARE_STEPS : 1;
     if (steps_left < 0) {
         contents_free(&c);
         return (layout){0};
@@ -329,6 +331,13 @@ const layout *layout_if_short(MPI_Datatype type)
     return find(type, SHORT_STEPS);
 }
 
+const layout *layout_for_message(MPI_Datatype type, size_t bytes)
+{
+    const int64_t steps = (int64_t)(bytes / STEP_BYTES);
+
+    return find(type, steps < SHORT_STEPS ? SHORT_STEPS : steps < RARE_STEPS ? steps : RARE_STEPS - 1);
+}
+
 /* ---------------------------------------------------------------- copying */
 
 /* Copies a run, or its first `bytes`, and returns how many it has copied. */
@@ -374,4 +383,82 @@ void layout_copy(const layout_elements *all, void *packed, size_t bytes, bool is
     } else if (bytes > 0) {
         copy_elements(all, packed, bytes, false);
     }
+}
+
+/* ---------------------------------------------------------------- copying in pieces */
+
+typedef struct cursor {
+    cairn_copier copier;  /* first */
+    layout_elements rest; /* from the present element on */
+    size_t size;          /* of an element */
+    size_t run, done;     /* the present run of that element, and how many of its bytes are copied */
+    size_t left;
+    layout_run runs[];
+} cursor;
+
+/* Continues the present run, at most to its end. Returns how many bytes it has copied. */
+BLOCKS_INLINE size_t continue_run(cursor *c, char *packed, size_t bytes, bool is_packing)
+{
+    layout_run run = c->runs[c->run];
+    const size_t whole = (size_t)(run.length * run.count);
+
+    if (c->done > 0) {
+        const int64_t block = (int64_t)c->done / run.length;
+        const int64_t within = (int64_t)c->done % run.length;
+
+        run.at += (block * run.stride) + within;
+        run.count = within > 0 ? 1 : run.count - block;
+        run.length -= within;
+    }
+    const size_t copied = copy_run(c->rest.first, run, packed, bytes, is_packing);
+
+    c->done += copied;
+    if (c->done == whole) {
+        c->done = 0;
+        if (++c->run == c->rest.run_count) {
+            c->run = 0;
+            c->rest.first += (uintptr_t)c->rest.extent;
+        }
+    }
+    return copied;
+}
+
+BLOCKS_INLINE void continue_copy(cursor *c, char *packed, size_t bytes, bool is_packing)
+{
+    bytes = bytes < c->left ? bytes : c->left;
+    c->left -= bytes;
+    for (size_t at = 0; at < bytes;) {
+        if (c->run == 0 && c->done == 0 && bytes - at >= c->size) {
+            const size_t elements = (bytes - at) / c->size;
+
+            layout_copy(&c->rest, packed + at, elements * c->size, is_packing);
+            c->rest.first += elements * (uintptr_t)c->rest.extent;
+            at += elements * c->size;
+        } else {
+            at += continue_run(c, packed + at, bytes - at, is_packing);
+        }
+    }
+}
+
+static void pack_next(cairn_copier *copier, void *piece, size_t bytes)
+{
+    continue_copy((cursor *)(void *)copier, piece, bytes, true);
+}
+
+static void unpack_next(cairn_copier *copier, void *piece, size_t bytes)
+{
+    continue_copy((cursor *)(void *)copier, piece, bytes, false);
+}
+
+cairn_copier *layout_copier(const layout_elements *all, size_t bytes, bool is_packing)
+{
+    cursor *c = memory_alloc(sizeof *c + (all->run_count * sizeof *all->runs));
+
+    *c = (cursor){.copier.copy = is_packing ? pack_next : unpack_next, .rest = *all, .left = bytes};
+    c->rest.runs = c->runs;
+    for (size_t i = 0; i < all->run_count; i++) {
+        c->runs[i] = all->runs[i];
+        c->size += (size_t)(c->runs[i].length * c->runs[i].count);
+    }
+    return &c->copier;
 }

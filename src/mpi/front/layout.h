@@ -4,6 +4,8 @@
 #ifndef CAIRN_MPI_LAYOUT_H
 #define CAIRN_MPI_LAYOUT_H
 
+#include "foundation/base/copier.h"
+
 #include <mpi.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,6 +28,8 @@ typedef struct layout {
 const layout *layout_of(MPI_Datatype type);
 /* The same if it takes little time and memory; else NULL. */
 const layout *layout_if_short(MPI_Datatype type);
+/* The same, which may take more if it is for a long message. */
+const layout *layout_for_message(MPI_Datatype type, size_t bytes);
 
 /* Elements in memory, as many as a copy needs. */
 typedef struct layout_elements {
@@ -37,5 +41,8 @@ typedef struct layout_elements {
 
 /* Copies their first `bytes` to their packed form, or back. These may end within a block. */
 void layout_copy(const layout_elements *all, void *packed, size_t bytes, bool is_packing);
+/* The same in pieces. The copier is from malloc, and outlasts the layout. It ignores what lies beyond
+ * `bytes`, which are at least 1. */
+cairn_copier *layout_copier(const layout_elements *all, size_t bytes, bool is_packing);
 
 #endif

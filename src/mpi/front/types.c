@@ -15,7 +15,8 @@
 
 #define HELD_LISTS 1021 /* a prime */
 
-#define LAYOUT_BYTES 256 /* fewer are not worth the layout of a datatype that may be used only once */
+#define LAYOUT_BYTES 256   /* fewer are not worth the layout of a datatype that may be used only once */
+#define PIECE_BYTES  32768 /* of a copy between two derived datatypes */
 
 /* A type of the program that requests use. */
 typedef struct held_type {
@@ -123,11 +124,29 @@ static size_t at_once(size_t size)
 }
 
 /* Open MPI calls memcpy for each block, which is several times slower for short ones. An element
- * may also be too long for MPI_Pack. false: the copy is left to MPI. */
+ * may also be too long for MPI_Pack. NULL: a copy of so many bytes is left to MPI. */
+static inline const layout *layout_for_copy(MPI_Datatype type, size_t bytes)
+{
+    return types_size(type) > INT_MAX ? layout_of(type)
+           : bytes >= LAYOUT_BYTES    ? layout_for_message(type, bytes)
+                                      : NULL;
+}
+
+cairn_copier *types_copier(const void *buffer, size_t bytes, MPI_Datatype type, bool packs)
+{
+    const layout *element = bytes > 0 ? layout_for_copy(type, bytes) : NULL;
+
+    if (element == NULL) {
+        return NULL;
+    }
+    const layout_elements all = {(uintptr_t)buffer, types_extent(type), element->runs, element->count};
+
+    return layout_copier(&all, bytes, packs);
+}
+
 static bool copy_by_layout(const void *buffer, const void *packed, size_t bytes, MPI_Datatype type, bool packs)
 {
-    const bool is_long = bytes >= LAYOUT_BYTES;
-    const layout *element = types_size(type) > INT_MAX ? layout_of(type) : is_long ? layout_if_short(type) : NULL;
+    const layout *element = layout_for_copy(type, bytes);
 
     if (element != NULL) {
         const layout_elements all = {(uintptr_t)buffer, types_extent(type), element->runs, element->count};
@@ -220,6 +239,24 @@ void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MP
     }
 }
 
+/* false: only MPI can copy one of the two datatypes. */
+static bool copy_in_pieces(const void *from, MPI_Datatype from_type, void *to, MPI_Datatype to_type, size_t bytes)
+{
+    cairn_copier *source = types_copier(from, bytes, from_type, true);
+    cairn_copier *target = source != NULL ? types_copier(to, bytes, to_type, false) : NULL;
+    const bool is_possible = target != NULL;
+    char *piece = memory_alloc(PIECE_BYTES);
+
+    for (size_t at = 0; is_possible && at < bytes; at += PIECE_BYTES) {
+        source->copy(source, piece, PIECE_BYTES);
+        target->copy(target, piece, PIECE_BYTES);
+    }
+    free(piece);
+    free(target);
+    free(source);
+    return is_possible;
+}
+
 int types_copy(const void *from, size_t from_count, MPI_Datatype from_type, void *to, size_t to_count,
                MPI_Datatype to_type)
 {
@@ -233,6 +270,9 @@ int types_copy(const void *from, size_t from_count, MPI_Datatype from_type, void
         return code;
     }
     if (flat == 0) {
+        if (bytes > PIECE_BYTES && copy_in_pieces(from, from_type, to, to_type, bytes < room ? bytes : room)) {
+            return code;
+        }
         packed = types_pack(from, from_count, from_type, &bytes);
         from = packed;
     }

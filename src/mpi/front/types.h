@@ -2,6 +2,8 @@
 #ifndef CAIRN_MPI_TYPES_H
 #define CAIRN_MPI_TYPES_H
 
+#include "foundation/base/copier.h"
+
 #include <mpi.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -38,6 +40,9 @@ void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *by
 void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed);
 /* The other way; bytes are at most those of count elements, and may end within one. */
 void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MPI_Datatype type);
+/* Packs or unpacks the first `bytes` of a buffer in pieces. The copier is from malloc, and outlasts the
+ * datatype. NULL: there are no bytes, or only MPI can copy them. */
+cairn_copier *types_copier(const void *buffer, size_t bytes, MPI_Datatype type, bool packs);
 /* MPI_ERR_TRUNCATE: there was no room for all. */
 int types_copy(const void *from, size_t from_count, MPI_Datatype from_type, void *to, size_t to_count,
                MPI_Datatype to_type);

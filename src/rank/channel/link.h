@@ -16,6 +16,7 @@
 #ifndef CAIRN_CHANNEL_LINK_H
 #define CAIRN_CHANNEL_LINK_H
 
+#include "foundation/base/copier.h"
 #include "rank/channel/envelope.h"
 
 #include <cairn/status.h>
@@ -148,6 +149,13 @@ cairn_status cairn_link_receive_long(cairn_link *link, uint32_t from, void *data
  * this link. Otherwise the frame gets CAIRN_FLAG_LONG, and announces it. */
 cairn_status cairn_link_send_message(cairn_link *link, uint32_t to, const cairn_envelope *envelope,
                                      const uint64_t *vector, const void *data, cairn_transfer **transfer);
+/* The same for a long payload that is packed while it is sent. The copier is borrowed like `data`. */
+cairn_status cairn_link_send_pieces(cairn_link *link, uint32_t to, const cairn_envelope *envelope,
+                                    const uint64_t *vector, cairn_copier *copier, cairn_transfer **transfer);
+/* Such payloads travel as trains of pieces, which advance only in cairn_transfer_done and in this call.
+ * Returns whether one has advanced since the last call. */
+bool cairn_link_move_trains(cairn_link *link);
+bool cairn_link_has_trains(const cairn_link *link);
 /* The payloads that one sender announces are received in the order of their frames, by one of the
  * next three calls, while the frame is open. *transfer is set to NULL if all is done at once. */
 cairn_status cairn_link_receive_announced(cairn_link *link, const cairn_frame *frame, void *data,
@@ -163,6 +171,10 @@ bool cairn_transfer_is_left(const cairn_transfer *transfer);
  * cairn_transfer_receive. cairn_link_receive_announced leaves a payload that is refused. */
 cairn_status cairn_transfer_pull(cairn_transfer *transfer, void *data);
 void cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *data);
+/* Instead of those two: the copier unpacks a payload that is left, piece by piece, until the transfer is
+ * done. Returns how many bytes it gets so. If that is not all, the transfer is still left, and whole:
+ * it is a single message of MPI, or the sender's memory cannot be read. */
+size_t cairn_transfer_unpack(cairn_link *link, cairn_transfer *transfer, cairn_copier *copier);
 /* Stands for a transfer that has not begun: always the same one, never done and never freed. */
 cairn_transfer *cairn_transfer_pending(void);
 bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer);

@@ -10,12 +10,16 @@
 #define PULL_MAX    ((uint64_t)64 << 20) /* of a payload that is copied at once: nothing else is done meanwhile */
 #define PIECES_MAX  2                    /* behind a frame; more cost more than one message with a handshake */
 
+#define UNPACKED_BYTES ((size_t)128 << 10) /* are pulled at a time for a copier */
+
 #define NEAR_BEFORE 32 /* bytes around a page boundary; see near_page_start */
 #define NEAR_AFTER  128
 
 typedef enum transfer_state {
     TRANSFER_NEVER,    /* its peer has failed; also cairn_transfer_pending */
     TRANSFER_MPI,      /* MPI has its requests */
+    TRANSFER_TRAIN,    /* link_pieces.c carries it */
+    TRANSFER_UNPACKED, /* a copier has got all of it */
     TRANSFER_OFFERED,  /* the peer is to copy it; in cairn_link.offers */
     TRANSFER_PULLABLE, /* left in the peer's memory */
     TRANSFER_UNPOSTED  /* left with MPI */
@@ -28,6 +32,7 @@ struct cairn_transfer {
     announcement shape;
     uint32_t pieces, done; /* requests */
     lane_offer offer;
+    train *train;                         /* with CAIRN_FLAG_PIECES; else NULL */
     struct cairn_transfer *older, *newer; /* offers */
     MPI_Request requests[];               /* those of one that is left are followed by its lead */
 };
@@ -74,6 +79,19 @@ static cairn_transfer *new_transfer(link_peer *peer, int tag, announcement shape
     return transfer;
 }
 
+static cairn_transfer *new_train(link_peer *peer, bool sends, size_t bytes)
+{
+    train *t = link_train_new(peer, sends, bytes);
+    cairn_transfer *transfer = t != NULL ? malloc(sizeof *transfer) : NULL;
+
+    if (transfer == NULL) {
+        free(t);
+        return NULL;
+    }
+    *transfer = (cairn_transfer){.state = TRANSFER_UNPOSTED, .peer = peer, .shape = in_one_piece(bytes), .train = t};
+    return transfer;
+}
+
 /* Gives MPI all but the lead. A transfer whose peer has failed waits until that is lost. */
 static void begin(cairn_link *link, cairn_transfer *transfer, void *data, bool sends)
 {
@@ -81,6 +99,11 @@ static void begin(cairn_link *link, cairn_transfer *transfer, void *data, bool s
     link_peer *peer = transfer->peer;
     bool is_possible = sends ? peer->takes : !peer->is_deaf;
 
+    if (transfer->train != NULL) {
+        transfer->state = TRANSFER_TRAIN;
+        link_train_begin(link, transfer->train, data);
+        return;
+    }
     for (uint32_t i = 0; i < transfer->pieces && is_possible; i++) {
         const size_t at = shape->lead + ((size_t)i * shape->piece);
         const int bytes = (int)(shape->bytes - at < shape->piece ? shape->bytes - at : shape->piece);
@@ -170,6 +193,24 @@ cairn_status cairn_link_send_message(cairn_link *link, uint32_t to, const cairn_
     return send_announced(link, peer, *envelope, vector, data, out);
 }
 
+cairn_status cairn_link_send_pieces(cairn_link *link, uint32_t to, const cairn_envelope *envelope,
+                                    const uint64_t *vector, cairn_copier *copier, cairn_transfer **out)
+{
+    cairn_envelope e = *envelope;
+
+    e.flags |= CAIRN_FLAG_LONG | CAIRN_FLAG_PIECES;
+    *out = NULL;
+    const cairn_status status = cairn_link_send(link, to, &e, vector, NULL);
+    cairn_transfer *transfer = status == CAIRN_OK ? new_train(link_peer_of(link, to), true, (size_t)e.bytes) : NULL;
+
+    if (transfer != NULL && !link_train_use_copier(transfer->train, copier)) {
+        free(transfer->train);
+        free(transfer);
+        transfer = NULL;
+    }
+    return status != CAIRN_OK ? status : begin_new(link, transfer, NULL, true, out);
+}
+
 static void withdraw(cairn_link *link, cairn_transfer *transfer)
 {
     *(transfer->newer != NULL ? &transfer->newer->older : &link->offers) = transfer->older;
@@ -237,6 +278,9 @@ static const char *lead_of(const cairn_frame *frame)
 
 cairn_transfer *cairn_link_leave_announced(cairn_link *link, const cairn_frame *frame)
 {
+    if ((frame->envelope->flags & CAIRN_FLAG_PIECES) != 0) {
+        return new_train(link->open_peer, false, (size_t)frame->envelope->bytes);
+    }
     const bool is_offer = (frame->envelope->flags & CAIRN_FLAG_PULL) != 0;
     const announcement shape = shape_of(link->open_peer, frame);
     cairn_transfer *transfer = new_transfer(link->open_peer, is_offer ? TAG_REFUSED : TAG_ANNOUNCED, shape, shape.lead);
@@ -270,6 +314,9 @@ cairn_status cairn_link_receive_announced(cairn_link *link, const cairn_frame *f
     const announcement shape = shape_of(link->open_peer, frame);
 
     *out = NULL;
+    if ((frame->envelope->flags & CAIRN_FLAG_PIECES) != 0) {
+        return begin_new(link, cairn_link_leave_announced(link, frame), data, false, out);
+    }
     if ((frame->envelope->flags & CAIRN_FLAG_PULL) == 0) {
         cairn_copy_payload(data, lead_of(frame), shape.lead);
         return begin_new(link, new_transfer(link->open_peer, TAG_ANNOUNCED, shape, 0), data, false, out);
@@ -314,6 +361,41 @@ void cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *da
     begin(link, transfer, data, false);
 }
 
+/* Only the last piece tells the sender that its offer is copied. The offers before it are. */
+static size_t pull_pieces(cairn_transfer *transfer, cairn_copier *copier)
+{
+    const size_t total = (size_t)transfer->shape.bytes;
+    char *piece = malloc(UNPACKED_BYTES);
+    size_t at = 0;
+
+    while (piece != NULL && at < total) {
+        const size_t bytes = total - at < UNPACKED_BYTES ? total - at : UNPACKED_BYTES;
+        const lane_offer part = {.address = transfer->offer.address + at,
+                                 .number = transfer->offer.number - (at + bytes < total)};
+
+        if (link_pull(transfer->peer, &part, piece, bytes) != PULLED) {
+            break;
+        }
+        copier->copy(copier, piece, bytes);
+        at += bytes;
+    }
+    free(piece);
+    transfer->state = at == total ? TRANSFER_UNPACKED : transfer->state;
+    return at;
+}
+
+size_t cairn_transfer_unpack(cairn_link *link, cairn_transfer *transfer, cairn_copier *copier)
+{
+    if (transfer->state == TRANSFER_PULLABLE) {
+        return pull_pieces(transfer, copier);
+    }
+    if (transfer->train == NULL || !link_train_use_copier(transfer->train, copier)) {
+        return 0;
+    }
+    begin(link, transfer, NULL, false);
+    return (size_t)transfer->shape.bytes;
+}
+
 /* ---------------------------------------------------------------- completion */
 
 cairn_transfer *cairn_transfer_pending(void)
@@ -348,10 +430,16 @@ bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer)
 {
     if (transfer->state == TRANSFER_OFFERED && is_copied(transfer)) {
         withdraw(link, transfer);
-    } else if (transfer->state != TRANSFER_MPI) {
+    } else if (transfer->state == TRANSFER_MPI) {
+        if (!has_mpi_finished(link, transfer)) {
+            return false;
+        }
+    } else if (transfer->state == TRANSFER_TRAIN) {
+        if (!link_train_done(link, transfer->train)) {
+            return false;
+        }
+    } else if (transfer->state != TRANSFER_UNPACKED) {
         link_heed_refusals(link);
-        return false;
-    } else if (!has_mpi_finished(link, transfer)) {
         return false;
     }
     free(transfer);

@@ -6,6 +6,7 @@
  *   link_near.c      the memory of the ranks of one host
  *   link_peers.c     the link to each peer, made at its first use
  *   link_send.c      sending frames
+ *   link_pieces.c    payloads that are packed while they are sent
  *   link_long.c      payloads that are too long for a frame
  *   link_receive.c   receiving frames through MPI
  *   link_poll.c      receiving frames from lanes, and from anybody; sleeping
@@ -20,6 +21,7 @@
 #include "rank/channel/link.h"
 
 #include <mpi.h>
+#include <sys/queue.h>
 
 enum {
     TAG_FRAME = 1,
@@ -32,7 +34,8 @@ enum {
     TAG_NEXT,
     TAG_NEVER,
     TAG_REFUSED,
-    TAG_ANNOUNCED /* a payload of cairn_link_send_announced */
+    TAG_ANNOUNCED, /* a payload of cairn_link_send_announced */
+    TAG_PIECE
 };
 
 enum {
@@ -114,6 +117,8 @@ typedef struct link_peer {
 
     uint32_t transfers; /* long payloads that MPI carries from or to it */
     double failed_at;   /* when MPI reported an error for it; 0: never, or its end is known */
+
+    uint32_t trains_begun[2], trains_posted[2]; /* from it, and to it (link_pieces.c) */
 } link_peer;
 
 /* What carries messages through MPI, as far as Open MPI tells (link_openmpi.c). */
@@ -182,6 +187,9 @@ struct cairn_link {
     uint32_t transfers;     /* of all peers */
     MPI_Request pulse;      /* a receive of what is never sent: a test of it makes MPI do what is due */
     MPI_Request complete;   /* what Open MPI hands out for a send that was done at once; else never handed out */
+
+    LIST_HEAD(, train) trains; /* that have begun, and have neither ended nor failed */
+    bool have_trains_moved;    /* since cairn_link_move_trains */
 };
 
 /* How long the last frames are given to go out. */
@@ -287,6 +295,16 @@ static inline void link_note_answer(link_peer *peer)
 {
     peer->unmarked -= peer->unmarked > 0;
 }
+
+/* --- link_pieces.c --- */
+typedef struct train train;
+train *link_train_new(link_peer *peer, bool sends, size_t bytes); /* NULL: no memory */
+/* Before the train begins. One that sends needs a copier. false: no memory. */
+bool link_train_use_copier(train *t, cairn_copier *copier);
+/* `data` is for the whole payload, and is ignored if there is a copier. */
+void link_train_begin(cairn_link *link, train *t, void *data);
+/* true: it has ended, and is freed. */
+bool link_train_done(cairn_link *link, train *t);
 
 /* --- link_long.c --- */
 /* Give MPI the payloads that peers were refused to copy. */

@@ -182,7 +182,7 @@ void cairn_link_rouse(cairn_link *link)
 
 bool cairn_link_has_transfers(const cairn_link *link)
 {
-    return link->crowded || link->transfers > 0;
+    return link->crowded || link->transfers > 0 || !LIST_EMPTY(&link->trains);
 }
 
 bool cairn_link_may_rest(const cairn_link *link)

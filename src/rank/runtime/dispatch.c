@@ -384,9 +384,20 @@ bool cairn_arrived(cairn_process *p, const node *n)
     return arrived_into(p, n, n->payload);
 }
 
+static bool belongs_to_cut(const node *n)
+{
+    return n->references > 2; /* besides its box and the list of what comes */
+}
+
+size_t cairn_take_left_in_pieces(cairn_process *p, node *n, cairn_copier *copier)
+{
+    settle(p, n->from, n);
+    return belongs_to_cut(n) ? 0 : cairn_transfer_unpack(p->link, n->transfer, copier);
+}
+
 cairn_status cairn_take_left(cairn_process *p, node *n, void *data)
 {
-    const bool is_in_cut = n->references > 2; /* besides its box and the list of what comes */
+    const bool is_in_cut = belongs_to_cut(n);
 
     if (!arrived_into(p, n, is_in_cut ? n->payload : data)) {
         return p->fatal != CAIRN_OK ? p->fatal : CAIRN_E_AGAIN;

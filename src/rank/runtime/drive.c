@@ -49,6 +49,9 @@ void cairn_drive(cairn_process *p)
     for (int i = 0; i < FRAMES_MAX && cairn_link_poll_any(p->link, &frame); i++) {
         cairn_dispatch(p, &frame);
     }
+    if (cairn_link_move_trains(p->link)) {
+        cairn_note_progress(p);
+    }
     cairn_writer_drive(&p->writer);
     cairn_note_due(p);
     p->hooks->drive(p);

@@ -26,7 +26,8 @@ typedef struct polled {
     struct pollfd own[FD_WATCHED];
     struct pollfd *all;
     size_t capacity;
-    bool had_event; /* the job's thread gets a period to handle it */
+    bool had_event;  /* the job's thread gets a period to handle it */
+    bool has_trains; /* the last drive has left pieces to be sent or received */
 } polled;
 
 /* Returns how many are watched. Without memory the job's thread polls them after each period. */
@@ -50,7 +51,7 @@ static int period_ms(cairn_process *p, const polled *fds)
 {
     const runtime *own = runtime_of(p);
 
-    if (fds->had_event) {
+    if (fds->had_event || fds->has_trains) {
         return PERIOD_BUSY_MS;
     }
     if (atomic_load_explicit(&own->is_idle, memory_order_relaxed)) {
@@ -96,12 +97,17 @@ static void *driver_main(void *argument)
     while (!atomic_load(&runtime_of(p)->driver_stop)) {
         bool woken = sleep_a_while(p, &fds);
 
+        fds.has_trains = false;
         /* A job that has driven since the last round does without help, unless somebody asked for
          * it. */
         if ((atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed) || woken) && cairn_gate_borrow(p)) {
             if (p->fatal == CAIRN_OK || p->fatal == CAIRN_E_ROLLBACK) {
                 cairn_drive(p);
                 cairn_drive_incoming(p); /* no receive is about to take what was left */
+                fds.has_trains = cairn_link_has_trains(p->link);
+                if (fds.has_trains) { /* or the next round would take this drive for one of the job's */
+                    atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+                }
             }
             cairn_gate_return(p);
         } else if (woken) { /* the job's thread is in a call, where it may sleep */

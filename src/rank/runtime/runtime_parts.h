@@ -21,7 +21,7 @@
  * + send.c         sending
  * + arrived.c      which message is next, and taking it out of its channel
  * + receive.c      receiving and probing; the short cut
- * + fetch.c        receiving what flow control has deferred
+ * + fetch.c        receiving what flow control has deferred, or what is unpacked in pieces
  * + requests.c     the same, begun now and completed later
  * + collective.c   barriers, broadcasts and gathers among all processes
  * + reduction.c    reductions among them
@@ -49,6 +49,7 @@ struct cairn_request {
     uint32_t rank; /* recover, sends: that carried the peer */
     char *data;    /* receives, and deferred sends */
     size_t capacity;
+    cairn_copier *copier; /* sends that are packed in pieces; else NULL */
     /* receives: the message that is meant for it; still in the channel for a cut. */
     node *got;
     cairn_transfer *transfer; /* sends of long payloads */
@@ -218,6 +219,8 @@ void cairn_drive_incoming(cairn_process *p);
  * that comes now. data: as long as it is. CAIRN_E_AGAIN: it is not here. If the node is
  * direct after that, MPI is bringing the payload to `data`. */
 cairn_status cairn_take_left(cairn_process *p, node *n, void *data);
+/* The same for a receive with a copier, as cairn_transfer_unpack. A message of a cut stays left. */
+size_t cairn_take_left_in_pieces(cairn_process *p, node *n, cairn_copier *copier);
 static inline bool is_left(const node *n)
 {
     return n->transfer != NULL && cairn_transfer_is_left(n->transfer);

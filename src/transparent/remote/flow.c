@@ -143,12 +143,13 @@ void flow_sent(uint32_t to, size_t bytes)
     fc_charge(&peers[to], bytes);
 }
 
-back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, size_t bytes)
+back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, cairn_copier *copier, size_t bytes)
 {
     offer *o = memory_alloc(sizeof *o);
     const uint64_t number = ++last_offer;
 
-    o->sending = (back_sending){.state = SENDING_OFFERED, .kind = PIECE_PAYLOAD, .to = to, .data = data, .left = bytes};
+    o->sending = (back_sending){
+        .state = SENDING_OFFERED, .kind = PIECE_PAYLOAD, .to = to, .data = data, .left = bytes, .copier = copier};
     o->send = (fc_send){.sequence = number, .bytes = bytes, .to = to, .is_oversize = is_oversize(to, bytes)};
     activity++;
     open_offers++;
@@ -229,12 +230,9 @@ void flow_request(back_deferred *deferred, void *data)
     }
 }
 
-void flow_fetched(back_deferred *deferred, void *data)
+void flow_fetched(back_deferred *deferred)
 {
     if (deferred->is_buffered) {
-        if (deferred->bytes > 0) {
-            memcpy(data, deferred->data, deferred->bytes);
-        }
         free(deferred->data);
     }
     is_fetching = false;

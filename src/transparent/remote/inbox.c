@@ -34,6 +34,9 @@ static source *sources;
 static source *ready, *last_ready;
 static uint32_t turn; /* among the polled lanes */
 static uint64_t final_rounds;
+/* One receive at a time is unpacked in pieces. Its bulks land in the stage. */
+static cairn_copier *unpacker;
+static char *stage;
 
 void inbox_open(void)
 {
@@ -48,6 +51,25 @@ uint32_t inbox_taken(uint32_t from)
 _Noreturn static void fail_damaged(void)
 {
     back_abort(CAIRN_EXIT_FAILURE, "the memory that carries the program's messages has been overwritten");
+}
+
+void *inbox_unpack_by(cairn_copier *copier)
+{
+    unpacker = copier;
+    stage = stage != NULL ? stage : memory_alloc(PORT_PIECE_MAX);
+    return stage;
+}
+
+inline char *inbox_place(char *at, const void *data, size_t bytes)
+{
+    if (__builtin_expect(at == stage, 0)) {
+        unpacker->copy(unpacker, (void *)(uintptr_t)data, bytes);
+        return at;
+    }
+    if (data != at) {
+        memcpy(at, data, bytes);
+    }
+    return at + bytes;
 }
 
 /* ---------------------------------------------------------------- the queues */
@@ -132,11 +154,11 @@ void inbox_claim_queued(claim *wanted)
         const uint64_t arrived = l->message.bytes - (l->is_complete ? 0 : s->left);
 
         if (arrived > 0) {
-            memcpy(data, l + 1, arrived);
+            data = inbox_place(data, l + 1, arrived);
         }
         wanted->is_complete = l->is_complete;
         if (!l->is_complete) {
-            s->at = data + arrived;
+            s->at = data;
             s->is_complete = &wanted->is_complete;
         }
     }
@@ -181,10 +203,7 @@ static inline bool fill(source *s, const port_piece *piece, uint32_t bytes, fabr
         return false;
     }
     if (bytes > 0) {
-        if (body != s->at) {
-            memcpy(s->at, body, bytes);
-        }
-        s->at += bytes;
+        s->at = inbox_place(s->at, body, bytes);
         s->left -= bytes;
     }
     if (s->left == 0) {

@@ -73,6 +73,15 @@ void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
     leave();
 }
 
+static back_sending *queue_kept(const back_sending *sending)
+{
+    back_sending *kept = memory_alloc(sizeof *kept);
+
+    *kept = *sending;
+    outbox_queue(kept);
+    return kept;
+}
+
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     back_sending sending;
@@ -80,9 +89,7 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
 
     remote_enter();
     if (!try_send(&sending, to, word, data, bytes)) {
-        kept = memory_alloc(sizeof *kept);
-        *kept = sending;
-        outbox_queue(kept);
+        kept = queue_kept(&sending);
     }
     leave();
     return kept;
@@ -103,7 +110,7 @@ back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, s
     remote_enter();
     wait_hit();
     stacks_count_sent(to);
-    back_sending *sending = flow_offer(to, word, data, bytes);
+    back_sending *sending = flow_offer(to, word, data, NULL, bytes);
 
     leave();
     return sending;
@@ -226,7 +233,10 @@ static void fetch_deferred(back_deferred *deferred, void *data)
         wait_step(&w);
     }
     wait_end(&w);
-    flow_fetched(deferred, data);
+    if (deferred->is_buffered && deferred->bytes > 0) {
+        (void)inbox_place(data, deferred->data, deferred->bytes);
+    }
+    flow_fetched(deferred);
     leave();
 }
 
@@ -260,6 +270,40 @@ void back_count_buffered(uint32_t from, size_t bytes, bool begins)
     flow_buffered(from, bytes, begins);
     routes_settle(false);
     remote_leave();
+}
+
+/* ---------------------------------------------------------------- derived datatypes */
+
+bool back_takes_pieces(uint32_t peer, size_t bytes)
+{
+    return bytes > REMOTE_SHORT_BYTES && peer != back_rank();
+}
+
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers)
+{
+    back_sending now = {.kind = PIECE_MESSAGE, .to = to, .word = word, .value = bytes, .left = bytes, .copier = copier};
+    back_sending *kept;
+
+    remote_enter();
+    wait_hit();
+    stacks_count_sent(to);
+    if (defers) {
+        kept = flow_offer(to, word, NULL, copier, bytes);
+    } else {
+        flow_sent(to, bytes);
+        kept = outbox_try(&now) ? NULL : queue_kept(&now);
+    }
+    leave();
+    return kept;
+}
+
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier)
+{
+    remote_enter();
+    void *stand_in = inbox_unpack_by(copier);
+
+    remote_leave();
+    return back_fetch_begin(message, stand_in);
 }
 
 /* ---------------------------------------------------------------- hints */

@@ -2,11 +2,24 @@
  * each other without a gap, so PIECE_MORE always continues the latest one.
  *
  * The lane between hosts keeps a bulk in the program's buffer, which is lent until it is
- * acknowledged. */
+ * acknowledged. A piece that a copier has packed is never a bulk, so its stage can be used again. */
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
 #define COPIES_MAX (4U << 20) /* bytes */
+
+/* On one host a message that is being packed has several pieces, so that its receiver unpacks one
+ * while the next is packed. Between hosts each piece costs a system call. */
+#define STAGES_A_MESSAGE 8U
+#define STAGE_MIN        2048U
+#define STAGE_MAX        (63U << 10)
+_Static_assert(STAGE_MAX + sizeof(fabric_frame) <= ENDPOINT_FRAME_MAX, "it fits a frame");
+
+typedef struct stage {
+    uint32_t capacity;
+    uint32_t left; /* bytes that are packed, and not put yet */
+    char data[];
+} stage;
 
 typedef struct queue {
     back_sending *first, *last;
@@ -24,6 +37,26 @@ void outbox_open(void)
     queues = memory_zeroed(back_size() * sizeof *queues);
 }
 
+/* Packs the next piece, unless some of the last one is left. Returns how much of it is to be put. */
+static uint32_t pack_piece(back_sending *s, uint32_t longest)
+{
+    if (s->stage == NULL) {
+        const size_t share = remote_port.addresses[s->to].pid != 0 ? s->left / STAGES_A_MESSAGE : STAGE_MAX;
+        const uint32_t capacity = share < STAGE_MIN ? STAGE_MIN : share < STAGE_MAX ? (uint32_t)share : STAGE_MAX;
+
+        s->stage = memory_alloc(sizeof *s->stage + capacity);
+        *s->stage = (stage){.capacity = capacity};
+    }
+    stage *st = s->stage;
+
+    if (st->left == 0) {
+        st->left = longest < st->capacity ? longest : st->capacity;
+        s->copier->copy(s->copier, st->data, st->left);
+        s->data = st->data;
+    }
+    return st->left < longest ? st->left : longest;
+}
+
 /* Returns whether a piece was put. */
 static bool put_pieces(back_sending *s)
 {
@@ -31,9 +64,12 @@ static bool put_pieces(back_sending *s)
     bool has_put = false;
 
     while (s->state == SENDING_QUEUED) {
-        const uint32_t bytes = s->left < longest ? (uint32_t)s->left : longest;
+        uint32_t bytes = s->left < longest ? (uint32_t)s->left : longest;
         port_piece piece = {.kind = (uint16_t)s->kind, .word = s->word, .value = s->value};
 
+        if (s->copier != NULL) {
+            bytes = pack_piece(s, bytes);
+        }
         if (!routes_put(s->to, &piece, s->data, bytes)) {
             break;
         }
@@ -44,6 +80,12 @@ static bool put_pieces(back_sending *s)
         }
         s->kind = PIECE_MORE;
         s->left -= bytes;
+        if (s->copier != NULL) {
+            s->stage->left -= bytes;
+            if (s->left == 0) {
+                free(s->stage);
+            }
+        }
         if (s->left > 0) {
             s->data += bytes;
         } else {

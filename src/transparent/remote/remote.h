@@ -68,6 +68,8 @@ struct back_sending {
     uint64_t value;
     const char *data;
     size_t left;
+    cairn_copier *copier; /* not NULL: it packs one piece after the other into `stage`, where `data` points */
+    struct stage *stage;
     uint32_t last; /* if has_lent: the number of its last bulk */
     bool has_lent;
     bool is_copy;      /* the outbox frees it */
@@ -117,15 +119,16 @@ void flow_sent(uint32_t to, size_t bytes);
 void flow_received(const back_message *message);
 void flow_buffered(uint32_t from, size_t bytes, bool begins);
 
-back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* Either `data` or `copier` is NULL. */
+back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, cairn_copier *copier, size_t bytes);
 bool flow_has_offers(void);
 back_deferred *flow_offered(uint32_t from, const port_piece *piece, const void *body);
 /* Call it once for a PIECE_PAYLOAD, with its value. The bytes go to `data`. NULL: no such offer. */
 back_deferred *flow_arriving(uint32_t from, uint64_t number);
 /* Requests the bytes, unless they have begun to arrive. */
 void flow_request(back_deferred *deferred, void *data);
-/* After the bytes have arrived: copies them if they were buffered, and frees the message. */
-void flow_fetched(back_deferred *deferred, void *data);
+/* Frees the message, once its bytes are where its receive wants them. */
+void flow_fetched(back_deferred *deferred);
 /* Warns once that a piece has come from a rank with the code of 0.2.0. */
 void flow_meet_old_rank(void);
 /* Handles PIECE_REQUEST, PIECE_CREDIT, PIECE_WINDOW and PIECE_PROBE. */
@@ -152,6 +155,11 @@ void inbox_open(void);
 /* How many pieces of this rank have been taken. */
 uint32_t inbox_taken(uint32_t from);
 void inbox_add_own(uint32_t word, const void *data, size_t bytes);
+/* Returns an address that stands for a receive's buffer until the next call. The bytes that go there
+ * are unpacked by the copier instead. */
+void *inbox_unpack_by(cairn_copier *copier);
+/* Copies bytes to a receive's buffer, or to that address. Returns where the following ones go. */
+char *inbox_place(char *at, const void *data, size_t bytes);
 /* Gives the claim a message that is queued already, if there is one. */
 void inbox_claim_queued(claim *wanted);
 /* These take pieces until the claim, which may be NULL, is complete. Other messages are queued.

@@ -86,11 +86,14 @@ bench_pair() {
     local where samples=loop_times ways=(transparent library) program=("$build/bin/mpi_calls")
     section 'Two ranks' 'The baseline is the same binary on Open MPI alone, and no snapshot is taken. The two hosts are
         network namespaces with one core each, joined by TCP. Timing begins after a warm-up. A strided message is every
-        other double of an array. One-sided calls use a window from MPI_Win_allocate, and each is followed by a flush.'
+        other double of an array; the rows with blocks are round trips of other vectors. One-sided calls use a window
+        from MPI_Win_allocate, and each is followed by a flush.'
     [ -e "$build/libexec/cairn/cairn-companion" ] || ways=(library)
     where='one host'
     by_name=yes pair_rows '64 messages of 8 B at a time' '<=1.5' \
-        'strided round trip of 8 KiB' '<=1.25' 'strided round trip of 512 KiB' '<=1.25'
+        'strided round trip of 8 KiB' '<=1.25' 'strided round trip of 512 KiB' '<=1.25' \
+        '1 MiB in blocks of 8 B, 16 B apart' '<=1.25' '8 KiB in blocks of 8 B, 8 KiB apart' none \
+        '128 KiB in blocks of 128 B, 256 B apart' '<=1.25' '512 KiB in blocks of 1 KiB, 2 KiB apart' '<=1.25'
     program=("$build/bin/mpi_get")
     pair_rows 'MPI_Get of 8 B' '<=2' 'MPI_Get of 64 KiB' '<=2' 'MPI_Put of 8 B' none MPI_Fetch_and_op none
     if [ "$(id -u)" -ne 0 ] || [ "$(nproc)" -lt 2 ]; then

@@ -32,6 +32,7 @@ static int rank;
 static uint64_t pattern[(size_t)2 * LONG / sizeof(uint64_t)]; /* message i begins at word i */
 static char received[LONG];
 static MPI_Request requests[REQUESTS_MAX];
+static MPI_Datatype derived; /* of LONG adjacent bytes, which are packed and unpacked in pieces all the same */
 
 static void require(bool holds, const char *what)
 {
@@ -51,7 +52,7 @@ static void receive(int from, int tag, int i, int bytes)
     MPI_Status status;
     int count = 0;
 
-    MPI_Recv(received, LONG, MPI_BYTE, from, tag, MPI_COMM_WORLD, &status);
+    MPI_Recv(received, i % 2 == 0 ? 1 : LONG, i % 2 == 0 ? derived : MPI_BYTE, from, tag, MPI_COMM_WORLD, &status);
     MPI_Get_count(&status, MPI_BYTE, &count);
     require(count == bytes && memcmp(received, message(i), (size_t)bytes) == 0, "a wrong message");
 }
@@ -327,7 +328,8 @@ static void do_step(int step)
     MPI_Request *open = &requests[(size_t)(step % 2) * BATCH];
 
     for (int i = 0; rank == 0 && step < STEPS && i < BATCH; i++) {
-        MPI_Isend(message(step * BATCH + i), LONG, MPI_BYTE, 1, DATA, MPI_COMM_WORLD, &open[i]);
+        MPI_Isend(message(step * BATCH + i), i % 3 == 0 ? 1 : LONG, i % 3 == 0 ? derived : MPI_BYTE, 1, DATA,
+                  MPI_COMM_WORLD, &open[i]);
     }
     if (rank == 0) {
         signal_to(1);
@@ -406,6 +408,8 @@ int main(int argc, char **argv)
     }
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    MPI_Type_vector(2, LONG / 2, LONG / 2, MPI_BYTE, &derived);
+    MPI_Type_commit(&derived);
     if (strcmp(which, "bounded") == 0) {
         bounded();
     } else if (strcmp(which, "buffering") == 0 && argc > 2) {

@@ -204,6 +204,7 @@ back_landing *back_fetch_begin(const back_message *message, void *data) { back_f
 bool back_is_zero_copy(uint32_t to, size_t bytes) { return false; }
 bool back_is_congested(uint32_t to, size_t bytes) { return false; }
 bool back_may_defer(void) { return false; }
+bool back_takes_pieces(uint32_t peer, size_t bytes) { return false; }
 bool back_needs_buffering(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
 void back_await_any_of(const uint32_t *senders, size_t count) {}
@@ -224,6 +225,8 @@ bool back_send_complete(back_sending **sending, bool wait) { abort(); }
 bool back_send_await(back_sending **sending) { abort(); }
 bool back_fetch_await(back_landing *landing) { abort(); }
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes) { abort(); }
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers) { abort(); }
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier) { abort(); }
 const void *back_deferred_bytes(const back_deferred *deferred) { abort(); }
 void back_discard(back_deferred *deferred) { abort(); }
 void back_segment_free(const back_segment *segment, void *memory, size_t bytes) { abort(); }

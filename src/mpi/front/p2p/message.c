@@ -9,7 +9,9 @@
  * send when a receive has got it. It takes a long message straight into the buffer that it is for.
  *
  * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
- * are fetched when a receive has got it. Heads and answers are never deferred. */
+ * are fetched when a receive has got it. Heads and answers are never deferred.
+ *
+ * A long message of a derived datatype is packed and unpacked in pieces, by a copier that the back calls. */
 #include "mpi/front/contents.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
@@ -52,6 +54,7 @@ typedef struct labelled_head {
 typedef struct landing {
     struct landing *next;
     back_landing *bytes;
+    cairn_copier *copier; /* or NULL */
     request *receive;
     match_head head;
 } landing;
@@ -112,11 +115,15 @@ static __attribute__((noinline)) void start_any_send(request *r)
     const uint32_t to = r->on->members[r->peer];
     const void *data = r->buffer;
     size_t bytes = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
+    cairn_copier *copier = NULL;
     uint64_t answer = 0;
     uint32_t word;
 
     if (needs_packing(r, bytes)) {
-        data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
+        if (bytes > SHORT_BYTES && !r->is_local && back_takes_pieces(to, bytes)) {
+            copier = types_copier(r->buffer, bytes, r->type, true);
+        }
+        data = r->packed = copier != NULL ? copier : types_pack(r->buffer, r->count, r->type, &bytes);
     }
     if (r->synchronous || (r->strict && !was_stuck && !back_needs_buffering())) {
         strict_sends += !r->synchronous;
@@ -129,8 +136,9 @@ static __attribute__((noinline)) void start_any_send(request *r)
     r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
     word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
                             : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
-    r->sending = defers ? back_send_deferred(to, word, data, bytes)
-                        : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
+    r->sending = copier != NULL ? back_send_pieces(to, word, copier, bytes, defers)
+                 : defers       ? back_send_deferred(to, word, data, bytes)
+                                : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
     if (r->sending != NULL) {
         r->open++;
     } else if (r->packed != NULL) {
@@ -280,13 +288,20 @@ static __attribute__((noinline)) void hand_over_any(request *r, const match_head
     const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
     const size_t taken = bytes < room ? bytes : room;
     void *aside = NULL;
+    cairn_copier *copier = NULL;
     back_landing *coming = NULL;
 
     if (data == NULL && (bytes > room || needs_packing(r, bytes))) {
-        data = aside = memory_alloc(bytes);
-        back_fetch(waiting, aside);
+        copier = back_takes_pieces(head->from, bytes) ? types_copier(r->buffer, taken, r->type, false) : NULL;
+        if (copier == NULL) {
+            data = aside = memory_alloc(bytes);
+            back_fetch(waiting, aside);
+        }
     }
-    if (data == NULL && waiting->deferred == NULL) {
+    if (copier != NULL) {
+        coming = back_fetch_pieces(waiting, copier);
+        aside = coming == NULL ? copier : NULL;
+    } else if (data == NULL && waiting->deferred == NULL) {
         coming = back_fetch_begin(waiting, r->buffer);
     } else if (data == NULL) {
         back_fetch(waiting, r->buffer);
@@ -304,7 +319,7 @@ static __attribute__((noinline)) void hand_over_any(request *r, const match_head
         return;
     }
     *landings_end = memory_alloc(sizeof **landings_end);
-    **landings_end = (landing){.bytes = coming, .receive = r, .head = *head};
+    **landings_end = (landing){.bytes = coming, .copier = copier, .receive = r, .head = *head};
     landings_end = &(*landings_end)->next;
 }
 
@@ -476,6 +491,7 @@ static __attribute__((noinline)) void finish_landings(void)
             landings = first->next;
             landings_end = landings == NULL ? &landings : landings_end;
             finish(first->receive, &first->head);
+            free(first->copier);
             free(first);
         } else if (back_receive(BACK_ANY, BACK_POLL, slot, sizeof slot, &m)) {
             take_in(&m);

@@ -1,4 +1,5 @@
-/* Flow control (flow.h): receiving a deferred message. */
+/* Receiving a message that has left its channel before its payload: one that flow control (flow.h) has
+ * deferred, or one that is unpacked in pieces. */
 #include "rank/runtime/messages/transmit.h"
 
 #include <string.h>
@@ -41,12 +42,42 @@ static cairn_status wait_for_payload(cairn_process *p, node *n, void *data)
     return CAIRN_OK;
 }
 
-cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
+/* The same with a copier. A payload that cannot be unpacked on its way is buffered first. With a
+ * `landing`, this may return while pieces are still to come, and then adds a reference. */
+static cairn_status unpack_payload(cairn_process *p, node *n, cairn_copier *copier, node **landing)
+{
+    waiting w = {0};
+    size_t unpacked = 0;
+
+    if (p->fatal == CAIRN_OK && n->transfer == cairn_transfer_pending()) {
+        fc_fetch(flow_of(p), n->from, n->sequence, false);
+    }
+    for (cairn_status status = p->fatal; n->transfer != NULL; status = cairn_pause(p, &w)) {
+        if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
+            return status;
+        }
+        if (is_left(n) && unpacked == 0) {
+            unpacked = cairn_take_left_in_pieces(p, n, copier);
+        }
+        if (n->transfer != cairn_transfer_pending() && cairn_arrived(p, n)) {
+            break;
+        }
+        if (unpacked == n->bytes && landing != NULL) {
+            n->references++;
+            *landing = n;
+            break;
+        }
+    }
+    if (unpacked < n->bytes) {
+        copier->copy(copier, n->payload + unpacked, (size_t)n->bytes - unpacked);
+    }
+    return CAIRN_OK;
+}
+
+/* Releases the reference, and leaves the call. */
+static cairn_status end_fetch(cairn_process *p, node *n, cairn_status status)
 {
     const uint32_t from = n->from;
-
-    cairn_enter(p);
-    const cairn_status status = wait_for_payload(p, n, data);
 
     if (status == CAIRN_OK) {
         flow_release(p, channel_of(p, from), n->bytes);
@@ -59,6 +90,31 @@ cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
     }
     cairn_exit_call(p);
     return CAIRN_OK;
+}
+
+cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
+{
+    cairn_enter(p);
+    return end_fetch(p, n, wait_for_payload(p, n, data));
+}
+
+cairn_status cairn_recv_pieces(cairn_process *p, uint32_t from, node *deferred, cairn_copier *copier, node **landing)
+{
+    cairn_message message;
+    const cairn_status status = deferred == NULL ? cairn_probe(p, from, &message) : CAIRN_OK;
+    node *n = deferred;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    cairn_enter(p);
+    if (n == NULL) {
+        channel *c = channel_of(p, from);
+
+        n = box_pop(&runtime_of(p)->channels, c, 0);
+        cairn_consumed(p, c, 0, false, n->lamport, n->vector);
+    }
+    return end_fetch(p, n, unpack_payload(p, n, copier, deferred == NULL ? landing : NULL));
 }
 
 static bool awaits_detached(const channel *c)

@@ -41,7 +41,9 @@ static void send_payload(void *context, fc_send *send, bool is_fetched)
     if (!cairn_link_takes(p->link, r->peer)) {
         return; /* the request ends with the loss of its receiver */
     }
-    const cairn_status status = cairn_link_send_message(p->link, r->peer, &e, p->vector, r->data, &r->transfer);
+    const cairn_status status = r->copier != NULL
+                                    ? cairn_link_send_pieces(p->link, r->peer, &e, p->vector, r->copier, &r->transfer)
+                                    : cairn_link_send_message(p->link, r->peer, &e, p->vector, r->data, &r->transfer);
 
     r->done = r->transfer == NULL;
     if (status != CAIRN_OK) {

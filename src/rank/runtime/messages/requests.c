@@ -45,11 +45,13 @@ static void free_request(cairn_process *p, cairn_request *r)
     own->free_requests = r;
 }
 
-static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint32_t tag, const void *data, size_t bytes,
-                               cairn_request **request)
+static inline __attribute__((always_inline)) cairn_status start_send(cairn_process *p, bool defers, uint32_t to,
+                                                                     uint32_t tag, const void *data,
+                                                                     cairn_copier *copier, size_t bytes,
+                                                                     cairn_request **request)
 {
     runtime *own = runtime_of(p);
-    cairn_status status = cairn_enter_call(p, to, false, data, bytes, "cairn_isend");
+    cairn_status status = cairn_enter_call(p, to, false, copier != NULL ? copier : data, bytes, "cairn_isend");
     cairn_request *r;
 
     if (status != CAIRN_OK) {
@@ -61,7 +63,10 @@ static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint3
     }
     r->peer = to;
     r->capacity = bytes;
-    status = defers ? cairn_begin_deferred(p, r, tag, data) : cairn_begin_send(p, to, tag, data, bytes, &r->transfer);
+    r->copier = copier;
+    status = defers           ? cairn_begin_deferred(p, r, tag, data)
+             : copier != NULL ? cairn_begin_pieces(p, r, tag)
+                              : cairn_begin_send(p, to, tag, data, bytes, &r->transfer);
     if (status != CAIRN_OK) {
         free_request(p, r);
         if (status == CAIRN_E_PEER) {
@@ -87,13 +92,19 @@ static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint3
 cairn_status cairn_isend(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
                          cairn_request **request)
 {
-    return start_send(p, false, to, tag, data, bytes, request);
+    return start_send(p, false, to, tag, data, NULL, bytes, request);
 }
 
 cairn_status cairn_flow_defer(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
                               cairn_request **request)
 {
-    return start_send(p, true, to, tag, data, bytes, request);
+    return start_send(p, true, to, tag, data, NULL, bytes, request);
+}
+
+cairn_status cairn_isend_pieces(cairn_process *p, bool defers, uint32_t to, uint32_t tag, cairn_copier *copier,
+                                size_t bytes, cairn_request **request)
+{
+    return start_send(p, defers, to, tag, NULL, copier, bytes, request);
 }
 
 cairn_status cairn_irecv(cairn_process *p, uint32_t from, void *data, size_t capacity, cairn_request **request)

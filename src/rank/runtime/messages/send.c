@@ -69,6 +69,17 @@ cairn_status cairn_begin_send(cairn_process *p, uint32_t to, uint32_t tag, const
     return begin_send(p, 0, to, tag, data, bytes, transfer);
 }
 
+cairn_status cairn_begin_pieces(cairn_process *p, cairn_request *r, uint32_t tag)
+{
+    channel *c = channel_of(p, r->peer);
+    cairn_envelope e;
+
+    fill_envelope(p, &e, 0, c, tag, r->capacity);
+    fc_charge(&c->flow, r->capacity);
+    cairn_note(p, TRACE_SEND, r->peer, 0, e.sequence);
+    return cairn_link_send_pieces(p->link, r->peer, &e, p->vector, r->copier, &r->transfer);
+}
+
 cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t tag, const void *data)
 {
     cairn_envelope e;

@@ -40,6 +40,8 @@ cairn_status cairn_complain(cairn_process *p, cairn_status status, uint32_t from
 /* Begin a send in the job's stream; *transfer stays NULL when data is the caller's again at once. */
 cairn_status cairn_begin_send(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
                               cairn_transfer **transfer);
+/* The same for a request with a copier. */
+cairn_status cairn_begin_pieces(cairn_process *p, cairn_request *r, uint32_t tag);
 /* Send only the envelope of this request's message (flow.h). */
 cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t tag, const void *data);
 
@@ -72,6 +74,13 @@ cairn_status cairn_try_recv_likely(cairn_process *p, uint32_t likely, bool drive
                                    cairn_message *message);
 /* cairn_recv that may return while MPI still writes to `data`. *landing is then set. */
 cairn_status cairn_recv_begin(cairn_process *p, uint32_t from, void *data, size_t capacity, node **landing);
+/* cairn_isend, or cairn_flow_defer, of a long message that the copier packs while it is sent. The
+ * receiver is another rank. Not for a job that survives the loss of a rank. */
+cairn_status cairn_isend_pieces(cairn_process *p, bool defers, uint32_t to, uint32_t tag, cairn_copier *copier,
+                                size_t bytes, cairn_request **request);
+/* cairn_recv_begin with a copier, for a message of either kind. If `deferred` is not NULL, it is
+ * cairn_flow_fetch instead, and *landing is not set. */
+cairn_status cairn_recv_pieces(cairn_process *p, uint32_t from, node *deferred, cairn_copier *copier, node **landing);
 /* Each waits for the end of a transfer, and frees it. CAIRN_E_AGAIN: a message has come first. */
 cairn_status cairn_await_landing(cairn_process *p, node *landing);
 cairn_status cairn_await_send(cairn_process *p, cairn_request **request);
