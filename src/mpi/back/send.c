@@ -8,7 +8,7 @@
 
 #define PIECES_BYTES (64U << 10) /* a shorter message is not worth the handshakes of several pieces */
 
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+static inline __attribute__((always_inline)) void send_now(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     if (is_in_setup()) {
         setup_count_send(to, word, data, bytes);
@@ -19,10 +19,15 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
     require(cairn_send(back.process, to, word, data, bytes), "sending");
 }
 
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    send_now(to, word, data, bytes);
+}
+
 /* It fits a frame, which the link copies. */
 void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_send(to, word, data, bytes);
+    send_now(to, word, data, bytes);
 }
 
 static __attribute__((noinline)) back_sending *begin_long(uint32_t to, uint32_t word, const void *data, size_t bytes)
@@ -44,7 +49,7 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     if (bytes > BACK_POST_BYTES) {
         return begin_long(to, word, data, bytes);
     }
-    back_post(to, word, data, bytes);
+    send_now(to, word, data, bytes);
     return NULL;
 }
 

@@ -127,9 +127,10 @@ static size_t at_once(size_t size)
  * may also be too long for MPI_Pack. NULL: a copy of so many bytes is left to MPI. */
 static inline const layout *layout_for_copy(MPI_Datatype type, size_t bytes)
 {
-    return types_size(type) > INT_MAX ? layout_of(type)
-           : bytes >= LAYOUT_BYTES    ? layout_for_message(type, bytes)
-                                      : NULL;
+    const size_t size = types_size(type);
+
+    bytes = bytes > 0 && bytes < size ? size : bytes; /* MPI copies only whole elements */
+    return size > INT_MAX ? layout_of(type) : bytes >= LAYOUT_BYTES ? layout_for_message(type, bytes) : NULL;
 }
 
 cairn_copier *types_copier(const void *buffer, size_t bytes, MPI_Datatype type, bool packs)

@@ -73,7 +73,7 @@ void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
     leave();
 }
 
-static back_sending *queue_kept(const back_sending *sending)
+static __attribute__((noinline)) back_sending *queue_kept(const back_sending *sending)
 {
     back_sending *kept = memory_alloc(sizeof *kept);
 

@@ -38,7 +38,7 @@ void outbox_open(void)
 }
 
 /* Packs the next piece, unless some of the last one is left. Returns how much of it is to be put. */
-static uint32_t pack_piece(back_sending *s, uint32_t longest)
+static __attribute__((noinline)) uint32_t pack_piece(back_sending *s, uint32_t longest)
 {
     if (s->stage == NULL) {
         const size_t share = remote_port.addresses[s->to].pid != 0 ? s->left / STAGES_A_MESSAGE : STAGE_MAX;

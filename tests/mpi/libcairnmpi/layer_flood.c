@@ -49,10 +49,11 @@ static const void *message(int i)
 
 static void receive(int from, int tag, int i, int bytes)
 {
+    const bool is_derived = bytes == LONG && i % 2 == 0;
     MPI_Status status;
     int count = 0;
 
-    MPI_Recv(received, i % 2 == 0 ? 1 : LONG, i % 2 == 0 ? derived : MPI_BYTE, from, tag, MPI_COMM_WORLD, &status);
+    MPI_Recv(received, is_derived ? 1 : LONG, is_derived ? derived : MPI_BYTE, from, tag, MPI_COMM_WORLD, &status);
     MPI_Get_count(&status, MPI_BYTE, &count);
     require(count == bytes && memcmp(received, message(i), (size_t)bytes) == 0, "a wrong message");
 }

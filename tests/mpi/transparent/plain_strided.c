@@ -133,6 +133,9 @@ static void memory(void)
     require(class_of(code) == MPI_ERR_TRUNCATE && in[2 * count] == -1, "the end of a truncated message");
     expect_every_other("a truncated message", 0, count, other, 0);
 
+    MPI_Sendrecv(out, 3, single, other, TAG_DATA, in, 1, whole, other, TAG_DATA, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+    expect_every_other("a short message for a long element", 0, 3, other, 0);
+
     MPI_Bcast(rank == 0 ? out : in, 1, whole, 0, MPI_COMM_WORLD);
     expect_every_other("MPI_Bcast", 0, rank == 0 ? 0 : LONG_COUNT, 0, 0);
 

@@ -393,7 +393,7 @@ static void advance(schedule *s)
     }
 }
 
-bool schedule_resume(void)
+__attribute__((noinline)) bool schedule_resume(void)
 {
     schedule *next = schedule_stalled;
     bool has_advanced = false;

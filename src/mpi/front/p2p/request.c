@@ -62,7 +62,7 @@ inline request *request_new(request_kind kind, communicator *on, const void *buf
     return r;
 }
 
-inline void request_hand_out(request *r, MPI_Request *handle)
+inline __attribute__((always_inline)) void request_hand_out(request *r, MPI_Request *handle)
 {
     if (r->flat == 0 && (r->kind == REQUEST_RECEIVE || r->persistent)) { /* a send needs it only to start */
         r->type = types_hold(r->type);
