@@ -8,15 +8,21 @@
 
 #define PIECES_BYTES (64U << 10) /* a shorter message is not worth the handshakes of several pieces */
 
-static inline __attribute__((always_inline)) void send_now(uint32_t to, uint32_t word, const void *data, size_t bytes)
+static __attribute__((noinline)) void send_in_setup(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    setup_count_send(to, word, data, bytes);
+    if (setup_state != SETUP_REPLAYING) {
+        require(cairn_send(back.process, to, word, data, bytes), "sending");
+    }
+}
+
+static inline void send_now(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     if (is_in_setup()) {
-        setup_count_send(to, word, data, bytes);
-        if (setup_state == SETUP_REPLAYING) {
-            return;
-        }
+        send_in_setup(to, word, data, bytes);
+    } else {
+        require(cairn_send(back.process, to, word, data, bytes), "sending");
     }
-    require(cairn_send(back.process, to, word, data, bytes), "sending");
 }
 
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)

@@ -299,7 +299,7 @@ static inline void link_note_answer(link_peer *peer)
 /* --- link_pieces.c --- */
 typedef struct train train;
 train *link_train_new(link_peer *peer, bool sends, size_t bytes); /* NULL: no memory */
-/* Before the train begins. One that sends needs a copier. false: no memory. */
+/* Before the train begins. false: no memory. */
 bool link_train_use_copier(train *t, cairn_copier *copier);
 /* `data` is for the whole payload, and is ignored if there is a copier. */
 void link_train_begin(cairn_link *link, train *t, void *data);

@@ -66,7 +66,9 @@ static int post(const cairn_link *link, train *t)
     if (!t->sends) {
         return MPI_Irecv(place, (int)bytes, MPI_BYTE, t->peer->rank, TAG_PIECE, t->peer->comm, request);
     }
-    t->copier->copy(t->copier, place, bytes);
+    if (t->copier != NULL) {
+        t->copier->copy(t->copier, place, bytes);
+    }
     return link_start_send(link, t->peer, place, (int)bytes, TAG_PIECE, true, request);
 }
 

@@ -9,6 +9,7 @@
  * MPI_Pack and MPI_Unpack give the expected results. Rank 0 prints "CASE: ok"; a wrong result ends
  * the run. */
 #include <mpi.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -354,9 +355,9 @@ static void pause_at_trap(int signal_number)
     (void)signal(signal_number, SIG_DFL);
     (void)!write(STDOUT_FILENO, "paused\n", strlen("paused\n"));
     while (access("go", F_OK) != 0) {
-        (void)usleep(1000);
+        (void)poll(NULL, 0, 1);
     }
-    (void)mprotect(trap, 1, PROT_READ | PROT_WRITE);
+    (void)mprotect(trap, 1, PROT_READ | PROT_WRITE); // NOLINT(bugprone-signal-handler): a plain system call
 }
 
 /* The receive touches a protected page when a quarter of the message is unpacked. Most of the rest is
