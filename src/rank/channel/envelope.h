@@ -26,7 +26,7 @@ enum {
     CAIRN_FLAG_LONG = 1,
     CAIRN_FLAG_PULL = 2, /* with CAIRN_FLAG_LONG: the receiver reads it out of the sender's memory (channel/lane.h) */
     CAIRN_FLAG_DEFERRED = 4, /* with CAIRN_FLAG_LONG, for any length: a later frame brings the payload */
-    CAIRN_FLAG_PIECES = 8    /* with CAIRN_FLAG_LONG: it is packed while it is sent (channel/link_pieces.c) */
+    CAIRN_FLAG_PIECES = 16   /* with CAIRN_FLAG_LONG: it is packed while it is sent (channel/link_pieces.c) */
 };
 
 typedef struct cairn_envelope {
