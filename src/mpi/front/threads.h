@@ -43,6 +43,7 @@ bool threads_background_enter(void);
 bool threads_have_called(void);
 /* `dozes`: the program's next call has to call back_rouse. */
 void threads_background_leave(bool dozes);
+bool threads_is_background(void); /* the caller, which has the lock, is that thread */
 
 /* The first line of a function that calls a callback of the program: other threads may call MPI until
  * it ends, since the callback may wait for one of them. */

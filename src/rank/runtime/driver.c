@@ -27,7 +27,8 @@ typedef struct polled {
     struct pollfd own[FD_WATCHED];
     struct pollfd *all;
     size_t capacity;
-    bool had_event; /* the job's thread gets a period to handle it */
+    bool had_event;  /* the job's thread gets a period to handle it */
+    bool has_trains; /* the last drive has left pieces to be sent or received */
 } polled;
 
 /* Returns how many are watched. Without memory the job's thread polls them after each period. */
@@ -51,7 +52,7 @@ static int usual_period_ms(cairn_process *p, const polled *fds)
 {
     const runtime *own = runtime_of(p);
 
-    if (fds->had_event) {
+    if (fds->had_event || fds->has_trains) {
         return PERIOD_BUSY_MS;
     }
     if (atomic_load_explicit(&own->is_idle, memory_order_relaxed)) {
@@ -131,11 +132,16 @@ static void *driver_main(void *argument)
         const bool was_slow = atomic_exchange(&runtime_of(p)->is_slow, false);
         const bool was_due = atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed);
 
+        fds.has_trains = false;
         /* A job that has driven since the last round does without help, unless somebody asked for
          * it or the rounds are rare. */
         if ((was_due || woken || was_slow) && cairn_gate_borrow(p)) {
             if (p->fatal == CAIRN_OK || p->fatal == CAIRN_E_ROLLBACK) {
                 drive(p);
+                fds.has_trains = cairn_link_has_trains(p->link);
+                if (fds.has_trains) { /* or the next round would take this drive for one of the job's */
+                    atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+                }
             }
             cairn_gate_return(p);
         } else if (woken) { /* the job's thread is in a call, where it may sleep */

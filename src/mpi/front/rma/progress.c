@@ -8,7 +8,6 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "mpi/front/rma/window.h"
-#include "mpi/front/types.h"
 
 #include <pthread.h>
 #include <string.h>
@@ -50,8 +49,6 @@ static bool await_need(void)
 
 typedef enum outcome { HAS_SERVED, IS_BUSY, MAY_DOZE } outcome;
 
-/* A message may advance a nonblocking reduction. If the program has operations of its own, that
- * must happen in the program's threads. */
 static outcome serve(bool is_quiet)
 {
     if (!threads_background_enter()) {
@@ -59,7 +56,7 @@ static outcome serve(bool is_quiet)
     }
     const bool has_schedule = schedule_under_way(); /* it also advances when a send is complete */
     const bool will_doze = is_quiet && !has_schedule && !threads_have_called();
-    const bool served = !(has_schedule && types_have_program_ops()) && back_serve_in_background(will_doze);
+    const bool served = back_serve_in_background(will_doze);
 
     threads_background_leave(will_doze && !served);
     if (served) {
