@@ -6,7 +6,7 @@
  * with Cairn's channels; tests/mpi/libcairnmpi/loopback.c is the smallest back.
  *
  * The front calls only the functions below, and a back calls the front only through back_events.
- * Only numbers and bytes cross, and no pointer is kept after a call unless its comment says so. A
+ * Only numbers, bytes and copiers cross, and no pointer is kept after a call unless its comment says so. A
  * back can therefore do its work in another process.
  *
  * - Ranks are those of MPI_COMM_WORLD. Each ordered pair has a reliable FIFO channel, and each rank
@@ -19,6 +19,8 @@
 #ifndef CAIRN_MPI_BACK_H
 #define CAIRN_MPI_BACK_H
 
+#include "foundation/base/copier.h"
+
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,7 +28,8 @@
 
 #define BACK_ANY UINT32_MAX /* any sender */
 
-#define BACK_STATE_BYTES_MIN 8 /* what back_events.save writes if there is no message */
+#define BACK_STATE_BYTES_MIN 8    /* what back_events.save writes if there is no message */
+#define BACK_POST_BYTES      3992 /* the longest message for back_post */
 
 /* Each back defines these for itself. */
 typedef struct back_sending back_sending;   /* a send that still reads the caller's buffer */
@@ -125,7 +128,10 @@ cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 /* Sends the bytes and a word of the front's. Returns when the buffer may be reused, which does not
  * depend on a receive. */
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* The same without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
+/* The same for a short message, which the back copies if the receiver has no space for it. The caller
+ * limits how many there are. */
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* back_send without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* The same for MPI_Bsend: the send completes even if the receiver makes no call. */
 back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes);
@@ -182,8 +188,14 @@ bool back_receive_into(uint32_t from, const back_target *target, void *data, siz
  * ranks are served. Returns whether there was a message. */
 bool back_serve(void);
 /* The same for the front's progress thread. It does nothing while the program is in a call of Cairn,
- * and always returns: the program's next call learns of an error or a rollback. */
-bool back_serve_in_background(void);
+ * and always returns: the program's next call learns of an error or a rollback. `will_doze`: if there
+ * is no message, the front has nothing to do until the next one. */
+bool back_serve_in_background(bool will_doze);
+/* Follows such a call that has found nothing, while other threads may use the back. It sleeps for
+ * `seconds`, or for up to a second if every message is sure to end the sleep. It may return sooner. */
+void back_doze(double seconds);
+/* Ends that sleep, even if it has yet to begin. It comes before any other call after such a one. */
+void back_rouse(void);
 
 /* ---------------------------------------------------------------- flow control */
 
@@ -200,6 +212,16 @@ bool back_may_defer(void);
 const void *back_deferred_bytes(const back_deferred *deferred);
 /* Replaces back_fetch after a rollback or a restart. */
 void back_discard(back_deferred *deferred);
+
+/* ---------------------------------------------------------------- derived datatypes */
+
+/* Whether a message of this size, to or from this rank, is to be packed or unpacked in pieces while it
+ * travels. Its other end need not do the same. */
+bool back_takes_pieces(uint32_t peer, size_t bytes);
+/* back_send_begin, or back_send_deferred if `defers`. The copier is kept as `data` would be. */
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers);
+/* The same for back_fetch_begin. It returns NULL for a deferred message. */
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier);
 
 /* ---------------------------------------------------------------- shared memory */
 

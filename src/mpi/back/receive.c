@@ -191,7 +191,7 @@ static void rest(unsigned round)
     if (round < spins) {
         return;
     }
-    if (round < spins + YIELD_ROUNDS && no_yields == 0) {
+    if (no_yields == 0 && (round < spins + YIELD_ROUNDS || cairn_keeps_polling(back.process))) {
         const double before = cairn_monotonic();
 
         (void)sched_yield();
@@ -359,6 +359,15 @@ back_landing *back_fetch_begin(const back_message *message, void *data)
     } else {
         require(cairn_recv_begin(back.process, message->from, data, message->bytes, &landing), "receiving");
     }
+    return (back_landing *)(void *)landing;
+}
+
+back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copier)
+{
+    node *deferred = message->deferred != NULL ? &message->deferred->message : NULL;
+    node *landing = NULL;
+
+    require(cairn_recv_pieces(back.process, message->from, deferred, copier, &landing), "receiving");
     return (back_landing *)(void *)landing;
 }
 

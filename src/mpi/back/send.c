@@ -6,18 +6,37 @@
 
 #include <cairn/cairn.h>
 
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+#define PIECES_BYTES (64U << 10) /* a shorter message is not worth the handshakes of several pieces */
+
+static __attribute__((noinline)) void send_in_setup(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    if (is_in_setup()) {
-        setup_count_send(to, word, data, bytes);
-        if (setup_state == SETUP_REPLAYING) {
-            return;
-        }
+    setup_count_send(to, word, data, bytes);
+    if (setup_state != SETUP_REPLAYING) {
+        require(cairn_send(back.process, to, word, data, bytes), "sending");
     }
-    require(cairn_send(back.process, to, word, data, bytes), "sending");
 }
 
-back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+static inline void send_now(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (is_in_setup()) {
+        send_in_setup(to, word, data, bytes);
+    } else {
+        require(cairn_send(back.process, to, word, data, bytes), "sending");
+    }
+}
+
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    send_now(to, word, data, bytes);
+}
+
+/* It fits a frame, which the link copies. */
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    send_now(to, word, data, bytes);
+}
+
+static __attribute__((noinline)) back_sending *begin_long(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     cairn_request *request = NULL;
 
@@ -29,6 +48,15 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     }
     require(cairn_isend(back.process, to, word, data, bytes, &request), "sending");
     return (back_sending *)(void *)request;
+}
+
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (bytes > BACK_POST_BYTES) {
+        return begin_long(to, word, data, bytes);
+    }
+    send_now(to, word, data, bytes);
+    return NULL;
 }
 
 /* The receiver's driver thread takes any message. */
@@ -97,4 +125,19 @@ bool back_is_zero_copy(uint32_t to, size_t bytes)
     (void)to;
     (void)bytes;
     return !is_in_setup();
+}
+
+/* A setup phase records whole messages. Pieces go through MPI, which would keep their memory for ever if
+ * the other rank died. */
+bool back_takes_pieces(uint32_t peer, size_t bytes)
+{
+    return bytes >= PIECES_BYTES && peer != back.process->self && !is_in_setup() && !back.process->survive;
+}
+
+back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers)
+{
+    cairn_request *request = NULL;
+
+    require(cairn_isend_pieces(back.process, defers, to, word, copier, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
 }

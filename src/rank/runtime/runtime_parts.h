@@ -2,9 +2,10 @@
  *
  * + table.c        the channels that are in use
  *   gate.c         the gate, for threads other than that of the job
+ *   wake.c         what wakes the driver thread
+ *   quiet.c        how long a rank pauses that is not needed
  *   self.c         who this process is, how it stands, its clocks
  *   hosts.c        the host of each rank
- *   wake.c         what wakes the driver thread
  *   writer.c       the thread that makes things durable
  *   tracing.c      what the trace is told
  * + frames.c       to other runtimes: one, all, or in fragments
@@ -21,7 +22,7 @@
  * + send.c         sending
  * + arrived.c      which message is next, and taking it out of its channel
  * + receive.c      receiving and probing; the short cut
- * + fetch.c        receiving what flow control has deferred
+ * + fetch.c        receiving what flow control has deferred, or what is unpacked in pieces
  * + requests.c     the same, begun now and completed later
  * + collective.c   barriers, broadcasts and gathers among all processes
  * + reduction.c    reductions among them
@@ -49,6 +50,7 @@ struct cairn_request {
     uint32_t rank; /* recover, sends: that carried the peer */
     char *data;    /* receives, and deferred sends */
     size_t capacity;
+    cairn_copier *copier; /* sends that are packed in pieces; else NULL */
     /* receives: the message that is meant for it; still in the channel for a cut. */
     node *got;
     cairn_transfer *transfer; /* sends of long payloads */
@@ -126,7 +128,15 @@ typedef struct runtime {
     watched_set watched;
     uint64_t idle_progress; /* frames in and messages out, and since when there were no more */
     double idle_since;
-    double idle_longest, timers_at;
+    double timers_at;
+
+    /* quiet.c */
+    atomic_bool is_needed; /* since needed_at was set */
+    atomic_bool is_slow;   /* the driver thread sleeps for longer than usual */
+    _Atomic double needed_at;
+    double longest_pause;
+    bool is_routine;
+    uint32_t job_frames; /* taken in during a round of the driver thread; see DRIVER_FRAMES */
 } runtime;
 
 /* The same address: no way to a channel is longer for it. */
@@ -218,6 +228,8 @@ void cairn_drive_incoming(cairn_process *p);
  * that comes now. data: as long as it is. CAIRN_E_AGAIN: it is not here. If the node is
  * direct after that, MPI is bringing the payload to `data`. */
 cairn_status cairn_take_left(cairn_process *p, node *n, void *data);
+/* The same for a receive with a copier, as cairn_transfer_unpack. A message of a cut stays left. */
+size_t cairn_take_left_in_pieces(cairn_process *p, node *n, cairn_copier *copier);
 static inline bool is_left(const node *n)
 {
     return n->transfer != NULL && cairn_transfer_is_left(n->transfer);
@@ -235,8 +247,13 @@ static inline bool is_there(const node *n)
 void cairn_end_incoming(cairn_process *p, uint32_t from);
 
 /* --- drive.c --- */
-/* Sleeps, and takes over the driver thread's timers meanwhile. */
-void cairn_rest_alone(cairn_process *p, double seconds);
+/* Sleeps, and takes over the driver thread's timers meanwhile. `dozes`: routine frames can wait. */
+void cairn_rest_alone(cairn_process *p, double seconds, bool dozes);
+
+/* --- quiet.c --- */
+/* So many short messages may fill a lane, and then their sender needs the driver thread. */
+#define DRIVER_FRAMES 8U
+void cairn_quiet_open(cairn_process *p);
 
 /* --- channels.c --- */
 /* The link is open: the table of channels, and the clocks. */

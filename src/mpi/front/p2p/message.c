@@ -9,7 +9,9 @@
  * send when a receive has got it. It takes a long message straight into the buffer that it is for.
  *
  * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
- * are fetched when a receive has got it. Heads and answers are never deferred. */
+ * are fetched when a receive has got it. Heads and answers are never deferred.
+ *
+ * A long message of a derived datatype is packed and unpacked in pieces, by a copier that the back calls. */
 #include "mpi/front/contents.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
@@ -52,6 +54,7 @@ typedef struct labelled_head {
 typedef struct landing {
     struct landing *next;
     back_landing *bytes;
+    cairn_copier *copier; /* or NULL */
     request *receive;
     match_head head;
 } landing;
@@ -69,7 +72,7 @@ static bool was_stuck;      /* they have waited for STUCK_SECONDS, so all later 
 void message_acknowledge(const match_head *head)
 {
     if (head->answer != 0) {
-        back_send(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
+        back_post(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
     }
 }
 
@@ -87,7 +90,7 @@ static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t a
     if (answer == 0 && (bytes < LONG_BYTES || defers || back_is_zero_copy(to, bytes)) && has_word(context, tag)) {
         return context << TAG_BITS | tag;
     }
-    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
+    back_post(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
               answer != 0 ? sizeof head : offsetof(wire_head, answer));
     return WORD_BODY;
 }
@@ -97,7 +100,7 @@ static uint32_t announce_labelled(const request *r, uint32_t to, uint64_t answer
     const labelled_head labelled = {
         .head = {.context = r->context, .tag = (uint32_t)r->tag, .answer = answer, .bytes = bytes}, .label = *r->label};
 
-    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &labelled, sizeof labelled);
+    back_post(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &labelled, sizeof labelled);
     return WORD_BODY;
 }
 
@@ -112,11 +115,15 @@ static __attribute__((noinline)) void start_any_send(request *r)
     const uint32_t to = r->on->members[r->peer];
     const void *data = r->buffer;
     size_t bytes = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
+    cairn_copier *copier = NULL;
     uint64_t answer = 0;
     uint32_t word;
 
     if (needs_packing(r, bytes)) {
-        data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
+        if (bytes > SHORT_BYTES && !r->is_local && back_takes_pieces(to, bytes)) {
+            copier = types_copier(r->buffer, bytes, r->type, true);
+        }
+        data = r->packed = copier != NULL ? copier : types_pack(r->buffer, r->count, r->type, &bytes);
     }
     if (r->synchronous || (r->strict && !was_stuck && !back_needs_buffering())) {
         strict_sends += !r->synchronous;
@@ -129,17 +136,12 @@ static __attribute__((noinline)) void start_any_send(request *r)
     r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
     word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
                             : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
-    if (defers || r->is_local || bytes > SHORT_BYTES) {
-        r->sending = defers ? back_send_deferred(to, word, data, bytes)
-                            : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
-        if (r->sending != NULL) {
-            r->open++;
-            return;
-        }
-    } else {
-        back_send(to, word, data, bytes);
-    }
-    if (r->packed != NULL) {
+    r->sending = copier != NULL ? back_send_pieces(to, word, copier, bytes, defers)
+                 : defers       ? back_send_deferred(to, word, data, bytes)
+                                : (r->is_local ? back_send_local : back_send_begin)(to, word, data, bytes);
+    if (r->sending != NULL) {
+        r->open++;
+    } else if (r->packed != NULL) {
         free(r->packed);
         r->packed = NULL;
     }
@@ -157,7 +159,12 @@ inline void message_start_send(request *r)
         start_any_send(r);
         return;
     }
-    back_send(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
+    back_sending *sending = back_send_begin(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
+
+    if (__builtin_expect(sending != NULL, 0)) {
+        r->sending = sending;
+        r->open++;
+    }
 }
 
 bool message_is_short(uint32_t context)
@@ -184,6 +191,20 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
     } else {
         back_send(c->members[to], word, data, bytes);
     }
+    return true;
+}
+
+bool message_post(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type, int to,
+                  int tag)
+{
+    const size_t flat = types_flat(type);
+    const size_t bytes = flat * (size_t)count;
+
+    if (to == MPI_PROC_NULL || flat == 0 || bytes > BACK_POST_BYTES || !has_word(context, (uint32_t)tag) ||
+        back_is_congested(c->members[to], bytes)) {
+        return false;
+    }
+    back_post(c->members[to], context << TAG_BITS | (uint32_t)tag, data, bytes);
     return true;
 }
 
@@ -267,13 +288,20 @@ static __attribute__((noinline)) void hand_over_any(request *r, const match_head
     const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
     const size_t taken = bytes < room ? bytes : room;
     void *aside = NULL;
+    cairn_copier *copier = NULL;
     back_landing *coming = NULL;
 
     if (data == NULL && (bytes > room || needs_packing(r, bytes))) {
-        data = aside = memory_alloc(bytes);
-        back_fetch(waiting, aside);
+        copier = back_takes_pieces(head->from, bytes) ? types_copier(r->buffer, taken, r->type, false) : NULL;
+        if (copier == NULL) {
+            data = aside = memory_alloc(bytes);
+            back_fetch(waiting, aside);
+        }
     }
-    if (data == NULL && waiting->deferred == NULL) {
+    if (copier != NULL) {
+        coming = back_fetch_pieces(waiting, copier);
+        aside = coming == NULL ? copier : NULL;
+    } else if (data == NULL && waiting->deferred == NULL) {
         coming = back_fetch_begin(waiting, r->buffer);
     } else if (data == NULL) {
         back_fetch(waiting, r->buffer);
@@ -291,7 +319,7 @@ static __attribute__((noinline)) void hand_over_any(request *r, const match_head
         return;
     }
     *landings_end = memory_alloc(sizeof **landings_end);
-    **landings_end = (landing){.bytes = coming, .receive = r, .head = *head};
+    **landings_end = (landing){.bytes = coming, .copier = copier, .receive = r, .head = *head};
     landings_end = &(*landings_end)->next;
 }
 
@@ -463,6 +491,7 @@ static __attribute__((noinline)) void finish_landings(void)
             landings = first->next;
             landings_end = landings == NULL ? &landings : landings_end;
             finish(first->receive, &first->head);
+            free(first->copier);
             free(first);
         } else if (back_receive(BACK_ANY, BACK_POLL, slot, sizeof slot, &m)) {
             take_in(&m);
@@ -485,7 +514,7 @@ bool message_look(uint32_t from)
     back_message m;
 
     if (!back_receive(from, BACK_POLL, slot, sizeof slot, &m)) {
-        return false;
+        return schedule_stalled != NULL && schedule_resume();
     }
     threads_found();
     arrived(&m);
@@ -504,6 +533,10 @@ void message_wait(uint32_t from, unsigned own)
         if (!message_look(from)) {
             waits_rest();
         }
+        return;
+    }
+    if (schedule_stalled != NULL) { /* no message tells of the end of a send */
+        request_poll(from);
         return;
     }
     if (strict_sends > 0 && from == BACK_ANY) { /* only a wait for one rank ends for message_release_sends */
@@ -548,11 +581,11 @@ inline void message_start_receive(request *r)
 }
 
 /* Nothing else can get the next message of this process: no receive that is posted, no window, no
- * other thread. And nothing that has come is for this one. */
+ * other thread, no stalled collective call. And nothing that has come is for this one. */
 static bool is_next(const match_envelope *envelope)
 {
     return !threads_many && envelope->from != MATCH_ANY && match_posted(message_core) == 0 && !windows_open() &&
-           match_probe(message_core, envelope) == NULL;
+           schedule_stalled == NULL && match_probe(message_core, envelope) == NULL;
 }
 
 /* As it nearly always is: the next message is the one. */
