@@ -194,6 +194,7 @@ typedef struct waiter {
     uint32_t rounds;
     bool is_armed, has_slept;
     double since;
+    double ring_at; /* when a wait that spins rings the companion next */
 } waiter;
 
 /* Makes progress, or else spins or sleeps a little. A wait calls it until it is over, then
@@ -204,6 +205,7 @@ void wait_end(waiter *w);
 void wait_hit(void);
 void wait_missed(const back_sending *offer);
 void wait_yielded(void);
+void wait_before_doze(void);
 void wait_idle(void);
 
 /* ---------------------------------------------------------------- background.c */
