@@ -69,7 +69,7 @@ static int period_ms(cairn_process *p, const polled *fds)
     runtime *own = runtime_of(p);
     const int usual = usual_period_ms(p, fds);
 
-    if (fds->had_event || p->is_active || own->hurries) {
+    if (fds->had_event || fds->has_trains || p->is_active || own->hurries) {
         return usual;
     }
     atomic_store(&own->is_slow, true); /* first: see cairn_note_need */

@@ -77,6 +77,7 @@ cairn_status cairn_begin_pieces(cairn_process *p, cairn_request *r, uint32_t tag
     fill_envelope(p, &e, 0, c, tag, r->capacity);
     fc_charge(&c->flow, r->capacity);
     cairn_note(p, TRACE_SEND, r->peer, 0, e.sequence);
+    cairn_note_need(p); /* the driver thread continues it while the job computes */
     return cairn_link_send_pieces(p->link, r->peer, &e, p->vector, r->copier, &r->transfer);
 }
 
