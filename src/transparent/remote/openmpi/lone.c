@@ -1,7 +1,8 @@
 /* The program's own Open MPI, for datatypes, attributes and files. It must have nothing that an
- * image cannot hold: no daemon, socket, device, shared memory or session directory. The environment
- * tells it so, and only while it starts, so that neither a wrapper script's settings change that
- * nor the program's children inherit it. */
+ * image cannot hold: no daemon, socket, device, shared memory or session directory. components.c
+ * limits Open MPI itself. Libraries that the program may use too are told by the environment, and
+ * only while it starts, so that neither a wrapper script's settings change that nor the program's
+ * children inherit it. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/base/array.h"
@@ -10,23 +11,13 @@
 #include <mpi.h>
 #include <unistd.h>
 
-static const char *const settings[] = {
-    "OMPI_MCA_ess_singleton_isolated=1",
-    "OMPI_MCA_orte_create_session_dirs=0",
-    "OMPI_MCA_pml=ob1",
-    "OMPI_MCA_btl=self",
-    "OMPI_MCA_coll=self,basic,libnbc",
-    "OMPI_MCA_osc=sm",
-    "OMPI_MCA_shmem=mmap",
-    "OMPI_MCA_sharedfp=^sm",
-    "OMPI_MCA_accelerator=null",
-    "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io"};
+/* hwloc is to load no plugin, and to read only what the kernel tells of cores and memory. */
+static const char *const settings[] = {"HWLOC_PLUGINS_PATH=/dev/null",
+                                       "HWLOC_COMPONENTS=-linux:pci,-linux:io,linux,stop"};
 
 /* Programs read these, but Open MPI would conclude from them that it has a launcher. Release 5
- * insists on epoll, which a launch by 4.1 may have turned off. The last one keeps Open MPI from
- * starting without libcairn-remote.so (companion/relay/environment.c). */
-static const char *const hidden[] = {
-    "SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "EVENT_NO", "OMPI_MCA_allocator="};
+ * insists on epoll, which a launch by 4.1 may have turned off. */
+static const char *const hidden[] = {"SLURM_", "FLUX_", "JSM_", "ALPS_", "PMI_", "OMPI_COMM_WORLD_", "EVENT_NO"};
 
 static bool is_in_the_way(const char *variable)
 {
