@@ -24,6 +24,9 @@ cairn_mpi_family cairn_mpi_family_by(cairn_symbol_test *defines, const void *lib
     if (defines(library, "ompi_mpi_comm_world")) {
         return CAIRN_MPI_OPEN_MPI;
     }
+    if (defines(library, "ompi_mpiext_init")) { /* release 6 has moved the handles to libopen_mpi */
+        return CAIRN_MPI_OPEN_MPI_6;
+    }
     if (defines(library, "MPIR_Dup_fn") && defines(library, "PMPI_Aint_add")) {
         return CAIRN_MPI_MPICH;
     }
@@ -49,6 +52,7 @@ const char *cairn_mpi_family_name(cairn_mpi_family family)
 {
     static const char *const names[] = {[CAIRN_MPI_NONE] = "no MPI",
                                         [CAIRN_MPI_OPEN_MPI] = "Open MPI",
+                                        [CAIRN_MPI_OPEN_MPI_6] = "Open MPI 6 or later",
                                         [CAIRN_MPI_MPICH] = "an MPI of MPICH's family",
                                         [CAIRN_MPI_STANDARD_ABI] = "an MPI with the standard ABI",
                                         [CAIRN_MPI_UNKNOWN] = "an MPI that Cairn does not know"};

@@ -8,6 +8,7 @@
 typedef enum cairn_mpi_family {
     CAIRN_MPI_NONE, /* not the library of an MPI */
     CAIRN_MPI_OPEN_MPI,
+    CAIRN_MPI_OPEN_MPI_6,
     CAIRN_MPI_MPICH, /* also MVAPICH, Intel MPI and Cray MPICH */
     CAIRN_MPI_STANDARD_ABI,
     CAIRN_MPI_UNKNOWN
