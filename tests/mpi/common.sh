@@ -74,6 +74,8 @@ test_setting FI_PROVIDER=tcp
 # Every rank examines the machine through hwloc, whose plugins load X11 and OpenCL, and which reads
 # each PCI device. In a virtual machine that is a third of what an empty job costs.
 test_setting HWLOC_PLUGINS_PATH=/nonexistent HWLOC_COMPONENTS=-linux:pci,-linux:io
+# The mocks of tests/mpi/preload are for Cairn's own processes too.
+test_setting CAIRN_OWN_PRELOAD=/preload_
 # Protocol cores are held to their invariants after each step.
 test_setting CAIRN_CHECK=1
 # Several jobs share few cores, and each rank would spin in MPI until the last one has begun.

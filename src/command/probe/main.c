@@ -5,6 +5,7 @@
 #include "foundation/os/host/features.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/preloads.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -116,6 +117,8 @@ static void announce(probe *p)
     probe_print(json_pack("{s:o, s:I, s:o}", "started", cairn_probe_string(cairn_host_name(p->name)), "rank",
                           (json_int_t)rank, "results", results));
 }
+
+CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {

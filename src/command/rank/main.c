@@ -18,6 +18,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/stdin/reference.h"
 
 #include <poll.h>
@@ -145,6 +146,8 @@ static void ignore(int signal)
 {
     (void)signal;
 }
+
+CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {

@@ -101,6 +101,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
     program->may_be_serial = !found.uses_mpi;
+    program->uses_open_mpi = found.family == CAIRN_MPI_OPEN_MPI;
     if (options->kind.is_script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
         return found.is_static && !cairn_is_launcher_name(name)
@@ -153,5 +154,8 @@ void cairn_companion_recall(cairn_program *program, const cairn_run_options *opt
     } else if (!cairn_find_in_path(name, here)) {
         name = cairn_path_join(here, ".", name);
     }
-    program->may_be_serial = !cairn_inspect_mpi(name).uses_mpi;
+    const cairn_inspection found = cairn_inspect_mpi(name);
+
+    program->may_be_serial = !found.uses_mpi;
+    program->uses_open_mpi = found.family == CAIRN_MPI_OPEN_MPI;
 }

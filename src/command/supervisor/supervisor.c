@@ -25,6 +25,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -414,6 +415,11 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_choose_checks();
 
     int exit_status = examine(&s);
+    const char *const preloads = getenv(CAIRN_PRELOAD);
+
+    if (options->kind.is_script) { /* its command has been recorded, and all that starts from here is Cairn's */
+        cairn_preloads_withhold();
+    }
     if (exit_status == CONTINUE) {
         exit_status = set_up(&s);
     }
@@ -459,5 +465,8 @@ int cairn_supervise(const cairn_run_options *options)
     free(s.program.preload_list);
     free(s.run.before.snapshots);
     cairn_earlier_free(s.run.earlier);
+    if (preloads != NULL) { /* the job may be started again in another mode */
+        (void)setenv(CAIRN_PRELOAD, preloads, 1);
+    }
     return exit_status;
 }

@@ -8,6 +8,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "rank/membership/stacks.h"
 #include "transparent/companion/cores.h"
@@ -364,6 +365,8 @@ static companion *new_companion(char **command)
     return c;
 }
 
+CAIRN_SHEDS_PRELOADS;
+
 int main(int argc, char **argv)
 {
     static companion *c;
@@ -379,6 +382,7 @@ int main(int argc, char **argv)
         cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
+    cairn_preloads_withhold();
     cairn_stacks_delegate();
     const cairn_status status = cairn_init(&c->process, &argc, &argv);
     if (status != CAIRN_OK) {

@@ -127,6 +127,9 @@ static cairn_status start(companion *c, const cairn_tree_options *options, cairn
     if (c->is_script) {
         return script_start(c, options, error);
     }
+    if (task_add_exports(c, error) != CAIRN_OK) {
+        return error->status;
+    }
     char **environment = cairn_relay_environment(c->relay, c->environment, c->tools);
 
     if (environment == NULL) {

@@ -7,6 +7,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/companion/cores.h"
@@ -41,6 +42,7 @@ static void bind_to_cores(void)
 
 static void build_command(const companion *c)
 {
+    const char *const preloads = cairn_task_getenv(&task, CAIRN_PRELOAD);
     char self[CAIRN_PATH_BYTES];
     char tools[CAIRN_PATH_BYTES];
 
@@ -53,6 +55,10 @@ static void build_command(const companion *c)
         }
     }
     cairn_task_list(&task, TASK_VARIABLE, &environment);
+    if (preloads != NULL) { /* they are for the program, which the tool executes */
+        cairn_strings_remove(&environment, CAIRN_PRELOAD);
+        cairn_strings_add(&environment, CAIRN_HELD_PRELOAD "=%s", preloads);
+    }
     for (const char *const *at = c->environment; *at != NULL; at++) {
         if (cairn_starts_with(*at, SANITIZER "=")) { /* the supervisor has added to it */
             cairn_strings_remove(&environment, SANITIZER);
@@ -83,6 +89,39 @@ cairn_status task_adopt(companion *c, cairn_error *error)
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's arguments and environment");
     }
     c->argv = (const char *const *)command.items;
+    c->environment = (const char *const *)environment.items;
+    return CAIRN_OK;
+}
+
+cairn_status task_add_exports(companion *c, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_step_task exports = {0};
+
+    if (!cairn_config_is_set(CONFIG_ENVIRONMENT) || environment.count > 0) {
+        return CAIRN_OK;
+    }
+    (void)cairn_rundir_numbered(path, c->process->dir, RUNDIR_ENVIRONMENT,
+                                (uint64_t)cairn_config_number(CONFIG_ENVIRONMENT, 0), NULL);
+    if (cairn_task_read(path, 0, &exports, NULL, error) != CAIRN_OK) {
+        cairn_strings_free(&exports);
+        return error->status;
+    }
+    for (const char *const *at = c->environment; *at != NULL; at++) {
+        cairn_strings_add(&environment, "%s", *at);
+    }
+    for (size_t i = 0; i < exports.count; i++) {
+        const char *const variable = exports.items[i] + 1;
+
+        if (exports.items[i][0] == TASK_VARIABLE || cairn_strings_find(&environment, variable) == NULL) {
+            cairn_strings_remove(&environment, variable);
+            cairn_strings_add(&environment, "%s", variable);
+        }
+    }
+    cairn_strings_free(&exports);
+    if (environment.has_failed) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's environment");
+    }
     c->environment = (const char *const *)environment.items;
     return CAIRN_OK;
 }

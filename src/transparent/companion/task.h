@@ -7,6 +7,8 @@
 /* Binds the companion to the task's cores, and replaces c->argv and c->environment. It does nothing
  * in a run that has no tasks. */
 cairn_status task_adopt(companion *c, cairn_error *error);
+/* Outside a step, adds to c->environment what the launch exports (supervisor/launcher/exports.h). */
+cairn_status task_add_exports(companion *c, cairn_error *error);
 /* Whether the program has used up the step's time limit; then `ending` is set. */
 bool task_is_overdue(const companion *c, cairn_ending *ending);
 /* The status that the run has if the program dies of this signal. In a step it is the

@@ -18,6 +18,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/task/holder.h"
@@ -252,11 +253,18 @@ static int run(const cairn_step_task *task)
         return CAIRN_EXIT_FAILURE;
     }
     const char *const name = arguments.items[0];
+    const char *const preloads = getenv(CAIRN_HELD_PRELOAD);
 
+    /* The agent's exec adds Cairn's libraries. */
+    if (preloads != NULL && (setenv(CAIRN_PRELOAD, preloads, 1) != 0 || unsetenv(CAIRN_HELD_PRELOAD) != 0)) {
+        return fail(CAIRN_PRELOAD, "cannot be set");
+    }
     (void)find_program(name, cairn_task_get(task, TASK_SEARCH), path);
     (void)cairn_exec(path, arguments.items, NULL);
     return fail(name, "cannot be executed");
 }
+
+CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {

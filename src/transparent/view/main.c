@@ -11,6 +11,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/ending.h"
+#include "foundation/rundir/preloads.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -112,6 +113,8 @@ static int execute(const cairn_workdir *workdir, char **command)
     (void)cairn_exec(cairn_workdir_into_view(workdir, command[0], program), command, &error);
     return fail(&error);
 }
+
+CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {

@@ -50,7 +50,8 @@ start() {
 
 # start_transparent OPTION...
 start_transparent() {
-    start LD_PRELOAD="$room/preload_trip.so" TRIP="$trip" HOLD="$hold" "$cairn" run --transparent --dir "$dir" \
+    start LD_PRELOAD="$room/preload_trip.so" CAIRN_OWN_PRELOAD=preload_trip TRIP="$trip" HOLD="$hold" \
+        "$cairn" run --transparent --dir "$dir" \
         -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
 }
 

@@ -5,6 +5,7 @@
 #include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/preloads.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -165,6 +166,7 @@ int cairn_cli_check(int argc, char **argv)
     check_settings settings = {.run = run_default_settings(&cairn_check_usage), .timeout = TIMEOUT_DEFAULT};
     int status = read_options(&settings, argc, argv);
 
+    cairn_preloads_withhold();
     status = status == RUN_CONTINUE ? check_site(&settings) : status;
     cairn_allocation_free(&settings.run.run.allocation);
     cairn_strings_free(&settings.run.given);

@@ -1,5 +1,6 @@
 #include "command/supervisor/launcher/launch.h"
 
+#include "command/supervisor/launcher/exports.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "foundation/base/text.h"
@@ -65,7 +66,6 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     if (user_arguments == NULL) {
         return false;
     }
-    cairn_launch_environment(plan, command);
     cairn_command_add(command,
                       CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
     options->launcher->build(plan, scratch, command);
@@ -272,14 +272,17 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     if (plan->options->in_place) {
         write_spawn_command(plan);
     }
-    if (build_command(plan, &launch->scratch, &command)) {
+    cairn_launch_environment(plan, &command);
+    status = cairn_exports_write(plan, &command, launch->exports, error);
+    if (status == CAIRN_OK && !build_command(plan, &launch->scratch, &command)) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");
+    }
+    if (status == CAIRN_OK) {
         log_command(plan, &command, console);
         if (CAIRN_DEBUG_IS_ON(DEBUG_LAUNCH)) {
             debug_command(plan, &command);
         }
         status = start_launcher(launch, plan, &command, console, error);
-    } else {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");
     }
     cairn_command_free(&command);
     if (status != CAIRN_OK) {
@@ -293,4 +296,7 @@ void cairn_launch_close(cairn_launch *launch)
     cairn_close(&launch->out);
     cairn_close(&launch->err);
     cairn_scratch_remove(&launch->scratch);
+    if (launch->exports[0] != '\0') {
+        (void)unlink(launch->exports);
+    }
 }

@@ -13,6 +13,7 @@ typedef struct cairn_launch {
      * because mpirun does not report that it cannot write it. */
     int out, err;
     cairn_scratch scratch;
+    char exports[CAIRN_PATH_BYTES]; /* the file of exports.h, or "" */
 } cairn_launch;
 
 /* Starts the launcher and logs its command line. After a failure there is nothing to close. */

@@ -55,6 +55,8 @@ typedef struct cairn_launcher {
     bool separates_output;
     /* It is given no standard input; rank 0 takes that from DIR. */
     bool takes_no_input;
+    /* Ranks on other hosts get only the variables that it is told to pass (exports.h). */
+    bool passes_few_variables;
     /* It finds its helpers by the path in argv[0]. */
     bool needs_own_path;
     /* It starts each rank through cairn-rank, which reports the rank's end, and which keeps a SIGTERM

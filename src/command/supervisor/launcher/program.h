@@ -29,6 +29,7 @@ typedef struct cairn_program {
     char *preload_list;             /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
 
     char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */
+    bool uses_open_mpi;               /* its executable shows that */
     const char *static_cure;          /* --transparent cannot save it, since it is static; or NULL */
 } cairn_program;
 

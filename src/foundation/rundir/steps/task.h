@@ -42,7 +42,7 @@ typedef enum cairn_task_field {
     TASK_ENDS_ALONE = 'k',    /* present if its own failure leaves the other tasks running */
     TASK_MEMORY_STATUS = 'M', /* the step's if it is killed for lack of memory; absent: as for SIGKILL */
 
-    /* Only in an allocation (allocations.h). */
+    /* Only in an allocation (allocations.h). RUNDIR_ENVIRONMENT has the first too, for defaults. */
     TASK_OTHER_VARIABLE = 'v', /* repeated */
     TASK_SUBMISSION = 'S'
 } cairn_task_field;

@@ -413,6 +413,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
 
 const cairn_launcher cairn_mpirun = {
     .name = "mpirun",
+    .passes_few_variables = true,
     .one_per_host = "--map-by node",
     .probe = probe,
     .build = build,
