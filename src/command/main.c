@@ -11,6 +11,8 @@
 #include "foundation/base/build.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/preloads.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>
@@ -167,6 +169,22 @@ static void reserve_standard_streams(void)
         }
     }
 }
+
+/* The command that a user types keeps the user's libraries, as a launcher would. In a job of `cairn
+ * sbatch` they are meant for the script. */
+static void shed_preloads_in_job(int argc, char **argv, char **variables)
+{
+    bool is_in_job = argc > 1 && strcmp(argv[1], "slurm-job") == 0;
+
+    for (char **variable = variables; *variable != NULL; variable++) {
+        is_in_job = is_in_job || cairn_starts_with(*variable, cairn_config_name(CONFIG_SUBMISSION));
+    }
+    if (is_in_job) {
+        cairn_preloads_shed(argc, argv, variables);
+    }
+}
+
+CAIRN_BEFORE_LIBRARIES(shed_preloads_in_job);
 
 int main(int argc, char **argv)
 {

@@ -12,8 +12,9 @@
  * tool executes itself again without the user's libraries, before any of their constructors has run,
  * and then finds its environment as the launcher has made it. So no launcher's way of setting the
  * variable has to be known. A process that has Cairn's agent is left as it is. */
-#define CAIRN_SHEDS_PRELOADS                                                                                           \
-    __attribute__((used, section(".preinit_array"))) static __typeof__(cairn_preloads_shed) *shed = cairn_preloads_shed
+#define CAIRN_SHEDS_PRELOADS CAIRN_BEFORE_LIBRARIES(cairn_preloads_shed)
+#define CAIRN_BEFORE_LIBRARIES(function)                                                                               \
+    __attribute__((used, section(".preinit_array"))) static __typeof__(cairn_preloads_shed) *first = function
 
 void cairn_preloads_shed(int argc, char **argv, char **variables);
 

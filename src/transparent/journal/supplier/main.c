@@ -12,6 +12,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/step.h"
 #include "transparent/journal/state.h"
 
@@ -56,6 +57,8 @@ static bool has_other_log(const jn_scratch *scratch, bool only_pending)
     }
     return false;
 }
+
+CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {

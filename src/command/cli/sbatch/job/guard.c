@@ -40,7 +40,7 @@ pid_t guard_start(const char *log, const char *dir, const char *period)
             .argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--nodes=1", "--ntasks=1", "--input=none", "--nodelist",
                                strcmp(last, host) != 0 ? last : nodes.names[0], cairn, "slurm-job", "guard", start.id,
                                restarts, host, count, log, dir, period),
-            .env = CAIRN_ARGV("SLURM_OVERLAP=1", "LD_PRELOAD"),
+            .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
             .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
             .new_group = true,
             .death_signal = SIGTERM};
