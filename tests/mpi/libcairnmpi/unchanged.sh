@@ -107,6 +107,13 @@ expect_text "$err" 'sh uses MPI without Cairn, and would use the spares as ranks
 : >"$room/gate"
 (sleep 5 && open_gate) & # `cairn run` looks three times, once a second
 launch 0 --spares 1 -- env "LD_PRELOAD=$tools/preload_gate.so" "GATE=$room/gate" GATE_AT=loading "$jobs/heat" --steps 10
+# A profiler sees the calls, and does not take the library's place.
+mpicc -D_GNU_SOURCE -DLOADED='"/dev/null"' -shared -fPIC "$top/tests/cluster/environment/tool.c" -o "$room/tool.so"
+LD_PRELOAD=$room/tool.so launch 0 --mpi=yes -- "$ring" 20
+expect_text "$out" '^tool in rank 1' "$what"
+launch 0 --spares 1 --mpirun-args "-x LD_PRELOAD=$room/tool.so" -- "$ring" 20
+expect_text "$out" '^tool in rank 1' "$what"
+expect_no_text "$out" '^tool in rank 2' "$what"
 launch 3 --mpi=yes -- "$tools/plain_lacks" join
 expect_text "$err" '^cairn: rank [01]: MPI_Comm_join: libcairnmpi does not have this function$' "$what"
 launch 3 --mpi=yes -- "$tools/plain_lacks" type

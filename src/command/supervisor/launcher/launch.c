@@ -69,7 +69,7 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     cairn_command_add(command,
                       CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
     options->launcher->build(plan, scratch, command);
-    cairn_command_add(command, (const char *const *)user_arguments);
+    cairn_preload_add_arguments(plan->program, user_arguments, &command->arguments);
     if (plan->traits->rank_program[0] != '\0') {
         add_rank_program(plan, command);
     }

@@ -7,9 +7,12 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/preloads.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <unistd.h>
 
 #define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
@@ -150,26 +153,81 @@ void cairn_guard_read(const char *dir, char *text, size_t capacity)
     text[cairn_file_read_start(path, text, capacity) > 0 ? strcspn(text, "\n") : 0] = '\0';
 }
 
-/* Returns false without memory. */
+/* Finds the variable in a launcher's argument, such as `LD_PRELOAD=LIST` or `--export=ALL,LD_PRELOAD`.
+ * Returns what follows its name, or NULL. */
+static const char *find_variable(const char *word)
+{
+    const char *const name = strstr(word, CAIRN_PRELOAD);
+
+    return name != NULL && (name == word || strchr("=,;", name[-1]) != NULL) &&
+                   strchr("=,;", name[strlen(CAIRN_PRELOAD)]) != NULL
+               ? name + strlen(CAIRN_PRELOAD)
+               : NULL;
+}
+
+/* Hydra's options have the form -genv NAME VALUE. */
+static bool has_separate_value(char *const *words, size_t index)
+{
+    return index > 0 && strcmp(words[index], CAIRN_PRELOAD) == 0 && strstr(words[index - 1], "env") != NULL &&
+           strstr(words[index - 1], "list") == NULL && words[index + 1] != NULL;
+}
+
+/* The list that the ranks would have without Cairn's libraries, which the caller frees; or NULL. */
+static char *find_users_list(const cairn_run_options *options)
+{
+    char **const words =
+        options->launcher_arguments != NULL ? cairn_shell_split_leniently(options->launcher_arguments) : NULL;
+    const char *list = getenv(CAIRN_PRELOAD);
+
+    for (size_t i = 0; words != NULL && words[i] != NULL; i++) {
+        const char *const rest = find_variable(words[i]);
+
+        list = has_separate_value(words, i) ? words[i + 1] : rest != NULL && *rest == '=' ? rest + 1 : list;
+    }
+    char *const copy = list != NULL ? strndup(list, strcspn(list, ",;")) : NULL;
+
+    free(words);
+    return copy;
+}
+
+void cairn_preload_add_arguments(const cairn_program *program, char *const *words, cairn_strings *arguments)
+{
+    for (size_t i = 0; words[i] != NULL; i++) {
+        const char *const rest = find_variable(words[i]);
+
+        if (rest == NULL || program->preload_list == NULL || has_separate_value(words, i)) {
+            cairn_strings_add(arguments, "%s", words[i]);
+        } else {
+            cairn_strings_add(arguments, "%.*s=%s%s", (int)(rest - words[i]), words[i], program->preload_list,
+                              rest + strcspn(rest, ",;"));
+        }
+    }
+}
+
+/* A profiler must come before libcairnmpi, and MPI's own library after it. Returns false without
+ * memory. */
 static bool list_libraries(cairn_program *program, const cairn_run_options *options)
 {
     char guard[CAIRN_PATH_BYTES];
 
     program->has_guard = find_guard(program, options, guard);
-    const char *const libraries[] = {program->is_preloaded ? program->library : NULL, getenv("LD_PRELOAD"),
-                                     program->has_guard ? guard : NULL};
-    cairn_pack list = {0};
-
     free(program->preload_list);
     program->preload_list = NULL;
     if (!program->is_preloaded && !program->has_guard) {
         return true;
     }
+    char *const own = find_users_list(options);
+    const bool has_mpi = own != NULL && fnmatch("*libmpi?(ch|fort|cxx)[._]*", own, FNM_EXTMATCH) == 0;
+    const char *const libraries[] = {has_mpi ? NULL : own, program->is_preloaded ? program->library : NULL,
+                                     has_mpi ? own : NULL, program->has_guard ? guard : NULL};
+    cairn_pack list = {0};
+
     for (size_t i = 0; i < CAIRN_COUNT_OF(libraries); i++) {
         if (libraries[i] != NULL) {
             cairn_pack_printf(&list, "%s%s", list.bytes > 0 ? ":" : "", libraries[i]);
         }
     }
+    free(own);
     if (cairn_pack_string(&list) == NULL) {
         free(list.data);
         return false;

@@ -5,6 +5,7 @@
 #define CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 
 #include "command/supervisor/launcher/program.h"
+#include "foundation/base/string_list.h"
 
 /* Inspects the program, completes `program`, and tells the user what an unmodified program gets.
  * CAIRN_E_INVALID: the options cannot work with this program. */
@@ -22,5 +23,9 @@ bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options
 void cairn_guard_prepare(const char *dir);
 /* Reads the refusal, or "". */
 void cairn_guard_read(const char *dir, char *text, size_t capacity);
+
+/* Appends the user's arguments for the launcher. Those that set LD_PRELOAD would replace Cairn's
+ * libraries, so they get the whole list. */
+void cairn_preload_add_arguments(const cairn_program *program, char *const *words, cairn_strings *arguments);
 
 #endif
