@@ -17,6 +17,9 @@
 # shellcheck source=mpich/hosts.sh
 . "$(dirname "$0")/mpich/hosts.sh"
 
+# shellcheck source=environment/common.sh
+. "$(dirname "$0")/environment/common.sh"
+
 clean_up_more() {
     left_over | grep -vx "$$" | xargs -r kill -KILL 2>/dev/null
     end_hosts
@@ -89,7 +92,7 @@ install_on_mpich
 build_programs
 make_answers
 [ $# -gt 0 ] || set -- refusals endings standard_input stopping job_is_killed linked_is_killed all_calls \
-    transparent_is_killed job_script users_build check_passes other_carriers two_hosts in_slurm
+    transparent_is_killed job_script users_build check_passes other_carriers two_hosts environments in_slurm
 for scenario; do
     began=$SECONDS
     "$scenario"

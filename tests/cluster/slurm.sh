@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034,SC2154
 # timeout: 900
 # covers: slurm src/command/cli/sbatch src/command/site src/command/supervisor/launcher
-# covers: src/command/supervisor/steps tests/cluster/slurm tests/cluster/hosts
+# covers: src/command/supervisor/steps tests/cluster/slurm tests/cluster/hosts tests/cluster/environment
 # main: sbatch
 # The batch scripts of slurm/ on a real Slurm of eight hosts: whatever happens to a job, it comes to
 # the same answer, or stops for good when it is told to. The cluster is started once; what is tested
@@ -41,7 +41,7 @@ export CAIRN_RUN_OPTIONS="--interval 0.5"
 topics=("$@")
 # Those that need the cluster for themselves are the last.
 [ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch
-    unchanged commands itself launchers job_steps fallback scratch local killed stopped alone kinds sbatch_lost cut_off)
+    unchanged commands itself launchers job_steps environment fallback scratch local killed stopped alone kinds sbatch_lost cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null
     . "$here/$topic.sh" || fail "$topic"

@@ -40,8 +40,9 @@ static void bind_to_cores(void)
     cores_bind(cpus, sizeof cpus);
 }
 
-static void build_command(const companion *c)
+static void build_command(void)
 {
+    const char *const sanitizer = cairn_task_getenv(&task, SANITIZER);
     const char *const preloads = cairn_task_getenv(&task, CAIRN_PRELOAD);
     char self[CAIRN_PATH_BYTES];
     char tools[CAIRN_PATH_BYTES];
@@ -59,12 +60,9 @@ static void build_command(const companion *c)
         cairn_strings_remove(&environment, CAIRN_PRELOAD);
         cairn_strings_add(&environment, CAIRN_HELD_PRELOAD "=%s", preloads);
     }
-    for (const char *const *at = c->environment; *at != NULL; at++) {
-        if (cairn_starts_with(*at, SANITIZER "=")) { /* the supervisor has added to it */
-            cairn_strings_remove(&environment, SANITIZER);
-            cairn_strings_add(&environment, "%s", *at);
-        }
-    }
+    cairn_strings_remove(&environment, SANITIZER); /* see supervisor/launcher/environment.c */
+    cairn_strings_add(&environment, SANITIZER "=verify_asan_link_order=0%s%s", sanitizer != NULL ? ":" : "",
+                      sanitizer != NULL ? sanitizer : "");
 }
 
 cairn_status task_adopt(companion *c, cairn_error *error)
@@ -84,7 +82,7 @@ cairn_status task_adopt(companion *c, cairn_error *error)
         cairn_outside_warn(c->process->dir, &task, false);
     }
     bind_to_cores();
-    build_command(c);
+    build_command();
     if (command.has_failed || environment.has_failed || environment.count == 0) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's arguments and environment");
     }

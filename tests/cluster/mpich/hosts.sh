@@ -48,6 +48,29 @@ two_hosts() {
         "$tools/ring" 5 / exit
 }
 
+# The agent gives the other host none of the user's variables.
+environments() {
+    local as_user=(env -C "$work" "TEST_OWNER=$room" UCX_TLS=self,tcp) hydra list
+    build_job mpicc of_openmpi
+    printf '#!/bin/sh\nwhile [ "${1#-}" != "$1" ]; do shift; done; shift\n%s\n' \
+        'exec env -i PATH="$PATH" UCX_TLS=self,tcp sh -c "$*"' >"$room/ssh" && chmod +x "$room/ssh"
+    hydra="-launcher ssh -launcher-exec $room/ssh -localhost 127.0.0.1 -hosts 127.0.0.1,127.0.0.2"
+    export_variables
+    for list in -genvall -genvnone '-genvlist MY_ODD'; do
+        new_run "the environment and a profiler, with $list"
+        # shellcheck disable=SC2086 # they are several words
+        run "${as_user[@]}" mpiexec.mpich $hydra $list -n 2 "$room/bin/of_openmpi"
+        variables_in "$work" >"$room/expected"
+        fresh
+        run_transparent -n 2 --mpirun-args "$hydra $list -genv LD_PRELOAD $room/of_openmpi.so" -- \
+            "$room/bin/of_openmpi" /
+        expect_code 0 "$what"
+        expect_variables "$what" "$work" "$room/expected"
+        expect_profiled "$what" "$work" "$out"
+    done
+    unset "${!MY_@}" DISPLAY
+}
+
 # submit COMMAND...: a job of two nodes, whose streams are $out and $err.
 submit() {
     out=$work/out err=$work/err show=$work/err

@@ -51,8 +51,8 @@ start() {
 # start_transparent OPTION...
 start_transparent() {
     start LD_PRELOAD="$room/preload_trip.so" CAIRN_OWN_PRELOAD=preload_trip TRIP="$trip" HOLD="$hold" \
-        "$cairn" run --transparent --dir "$dir" \
-        -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
+        "$cairn" run --transparent --dir "$dir" -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 \
+        "${run_options[@]}" "$@" -- "${command[@]}"
 }
 
 # collect KIND: awaits the end, and moves the masked results to $room/KIND.

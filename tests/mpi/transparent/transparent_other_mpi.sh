@@ -47,6 +47,8 @@ refuses_everywhere sibling 'which is not the MPI that Cairn was built with: add 
 refuses_everywhere standard 'which is an MPI with the standard ABI' --transparent
 refuses 'strange is linked with libstrange.so, which is an MPI that Cairn does not know' \
     --transparent -- "$room/strange"
+stand_in six ompi_mpiext_init 'PMPI_Abi_get_version, PMPI_Abi_get_fortran_booleans'
+refuses 'six is linked with libsix.so, which is Open MPI 6' --transparent -- "$room/six"
 
 echo "- two MPIs in one process"
 build_with own own.so "$ways/job.c" -shared -fPIC

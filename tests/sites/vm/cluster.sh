@@ -55,7 +55,7 @@ vm_write_settings() {
         printf 'export PATH=%q\n' \
             "$build/bin:$jobs:$tools:/vm/bin:/usr/bin:/usr/sbin:$(echo /vm/tools{/usr,}/{s,}bin | tr ' ' :)"
         printf 'export shared=%q HOME=/home/user\n' "$shared"
-        export -p | grep -E ' (FI_PROVIDER|HWLOC_[A-Z_]*|CAIRN_CHECK|OMPI_MCA_mpi_yield_when_idle)='
+        export -p | grep -E ' (FI_PROVIDER|HWLOC_[A-Z_]*|CAIRN_(CHECK|OWN_PRELOAD)|OMPI_MCA_mpi_yield_when_idle)='
         echo 'export OMPI_MCA_pml=ob1 OMPI_MCA_btl=self,vader,tcp'
     } >vm/environment
 }

@@ -6,6 +6,7 @@
 #include "command/supervisor/launcher/hydra/hosts.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
 #include <unistd.h>
@@ -46,7 +47,6 @@ static cairn_status check(const cairn_run_options *options, cairn_error *error)
         {CAIRN_ARGV("disable-auto-cleanup"),
          "Hydra would announce a failure by SIGUSR1, which requests a snapshot, and leave the ranks waiting"},
         {CAIRN_ARGV("errfile-pattern", "errfile", "pmi-port"), "Cairn would not learn how the ranks end"},
-        {CAIRN_ARGV("genvnone", "genvlist", "envnone", "envlist"), "the ranks need Cairn's variables"},
     };
 
     for (size_t i = 0; i < sizeof conflicts / sizeof conflicts[0]; i++) {
@@ -92,6 +92,20 @@ static cairn_status prepare(const cairn_launch_plan *plan, cairn_error *error)
     return needs_hostfile(plan) && plan->options->layout == NULL ? cairn_hydra_write_hosts(plan, error) : CAIRN_OK;
 }
 
+/* The ranks need Cairn's variables, even if the user keeps the others from them. */
+static void add_variables(cairn_command *command)
+{
+    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
+        const char *const name = cairn_config_name(variable);
+        const char *const change = cairn_strings_find(&command->environment, name);
+
+        if (cairn_config_is_forwarded(variable) && cairn_command_has_env(command, name)) {
+            cairn_command_add(command,
+                              CAIRN_ARGV("-genv", name, change != NULL ? change + strlen(name) + 1 : getenv(name)));
+        }
+    }
+}
+
 static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
     char path[CAIRN_PATH_BYTES];
@@ -99,6 +113,10 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     (void)scratch;
     if (plan->options->allocation.nodes.count > 0) {
         cairn_scheduler_prepare_launcher(SCHEDULER_HYDRA, &command->environment);
+    }
+    if (find_option(plan->options, CAIRN_ARGV("genvnone", "genvlist", "envnone", "envlist")) != NULL ||
+        getenv("HYDRA_ENV") != NULL) {
+        add_variables(command);
     }
     if (needs_hostfile(plan)) {
         (void)cairn_rundir_path(path, plan->options->dir, RUNDIR_HOSTS_BY_RANK, NULL);
