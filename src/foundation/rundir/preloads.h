@@ -6,7 +6,7 @@
 
 #define CAIRN_PRELOAD "LD_PRELOAD"
 /* Has the user's list across an exec. */
-#define CAIRN_HELD_PRELOAD "CAIRN_HELD_" CAIRN_PRELOAD
+#define CAIRN_HELD_PRELOAD "CAIRN_HELD_LD_PRELOAD"
 
 /* For the file with the `main` of a tool that a launcher starts in place of the user's program. The
  * tool executes itself again without the user's libraries, before any of their constructors has run,
