@@ -44,6 +44,10 @@ endforeach()
 # stacks.sh compiles these itself, with its own flags. The target gives the linters a compile command.
 add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/exchange.c)
 target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)
+add_library(environment_sources OBJECT EXCLUDE_FROM_ALL mpis/components/job.c mpis/components/mock.c
+            ../cluster/environment/job.c ../cluster/environment/tool.c)
+target_compile_definitions(environment_sources PRIVATE LOADED="")
+target_link_libraries(environment_sources PRIVATE cairn_flags MPI::MPI_C)
 # The same for the programs that are built with MPICH.
 if(cairn_mpich_include)
   add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c mpis/local_objects.c)

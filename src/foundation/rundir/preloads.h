@@ -14,7 +14,7 @@
  * variable has to be known. A process that has Cairn's agent is left as it is. */
 #define CAIRN_SHEDS_PRELOADS CAIRN_BEFORE_LIBRARIES(cairn_preloads_shed)
 #define CAIRN_BEFORE_LIBRARIES(function)                                                                               \
-    __attribute__((used, section(".preinit_array"))) static __typeof__(cairn_preloads_shed) *first = function
+    __attribute__((used, section(".preinit_array"))) static void (*first)(int, char **, char **) = (function)
 
 void cairn_preloads_shed(int argc, char **argv, char **variables);
 

@@ -4,7 +4,7 @@
 # build_job MPICC NAME: the program $room/bin/NAME, and the profiler $room/NAME.so.
 build_job() {
     local sources=$top/tests/cluster/environment
-    mkdir -p "$room/bin" && mkdir -p -m 777 "$room/loaded"
+    mkdir -p "$room/bin" "$room/loaded" && chmod 777 "$room/loaded"
     "$1" -D_GNU_SOURCE "$sources/job.c" -o "$room/bin/$2" &&
         "$1" -D_GNU_SOURCE "-DLOADED=\"$room/loaded\"" -shared -fPIC "$sources/tool.c" -o "$room/$2.so" ||
         give_up "$2 cannot be built"

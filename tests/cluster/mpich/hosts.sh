@@ -50,7 +50,7 @@ two_hosts() {
 
 # The agent gives the other host none of the user's variables.
 environments() {
-    local as_user=(env -C "$work" "TEST_OWNER=$room" UCX_TLS=self,tcp) hydra list
+    local as_user=(env -C "$work" "TEST_OWNER=$room" "UCX_TLS=self,tcp") hydra list
     build_job mpicc of_openmpi
     printf '#!/bin/sh\nwhile [ "${1#-}" != "$1" ]; do shift; done; shift\n%s\n' \
         'exec env -i PATH="$PATH" UCX_TLS=self,tcp sh -c "$*"' >"$room/ssh" && chmod +x "$room/ssh"

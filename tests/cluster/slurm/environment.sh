@@ -28,8 +28,8 @@ SCRIPT
     await_start 0
     await 90 "$what" says '^ready'
     expect_secret_kept "$what" "$dir"
-    [ -z "$(grep -l "$room/of_mpich.so" /proc/[0-9]*/maps 2>/dev/null | cut -d/ -f3 | xargs -r ps -o comm= -p |
-        grep -e ^cairn -e ^exe)" ] || fail "$what: Cairn has the profiler"
+    ! grep -l "$room/of_mpich.so" /proc/[0-9]*/maps 2>/dev/null | cut -d/ -f3 | xargs -r ps -o comm= -p |
+        grep -q -e ^cairn -e ^exe || fail "$what: Cairn has the profiler"
     near_time_limit
     await_start 1
     touch "$work.gate"

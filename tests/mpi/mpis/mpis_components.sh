@@ -32,7 +32,8 @@ check() {
     build_with "$1" job "$top/tests/mpi/mpis/components/job.c"
     site=("OMPI_MCA_mca_base_component_path=$room/added:$("$2" --path pkglibdir --parsable | cut -d: -f3)"
         "PMIX_MCA_mca_base_component_path=$room/added/pmix" "HWLOC_PLUGINS_PATH=$room/added")
-    selected=("OPAL_SYSCONFDIR=$room/etc" OMPI_MCA_{osc,ompi_op,mpool,topo}=site PMIX_MCA_psec=site "OMPI_MCA_io=$3")
+    selected=("OPAL_SYSCONFDIR=$room/etc" OMPI_MCA_{osc,ompi_op,mpool,topo}"=site" PMIX_MCA_psec=site
+        "OMPI_MCA_io=$3")
     for framework in btl hook io mpool rcache smsc; do
         selected+=("OMPI_MCA_${framework}_base_verbose=10")
     done
