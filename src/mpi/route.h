@@ -4,6 +4,10 @@
 
 #include <stdint.h>
 
+/* The companions' warning of a network card begins with the first, and has the second. */
+#define ROUTE_UNUSED "a fast network is not used: "
+#define ROUTE_CURE   "; cure: "
+
 typedef enum cairn_route {
     CAIRN_ROUTE_HOST,
     CAIRN_ROUTE_FABRIC,

@@ -68,6 +68,7 @@ target_link_libraries(cairn_guest INTERFACE ${CMAKE_DL_LIBS})
 # The guest with the endpoint of libfabric, which it loads by dlopen.
 if(CAIRN_FABRIC_FOUND)
   add_library(cairn_endpoint STATIC EXCLUDE_FROM_ALL transparent/fabric/endpoint.c transparent/fabric/provider.c)
+  target_sources(cairn_endpoint PRIVATE transparent/fabric/device.c)
   target_include_directories(cairn_endpoint SYSTEM PRIVATE ${CAIRN_FABRIC_INCLUDE_DIRS})
 else()
   add_library(cairn_endpoint STATIC EXCLUDE_FROM_ALL transparent/fabric/absent.c)

@@ -66,6 +66,22 @@ if(CAIRN_TRANSPARENT AND CAIRN_FABRIC_FOUND) # for cluster.transparent_direct
   set_target_properties(program_stranger PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endif()
 
+# Mocks of network cards, for transparent/cards.bash.
+find_file(CAIRN_TEST_EFA_HEADER infiniband/efadv.h)
+find_file(CAIRN_TEST_RDMA_HEADER rdma/rdma_cma.h)
+if(TARGET program_stranger AND CAIRN_TEST_EFA_HEADER AND CAIRN_TEST_RDMA_HEADER AND NOT CAIRN_SANITIZE)
+  add_library(mock_rdma MODULE transparent/cards/device.c transparent/cards/efa.c transparent/cards/connect.c)
+  add_library(mock_provider MODULE transparent/cards/provider.c)
+  add_executable(program_connector transparent/cards/connector.c)
+  target_link_libraries(mock_rdma PRIVATE cairn_flags)
+  target_link_libraries(mock_provider PRIVATE cairn_flags ${CAIRN_FABRIC_LINK_LIBRARIES} ${CMAKE_DL_LIBS})
+  target_include_directories(mock_provider SYSTEM PRIVATE ${CAIRN_FABRIC_INCLUDE_DIRS})
+  target_link_libraries(program_connector PRIVATE cairn_endpoint cairn_flags ${CMAKE_DL_LIBS})
+  set_target_properties(mock_rdma mock_provider program_connector PROPERTIES PREFIX ""
+                        LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests
+                        RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()
+
 # The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
 add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_foundation_base> $<TARGET_OBJECTS:cairn_foundation_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)

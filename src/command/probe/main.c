@@ -13,7 +13,7 @@
 
 static bool read_arguments(probe *p, int argc, char **argv)
 {
-    if (argc != 5) {
+    if (argc != 5 && argc != 6) {
         return false;
     }
     p->dir = strcmp(argv[1], PROBE_NO_DIRECTORY) != 0 ? argv[1] : NULL;
@@ -98,6 +98,7 @@ static void take_steps(probe *p)
     }
     probe_host(p);
     probe_processors(p);
+    probe_devices(p);
     probe_ports(p);
     if (p->dir != NULL && probe_directory(p)) {
         probe_visibility(p);
@@ -128,6 +129,9 @@ int main(int argc, char **argv)
     }
     announce(&p);
     p.lacking = cairn_features_lacking(); /* it forks, which some networks forbid after MPI_Init */
+    if (argc == 6) {
+        probe_find_libfabric(&p, argv[5]);
+    }
     (void)MPI_Init_thread(&argc, &argv, MPI_THREAD_FUNNELED, &threads);
     (void)MPI_Comm_rank(MPI_COMM_WORLD, &p.self);
     (void)MPI_Comm_size(MPI_COMM_WORLD, &p.count);

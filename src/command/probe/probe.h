@@ -4,6 +4,7 @@
  *   main.c      the steps, of which those that may hang on a file system are last
  *   exchange.c  the meetings, and all output
  *   hosts.c     processors and ports
+ *   devices.c   the versions of the software, network cards and GPUs
  *   files.c     what hosts see of each other's files
  *   lock.c      the lease, and the rename that it rests on
  *   speed.c     free space and speed
@@ -27,7 +28,8 @@ typedef struct probe {
     double timeout;
 
     char name[CAIRN_HOST_NAME_BYTES];
-    uint32_t lacking; /* features of the kernel */
+    char libfabric[32]; /* its name and release, or "" */
+    uint32_t lacking;   /* features of the kernel */
     MPI_Comm hosts;
     int self, count;
     int *ranks; /* of each host in MPI_COMM_WORLD; NULL while `hosts` is that */
@@ -46,6 +48,9 @@ json_t *probe_exchange(probe *p, json_t *value);
 bool probe_agree(probe *p, bool holds);
 
 /* --- the steps --- */
+/* Asks cairn-fabric at this path. Call it before MPI_Init, since it starts a process. */
+void probe_find_libfabric(probe *p, const char *program);
+void probe_devices(probe *p);
 void probe_processors(probe *p);
 void probe_ports(probe *p);
 /* Returns whether all hosts can write the same directory, which the following steps need. */

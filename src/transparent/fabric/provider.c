@@ -3,16 +3,26 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
+#include "transparent/fabric/device.h"
 #include "transparent/fabric/serve.h"
 
-#include <arpa/inet.h>
 #include <dlfcn.h>
 #include <rdma/fi_errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#if FI_VERSION(FI_MAJOR_VERSION, FI_MINOR_VERSION) >= FI_VERSION(1, 13)
+#include <rdma/fi_ext.h>
+#define HAS_MONITORS
+#endif
 
 #define LIBRARY "libfabric.so.1"
+
+/* The card's queues are pinned memory. These numbers of entries bound them for ofi_rxm. */
+#define COMPLETIONS   8192U   /* many times the operations that an endpoint has open */
+#define QUEUED_IN_ALL 131072U /* the send queues of the connections to all ranks */
+#define QUEUED_MIN    8U      /* the send queue of one connection */
+#define QUEUED_MAX    128U
 
 /* All other functions of libfabric are inline, and call through the objects that these return. */
 static struct {
@@ -22,12 +32,11 @@ static struct {
     __typeof__(fi_freeinfo) *freeinfo;
     __typeof__(fi_fabric) *fabric;
     __typeof__(fi_strerror) *strerror;
+    void *handle;
 } library;
 
 /* In the order of preference. Release 1.17 has the faster of its two providers for TCP as `net`. */
 static const char *const preferred[] = {"cxi", "efa", "opx", "verbs", "net", "tcp"};
-/* Not even by name: these need threads, reach only one host, or lose to the companions. */
-static const char *const unsuitable[] = {"sockets", "shm", "sm2", "udp", "ofi_rxd", "ofi_mrail"};
 
 static const struct {
     const char *name, *value;
@@ -39,6 +48,10 @@ static const struct {
     {"FI_MR_CUDA_CACHE_MONITOR_ENABLED", "0", true},
     {"FI_MR_ROCR_CACHE_MONITOR_ENABLED", "0", true},
     {"FI_MR_ZE_CACHE_MONITOR_ENABLED", "0", true},
+    {"FI_EFA_MR_CACHE_ENABLE", "0", true}, /* or else efa refuses to open without a monitor */
+    /* opx caches the registrations of direct receives. The second name is that before libfabric 2.1. */
+    {"FI_OPX_TID_DISABLE", "1", true},
+    {"FI_OPX_EXPECTED_RECEIVE_ENABLE", "0", true},
     {"FI_OFI_RXM_DATA_AUTO_PROGRESS", "0", true},
     {"FI_NET_DISABLE_AUTO_PROGRESS", "1", true},
     {"FI_TCP_DISABLE_AUTO_PROGRESS", "1", true},
@@ -49,6 +62,11 @@ static const struct {
     {"FI_HMEM", "system", false},
     /* The ranks of one host have shared memory of their own. */
     {"FI_EFA_ENABLE_SHM_TRANSFER", "0", false},
+    /* cxi aborts when the card runs out of entries for matching, unless software may take over. */
+    {"FI_CXI_RX_MATCH_MODE", "hybrid", false},
+    /* It pins nine such buffers, of 12 MiB each in newer releases, and adds more when they are full. */
+    {"FI_CXI_REQ_BUF_SIZE", "2097152", false},
+    {"FI_CXI_OFLOW_BUF_SIZE", "2097152", false},
     /* A bulk waits in its socket until its receive is posted, instead of being copied. */
     {"FI_NET_MAX_SAVED", "0", false},
     {"FI_TCP_MAX_SAVED", "0", false},
@@ -87,15 +105,31 @@ static void set_variables(void)
         if (value)
             (void)setenv(synonyms[i][1], value, false);
     }
-    const char *filter = getenv("FI_PROVIDER");
-    char text[256];
+    (void)unsetenv("FI_PROVIDER"); /* the companions have considered it */
+}
 
-    if (named_provider() != NULL) {
-        (void)unsetenv("FI_PROVIDER");
-    } else if (filter != NULL && strstr(filter, "tcp") != NULL && strstr(filter, "net") == NULL) {
-        (void)snprintf(text, sizeof text, "%s,net", filter);
-        (void)setenv("FI_PROVIDER", text, true);
+static void set_number(const char *name, uint32_t value)
+{
+    char text[16];
+
+    (void)snprintf(text, sizeof text, "%u", value);
+    (void)setenv(name, text, false);
+}
+
+/* ofi_rxm multiplies the length of a send queue by FI_UNIVERSE_SIZE to get that of its completion
+ * queue. Without a shared receive queue, all peers could fill that at once. */
+static void size_queues(uint32_t ranks)
+{
+    const char *const shares = getenv("FI_OFI_RXM_USE_SRX");
+    uint32_t queued = QUEUED_MAX;
+
+    while (queued > QUEUED_MIN && (uint64_t)queued * ranks > QUEUED_IN_ALL) {
+        queued /= 2;
     }
+    const bool is_bounded = shares != NULL && strcmp(shares, "1") == 0 && ranks > COMPLETIONS / queued;
+
+    set_number("FI_OFI_RXM_MSG_TX_SIZE", queued);
+    set_number("FI_UNIVERSE_SIZE", is_bounded ? COMPLETIONS / queued : ranks);
 }
 
 static bool find(void *handle, const char *name, void *function)
@@ -118,7 +152,16 @@ static cairn_status load(const char *name, cairn_error *error)
         return cairn_fail(error, CAIRN_E_IO, "libfabric %u.%u is older than 1.11", FI_MAJOR(version),
                           FI_MINOR(version));
     }
+    library.handle = handle;
     return CAIRN_OK;
+}
+
+const char *endpoint_library(void)
+{
+    static char text[32];
+
+    (void)snprintf(text, sizeof text, "libfabric %u.%u", FI_MAJOR(library.version()), FI_MINOR(library.version()));
+    return text;
 }
 
 cairn_status endpoint_load(cairn_error *error)
@@ -164,36 +207,59 @@ static struct fi_info *list_devices(const char *name, const char *address)
     return list;
 }
 
-static bool is_suitable(const struct fi_info *info)
+#ifdef HAS_MONITORS
+static int start_monitor(struct fid_mem_monitor *monitor)
 {
-    for (size_t i = 0; i < CAIRN_COUNT_OF(unsuitable); i++)
-        if (strstr(info->fabric_attr->prov_name, unsuitable[i]))
-            return false;
-    return true;
+    (void)monitor;
+    return 0;
+}
+
+static void stop_monitor(struct fid_mem_monitor *monitor)
+{
+    (void)monitor;
+}
+
+static int refuse_range(struct fid_mem_monitor *monitor, const void *start, size_t bytes)
+{
+    (void)monitor, (void)start, (void)bytes;
+    return -FI_ENOSYS;
+}
+
+static void forget_range(struct fid_mem_monitor *monitor, const void *start, size_t bytes)
+{
+    (void)monitor, (void)start, (void)bytes;
+}
+
+static bool is_range_valid(struct fid_mem_monitor *monitor, const void *start, size_t bytes)
+{
+    (void)monitor, (void)start, (void)bytes;
+    return false;
+}
+#endif
+
+/* From release 1.18 on, opx opens only with a monitor of memory, even if its cache is not used. So
+ * it gets one that lets nothing be cached. The library must have started, which resets its monitor.
+ * After a failure here, opx reports its own. */
+static void import_monitor(void)
+{
+#ifdef HAS_MONITORS
+    static struct fi_ops_mem_monitor operations = {sizeof operations, start_monitor, stop_monitor,
+                                                   refuse_range,      forget_range,  is_range_valid};
+    static struct fid_mem_monitor monitor = {.fid.fclass = FI_CLASS_MEM_MONITOR, .export_ops = &operations};
+    __typeof__(fi_open) *open_object = NULL;
+    struct fid *cache = NULL;
+
+    if (monitor.import_ops == NULL && find(library.handle, "fi_open", (void *)&open_object) &&
+        open_object(FI_VERSION(1, 13), "mr_cache", NULL, 0, 0, &cache, NULL) == 0) {
+        (void)fi_import_fid(cache, &monitor.fid, 0);
+        (void)fi_close(cache);
+    }
+#endif
 }
 
 static bool is_tcp(const char *name)
 {
     return cairn_starts_with(name, "tcp") || cairn_starts_with(name, "net");
-}
-
-static bool has_address(const struct fi_info *info, const char *wanted)
-{
-    char text[INET6_ADDRSTRLEN] = "";
-    if (info->src_addr && info->addr_format == FI_SOCKADDR_IN)
-        (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)info->src_addr)->sin_addr, text, sizeof text);
-    if (info->src_addr && info->addr_format == FI_SOCKADDR_IN6)
-        (void)inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)info->src_addr)->sin6_addr, text, sizeof text);
-    return text[0] && strcmp(text, wanted) == 0;
-}
-
-/* How well a device serves; 0 if it does not. */
-static int score(const struct fi_info *info, const char *address)
-{
-    const bool is_chosen = address != NULL && has_address(info, address);
-    const bool is_layered = strchr(info->fabric_attr->prov_name, ';') != NULL;
-
-    return is_suitable(info) ? 1 + (4 * is_chosen) + (2 * !is_layered) + (info->addr_format != FI_SOCKADDR_IN6) : 0;
 }
 
 /* TCP must use the network that the companions have chosen, unless the user names an interface.
@@ -204,25 +270,23 @@ static bool try_provider(const char *name, provider_attempt *attempt, cairn_erro
     const char *interface = is_tcp(name) ? getenv("FI_NET_IFACE") : NULL;
     const bool is_bound = address != NULL && is_tcp(name) && interface == NULL;
     struct fi_info *list = is_bound && address[0] == '\0' ? NULL : list_devices(name, is_bound ? address : NULL);
-    struct fi_info *best = NULL;
-    struct fid_fabric *fabric = NULL;
+    struct fi_info *order[DEVICES_MAX];
+    const size_t count = device_order(list, interface, order);
+    bool is_open = false;
 
-    for (struct fi_info *info = list; info != NULL; info = info->next) {
-        /* libfabric ignores the name of an interface that it does not find. */
-        const bool is_allowed = interface == NULL || strcmp(info->domain_attr->name, interface) == 0;
-
-        if (is_allowed && score(info, address) > (best != NULL ? score(best, address) : 0)) {
-            best = info;
-        }
-    }
-    if (list != NULL && best == NULL && interface != NULL) {
+    if (list != NULL && count == 0 && interface != NULL) {
         (void)cairn_fail(error, CAIRN_E_IO, "%s=%s: this host has no such interface with an address",
                          getenv("FI_TCP_IFACE") != NULL ? "FI_TCP_IFACE" : "FI_NET_IFACE", interface);
     }
-    const bool is_open = best != NULL &&
-                         !provider_failed(library.fabric(best->fabric_attr, &fabric, NULL), "fi_fabric", error) &&
-                         attempt(fabric, best, error) == CAIRN_OK;
+    if (count > 0 && strcmp(name, "opx") == 0) {
+        import_monitor();
+    }
+    for (size_t i = 0; i < count && !is_open; i++) {
+        struct fid_fabric *fabric = NULL;
 
+        is_open = !provider_failed(library.fabric(order[i]->fabric_attr, &fabric, NULL), "fi_fabric", error) &&
+                  attempt(fabric, order[i], error) == CAIRN_OK;
+    }
     library.freeinfo(list);
     return is_open;
 }
@@ -230,16 +294,13 @@ static bool try_provider(const char *name, provider_attempt *attempt, cairn_erro
 cairn_status provider_choose(uint32_t ranks, provider_attempt *attempt, cairn_error *error)
 {
     const char *named = named_provider();
-    const char *filter = getenv("FI_PROVIDER");
-    char number[16];
 
-    (void)snprintf(number, sizeof number, "%u", ranks);
-    (void)setenv("FI_UNIVERSE_SIZE", number, false);
-    if (cairn_config_equals(CONFIG_FABRIC_ADDRESS, "")) {
+    size_queues(ranks);
+    if (cairn_config_equals(CONFIG_FABRIC_ADDRESS, "") && (named == NULL || is_tcp(named))) {
         (void)cairn_fail(error, CAIRN_E_IO, "the hosts have no network in common");
     } else {
-        (void)cairn_fail(error, CAIRN_E_IO, "libfabric has no suitable provider%s%s%s%s", named ? " named " : "",
-                         named ? named : "", filter ? " with FI_PROVIDER=" : "", filter ? filter : "");
+        (void)cairn_fail(error, CAIRN_E_IO, "%s" ENDPOINT_NO_PROVIDER "%s%s", endpoint_library(),
+                         named != NULL ? " named " : "", named != NULL ? named : "");
     }
     if (named != NULL && strcmp(named, "tcp") != 0) {
         return try_provider(named, attempt, error) ? CAIRN_OK : CAIRN_E_IO;

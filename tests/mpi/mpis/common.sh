@@ -11,6 +11,7 @@ declare -A conda_packages=(
     [ompi5]='openmpi=5.0'
     [h5py]='mpich=4.3 h5py=*=mpi_mpich_* mpi4py'
     [apps]='mpich=4.3 pymeep=*=mpi_mpich_* petsc4py'
+    [libfabric2]='libfabric=2'
     [ompi5py]='openmpi=5.0 mpi4py'
 )
 

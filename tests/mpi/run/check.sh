@@ -35,11 +35,12 @@ until_true 30 has_committed "$dir" || give_up "the job takes no snapshot"
 mv "$err" "$room/job.err" && mv "$out" "$room/job.out" # only now has the job opened them for certain
 prefix=(env "CAIRN_DIR=$dir")
 check "all is ok, in a DIR that holds a run" --memory 2M
-for topic in launcher mpi memory processors ports visibility lock space speed; do
+for topic in launcher mpi memory processors software ports visibility lock space speed; do
     expect_line ok $topic
 done
 expect_trials 1
 [ ! -d "$build/libexec/cairn" ] || expect_line ok fabric "stay on one host"
+[ ! -d "$build/libexec/cairn" ] || expect_line ok threads "keep their ids"
 expect_verdicts
 expect_text "$lines" "^In $dir, on 1 host:" "$what"
 [ ! -s "$err" ] || show=$err fail "$what: it writes to standard error"

@@ -7,6 +7,7 @@
  *   children.c  `cairn run` as a child; directories that remove themselves
  *   probes.c    launches command/probe, and reads what it reports
  *   trials.c    a snapshot, a kill and a restore in each mode
+ *   findings.c  judges what the ranks of the transparent trial have found
  *   advice.c    the speed of DIR, and the options that follow from it
  *   report.c    groups equal results, and prints them */
 #ifndef CAIRN_CLI_CHECK_H
@@ -86,6 +87,17 @@ bool check_file_responds(const char *path, double deadline);
 /* --- probes.c, trials.c: these return whether Cairn can run --- */
 bool check_probe(check *c, bool has_dir, double deadline);
 bool check_trial(check *c, cairn_probe_mode mode, double deadline);
+
+/* --- findings.c --- */
+typedef struct check_findings {
+    json_t *ranks;     /* an array of their objects (site/protocol.h) */
+    char cause[256];   /* of a fallback to the companions */
+    char unused[1024]; /* the warning of a network card */
+} check_findings;
+
+/* Returns whether the line was a finding. */
+bool check_take_finding(check_findings *found, const char *line);
+void check_judge_findings(check *c, check_findings *found);
 
 /* --- advice.c --- */
 void check_advise(check *c);

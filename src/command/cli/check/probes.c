@@ -1,6 +1,7 @@
 #include "command/cli/check/check.h"
 
 #include "command/site/protocol.h"
+#include "command/supervisor/companion.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "foundation/os/time.h"
 
@@ -130,11 +131,23 @@ static void judge_last_step(check *c, const reader *r, const check_run *run)
     }
 }
 
+/* NULL: this installation has no --transparent. */
+static const char *find_fabric(char path[CAIRN_PATH_BYTES])
+{
+    char companion[CAIRN_PATH_BYTES];
+    char tools[CAIRN_PATH_BYTES];
+
+    return cairn_companion_find(companion, NULL) == CAIRN_OK
+               ? cairn_path_join(path, cairn_path_parent(tools, companion), "cairn-fabric")
+               : NULL;
+}
+
 bool check_probe(check *c, bool has_dir, double deadline)
 {
     const check_settings *const settings = c->settings;
     const double began = cairn_monotonic();
     char program[CAIRN_PATH_BYTES];
+    char fabric[CAIRN_PATH_BYTES];
     char numbers[3][32];
     reader r = {.check = c, .names = json_object(), .step = "mpi"};
 
@@ -145,7 +158,8 @@ bool check_probe(check *c, bool has_dir, double deadline)
         .dir = c->on_host.path,
         .ranks = c->ranks,
         .arguments = CAIRN_ARGV("--restarts=0", "--mpi=no", "--", cairn_path_join(program, c->programs, "cairn-probe"),
-                                has_dir ? c->in_dir.path : PROBE_NO_DIRECTORY, numbers[0], numbers[1], numbers[2]),
+                                has_dir ? c->in_dir.path : PROBE_NO_DIRECTORY, numbers[0], numbers[1], numbers[2],
+                                find_fabric(fabric)),
         .deadline = deadline,
         .take_line = take_line,
         .context = &r,

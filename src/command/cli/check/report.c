@@ -13,11 +13,12 @@
 #define GROUPS_SHOWN   4 /* of one topic and verdict */
 
 /* In the order of the report. The trials follow, under the names of their modes. */
-static const char *const topics[] = {"launcher",  "mpi",        "memory", "kernel", "processors", "ports",
-                                     "directory", "visibility", "lock",   "space",  "speed"};
+static const char *const topics[] = {"launcher", "mpi",     "memory", "kernel",    "processors",
+                                     "software", "devices", "ports",  "directory", "visibility",
+                                     "lock",     "space",   "speed"};
 #define TOPIC_COUNT (CAIRN_COUNT_OF(topics) + SITE_MODE_COUNT)
 /* What the trial of --transparent adds if it succeeds. These follow the others. */
-static const char *const findings[] = {"fabric", "fronts"};
+static const char *const findings[] = {"threads", "environment", "fabric", "messages", "pinned", "fronts"};
 
 /* Returns NULL for the trial of a mode that is not checked. */
 static const char *topic_at(const check *c, size_t index)

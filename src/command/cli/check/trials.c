@@ -5,64 +5,17 @@
 #include "command/site/protocol.h"
 #include "foundation/os/child.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/config.h"
 
 #include <math.h>
 
-#define CONNECTING       0.1 /* the share of --timeout in which the ranks' endpoints must connect */
-#define FALLBACK_WARNING "go through the companions, which is slower: " /* of transparent/remote/pairs.c */
+#define CONNECTING 0.1                  /* the share of --timeout in which the ranks' endpoints must connect */
+#define OBSTACLE   " cannot be saved: " /* in the warning of transparent/companion/obstacles.c */
 
 typedef struct progress {
     unsigned beginnings;
     bool has_restarted, has_finished;
-    unsigned unconnected, relayed; /* ranks */
-    char device[128], cause[256];
+    check_findings found;
 } progress;
-
-static bool take_route(progress *seen, const char *line)
-{
-    const char *const direct = strstr(line, TRIAL_DIRECT);
-    const char *const warning = strstr(line, FALLBACK_WARNING);
-
-    if (direct != NULL) {
-        (void)snprintf(seen->device, sizeof seen->device, "%s", direct + strlen(TRIAL_DIRECT));
-    } else if (warning != NULL) {
-        (void)snprintf(seen->cause, sizeof seen->cause, "%s", warning + strlen(FALLBACK_WARNING));
-    } else if (strstr(line, TRIAL_UNCONNECTED) != NULL) {
-        seen->unconnected++;
-    } else if (strstr(line, TRIAL_RELAYED) != NULL) {
-        seen->relayed++;
-    } else {
-        return false;
-    }
-    return true;
-}
-
-static void judge_routes(check *c, const progress *seen)
-{
-    cairn_probe_result result = {"fabric", SITE_WEAKER, NULL, SITE_BIT(SITE_TRANSPARENT)};
-    const char *cause = seen->cause[0] != '\0' ? seen->cause : "the endpoint has failed";
-
-    if (seen->relayed > 0 && cairn_config_equals(CONFIG_FABRIC, "off")) {
-        cause = "CAIRN_FABRIC is off";
-        result.cure = "unset it";
-    } else if (seen->relayed > 0) {
-        result.cure = "build Cairn with libfabric, and have libfabric.so.1 on all hosts; CAIRN_FABRIC chooses the "
-                      "provider, and FI_TCP_IFACE the network";
-    } else if (seen->unconnected > 0) {
-        cause = "the ranks cannot connect to each other";
-        result.cure = "open a range for TCP between the hosts, and pass FI_TCP_PORT_LOW_RANGE and "
-                      "FI_TCP_PORT_HIGH_RANGE to the ranks; FI_TCP_IFACE chooses the network";
-    }
-    if (result.cure != NULL) {
-        cairn_probe_add(c->results, result, "messages of --transparent go through the companions, which is slower: %s",
-                        cause);
-    } else if (seen->device[0] != '\0') {
-        SITE_ADD_OK(c->results, "fabric", "messages of --transparent go directly, by %s", seen->device);
-    } else {
-        SITE_ADD_OK(c->results, "fabric", "messages of --transparent stay on one host; check two for the network");
-    }
-}
 
 static bool take_line(check_run *run, const char *line)
 {
@@ -79,7 +32,8 @@ static bool take_line(check_run *run, const char *line)
         return true;
     }
     seen->has_restarted = seen->has_restarted || strstr(line, "; restart 1 of ") != NULL;
-    return take_route(seen, line);
+    run->is_abandoned = run->is_abandoned || strstr(line, OBSTACLE) != NULL;
+    return check_take_finding(&seen->found, line);
 }
 
 bool check_trial(check *c, cairn_probe_mode mode, double deadline)
@@ -92,7 +46,7 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
     char dir[CAIRN_PATH_BYTES];
     char files[CAIRN_PATH_BYTES];
     char seconds[32];
-    progress seen = {0};
+    progress seen = {.found.ranks = json_array()};
 
     (void)snprintf(seconds, sizeof seconds, "%g", CONNECTING * c->settings->timeout);
     (void)cairn_path_join(program, c->programs, mode == SITE_TRANSPARENT ? "cairn-trial-plain" : "cairn-trial");
@@ -123,9 +77,11 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
                                                   : "processes and files were",
                         hosts, cairn_plural(hosts), cairn_monotonic() - began);
         if (mode == SITE_TRANSPARENT) {
-            judge_routes(c, &seen);
+            check_judge_findings(c, &seen.found);
             SITE_ADD_OK(c->results, "fronts", "--transparent takes programs of " CAIRN_FRONTS);
         }
+    } else if (run.is_abandoned) {
+        cairn_probe_add(c->results, result, "a plain MPI program gets no snapshot\n%s", run.messages);
     } else if (run.exit_status < 0) {
         result.cure = "fix what is not ok above; if it is only slow, give a longer --timeout";
         cairn_probe_add(c->results, result, "after %.0f s the job %s\n%s", ceil(deadline - began),
@@ -138,5 +94,6 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
     } else {
         cairn_probe_add(c->results, result, "the job ended with exit status %d\n%s", run.exit_status, run.messages);
     }
+    json_decref(seen.found.ranks);
     return result.verdict == SITE_OK;
 }

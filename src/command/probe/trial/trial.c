@@ -3,6 +3,8 @@
  *
  * It steps until snapshot 1 is committed. Then every rank spoils its files, and the last one kills
  * itself. The restored ranks take a few more steps, and verify their memory and their files. */
+#include "command/probe/trial/trial.h"
+
 #include "command/site/protocol.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -30,7 +32,7 @@ static uint64_t cells[1 << 14];
 static uint32_t rank, ranks;
 static const char *files; /* NULL: none are written */
 
-static _Noreturn void fail(const char *what, const char *why)
+_Noreturn void trial_fail(const char *what, const char *why)
 {
     (void)fprintf(stderr, "cairn-trial: %s: %s\n", what, why);
     exit(CAIRN_EXIT_JOB_USAGE); /* which is never restarted */
@@ -76,7 +78,7 @@ static uint64_t sum(uint64_t own)
     return all;
 }
 
-static void report_route(double seconds)
+static void report(double seconds)
 {
     (void)seconds;
 }
@@ -86,9 +88,6 @@ static int leave(void)
     return cairn_leave(process, CAIRN_OK, "the trial");
 }
 #else
-#include "mpi/route.h"
-
-#include <dlfcn.h>
 #include <mpi.h>
 
 static void join(int *argc, char ***argv)
@@ -100,6 +99,7 @@ static void join(int *argc, char ***argv)
     rank = (uint32_t)number;
     (void)MPI_Comm_size(MPI_COMM_WORLD, &number);
     ranks = (uint32_t)number;
+    trial_start_thread();
 }
 
 static void safe_point(void)
@@ -112,33 +112,9 @@ static uint64_t sum(uint64_t own)
     return own;
 }
 
-static void report_route(double seconds)
+static void report(double seconds)
 {
-    const double deadline = cairn_monotonic() + seconds;
-    const uint32_t next = (rank + 1) % ranks;
-    const char *device = "";
-    cairn_route route = CAIRN_ROUTE_HOST;
-    __typeof__(cairn_front_route) *find_route = NULL;
-
-    *(void **)&find_route = dlsym(RTLD_DEFAULT, "cairn_front_route");
-    if (find_route == NULL) {
-        fail("wrong library", "the program does not use Cairn's MPI");
-    }
-    do {
-        uint64_t token = rank;
-
-        (void)MPI_Sendrecv_replace(&token, 1, MPI_UINT64_T, (int)next, 0, (int)((rank + ranks - 1) % ranks), 0,
-                                   MPI_COMM_WORLD, MPI_STATUS_IGNORE);
-        if ((token + 1) % ranks != rank) {
-            fail("wrong result", "a message differs");
-        }
-        route = next != rank ? find_route(next, &device) : CAIRN_ROUTE_HOST;
-    } while (sum(route == CAIRN_ROUTE_PENDING && cairn_monotonic() < deadline) > 0);
-    if (route == CAIRN_ROUTE_FABRIC) {
-        (void)fprintf(stderr, TRIAL_DIRECT "%s\n", device);
-    } else if (route != CAIRN_ROUTE_HOST) {
-        (void)fprintf(stderr, "%s\n", route == CAIRN_ROUTE_PENDING ? TRIAL_UNCONNECTED : TRIAL_RELAYED);
-    }
+    trial_report(seconds);
 }
 
 static int leave(void)
@@ -170,7 +146,7 @@ static void append(const char *name, uint64_t value)
     int fd = open(own_file(path, name), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
     if (fd < 0 || !cairn_write_all(fd, &value, sizeof value)) {
-        fail("a file cannot be written", strerror(errno));
+        trial_fail("a file cannot be written", strerror(errno));
     }
     cairn_close(&fd);
 }
@@ -201,7 +177,7 @@ static void spoil_and_kill(void)
     append("steps", UINT64_MAX);
     append("late", 0);
     if (files != NULL && unlink(own_file(path, "early")) != 0) {
-        fail("a file cannot be removed", strerror(errno));
+        trial_fail("a file cannot be removed", strerror(errno));
     }
     (void)sum(0);
     if (rank == ranks - 1) {
@@ -223,10 +199,10 @@ static void verify_files(void)
     }
     free(data);
     if (!is_intact) {
-        fail("wrong result", "a file that was appended to has not rolled back");
+        trial_fail("wrong result", "a file that was appended to has not rolled back");
     }
     if (access(own_file(path, "late"), F_OK) == 0 || access(own_file(path, "early"), F_OK) != 0) {
-        fail("wrong result", "a file that was created or removed has not rolled back");
+        trial_fail("wrong result", "a file that was created or removed has not rolled back");
     }
 }
 
@@ -234,7 +210,7 @@ int main(int argc, char **argv)
 {
     join(&argc, &argv);
     if (argc < 2) {
-        fail("usage", "only `cairn check` starts this program");
+        trial_fail("usage", "only `cairn check` starts this program");
     }
     files = argc > 2 ? argv[2] : NULL;
     for (uint64_t decision = WAIT; decision != FINISH; step++) {
@@ -257,14 +233,14 @@ int main(int argc, char **argv)
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(cells); i++) {
         if (cells[i] != step * (i + rank)) {
-            fail("wrong result", "the restored memory differs");
+            trial_fail("wrong result", "the restored memory differs");
         }
     }
     if (files != NULL) {
         verify_files();
     }
     if (argc > 3) {
-        report_route(cairn_leading_real(argv[3], 0));
+        report(cairn_leading_real(argv[3], 0));
     }
     (void)sum(0);
     say(TRIAL_FINISHED);

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 /* What libfabric and the libraries below it read. */
-static const char *const passed[] = {"LD_LIBRARY_PATH=", "FI_",  "OFI_",  "RDMAV_", "RDMACM_", "IBV_",
-                                     "VERBS_",           "MLX",  "EFA_",  "CXI",    "PSM",     "SLINGSHOT_",
-                                     "SLURM_JOB",        "HFI_", "IPATH_"};
+static const char *const passed[] = {"LD_LIBRARY_PATH=", "FI_",  "OFI_",   "RDMAV_",     "RDMACM_", "IBV_",
+                                     "VERBS_",           "MLX",  "EFA_",   "CXI",        "PSM",     "SLINGSHOT_",
+                                     "SLURM_JOB",        "HFI_", "IPATH_", "SYSFS_PATH="};
 
 typedef struct verdict {
     network_choice choice;
@@ -68,11 +68,25 @@ static void add_passed(cairn_pack *text)
     }
 }
 
-cairn_status relay_fabric_settings(cairn_relay *relay, int *fd)
+static void add_cards(cairn_pack *text, const cairn_cards *cards, uint32_t turn)
+{
+    cairn_pack_printf(text, "%s=", cairn_config_name(CONFIG_FABRIC_NEAR));
+    for (uint32_t i = 0; i < cards->count; i++) {
+        if (cards->items[i].is_near) {
+            cairn_pack_printf(text, "%s,", cards->items[i].name);
+        }
+    }
+    cairn_pack_u8(text, 0);
+    cairn_pack_printf(text, "%s=%u", cairn_config_name(CONFIG_FABRIC_TURN), turn);
+    cairn_pack_u8(text, 0);
+}
+
+cairn_status relay_fabric_settings(cairn_relay *relay, const cairn_cards *cards, int *fd)
 {
     network_host own;
     verdict agreed = {0};
     char address[INET6_ADDRSTRLEN];
+    char provider[RELAY_PROVIDER_BYTES] = "";
     cairn_pack text = {0};
 
     network_describe(&own, getenv("OMPI_MCA_btl_tcp_if_include"), getenv("OMPI_MCA_btl_tcp_if_exclude"));
@@ -84,8 +98,16 @@ cairn_status relay_fabric_settings(cairn_relay *relay, int *fd)
     }
     network_address(&own, &agreed.choice, address);
     add_setting(&text, CONFIG_FABRIC_ADDRESS, address);
-    add_setting(&text, CONFIG_FABRIC, cairn_config_text(CONFIG_FABRIC));
+    add_cards(&text, cards, relay->card_turn);
     add_passed(&text);
+    if (relay->local_count < relay->count && cairn_pack_ok(&text)) {
+        status = relay_choose_provider(relay, cards, &text, provider);
+    }
+    if (status != CAIRN_OK) {
+        free(text.data);
+        return status;
+    }
+    add_setting(&text, CONFIG_FABRIC, provider[0] != '\0' ? provider : cairn_config_text(CONFIG_FABRIC));
     *fd = memfd_create("cairn-fabric", MFD_CLOEXEC);
     if (*fd < 0 || !cairn_pack_ok(&text) || !cairn_write_all(*fd, text.data, text.bytes)) {
         status = RELAY_FAIL(relay, CAIRN_E_IO, "cannot write the settings for libfabric: %s", strerror(errno));

@@ -15,6 +15,7 @@ typedef struct rank_address {
     uint64_t host;
     uint64_t place;  /* the host and its namespace of pids; 0: the rank uses no lanes */
     uint64_t passed; /* the newest attempt that it can no longer record */
+    uint64_t near;   /* a bit for each network card of the host that is near the rank */
     port_address address;
 } rank_address;
 
@@ -92,12 +93,12 @@ static void list_lanes(cairn_relay *relay)
 }
 
 /* A trace has only the messages that pass the companions. */
-static cairn_status prepare_fabric(cairn_relay *relay, uint64_t key)
+static cairn_status prepare_fabric(cairn_relay *relay, const cairn_cards *cards, uint64_t key)
 {
     port_header *header = relay->own.header;
 
     cairn_close(&relay->fabric_fd);
-    const cairn_status status = header->is_traced ? CAIRN_OK : relay_fabric_settings(relay, &relay->fabric_fd);
+    const cairn_status status = header->is_traced ? CAIRN_OK : relay_fabric_settings(relay, cards, &relay->fabric_fd);
 
     if (status == CAIRN_OK && relay->fabric_fd >= 0 && relay->neighbour_count + 1 < relay->count) {
         header->fabric_fd = relay->fabric_fd;
@@ -106,29 +107,44 @@ static cairn_status prepare_fabric(cairn_relay *relay, uint64_t key)
     return status;
 }
 
+static uint64_t find_near_cards(cairn_cards *cards)
+{
+    uint64_t near = 0;
+
+    cairn_cards_find(cards);
+    for (uint32_t i = 0; i < cards->count; i++) {
+        near |= (uint64_t)cards->items[i].is_near << i;
+    }
+    return near;
+}
+
 cairn_status relay_meet(cairn_relay *relay, uint64_t passed)
 {
     port_header *header = relay->own.header;
     const bool has_lanes = !header->is_traced && !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
+    cairn_cards cards;
     const rank_address own = {.host = cairn_place_host(),
                               .place = has_lanes ? cairn_place() : 0,
                               .passed = passed,
+                              .near = find_near_cards(&cards),
                               .address = {.key = header->key, .pid = getpid(), .fd = relay->externals[RELAY_PORT].fd}};
     rank_address *all = NULL;
     cairn_status status = exchange(relay, &own, &all);
 
     relay->local_rank = 0;
     relay->local_count = 0;
+    relay->card_turn = 0;
     for (uint32_t i = 0; all != NULL && i < relay->count && status == CAIRN_OK; i++) {
         relay->local_rank += all[i].host == own.host && i < relay->rank;
         relay->local_count += all[i].host == own.host;
+        relay->card_turn += all[i].host == own.host && i < relay->rank && all[i].near == own.near;
         header->stamp = all[i].passed > header->stamp ? all[i].passed : header->stamp; /* all start equal */
         if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].address)) {
             status = RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the ranks of this host");
         }
     }
     if (status == CAIRN_OK && all != NULL) {
-        status = prepare_fabric(relay, all[0].address.key);
+        status = prepare_fabric(relay, &cards, all[0].address.key);
     }
     free(all);
     if (status == CAIRN_OK) {

@@ -1,5 +1,6 @@
 /* What the files of the relay share. A file calls only those above it.
  *
+ *   cards.c        the provider of libfabric for the job, and the warning of an unused card
  *   fabric.c       the settings of the program's endpoint for other hosts
  *   neighbours.c   the ranks of this host: their ports, and the stamps of the lanes between them
  *   carry.c        pieces from `up` into the channels, and from these into `down`
@@ -9,6 +10,7 @@
 #ifndef CAIRN_COMPANION_RELAY_PARTS_H
 #define CAIRN_COMPANION_RELAY_PARTS_H
 
+#include "foundation/os/host/devices.h"
 #include "foundation/os/pid_handle.h"
 #include "rank/runtime/runtime.h"
 #include "transparent/companion/relay/relay.h"
@@ -51,6 +53,7 @@ struct cairn_relay {
     relay_neighbour *neighbours; /* by rising rank */
     size_t neighbour_count, neighbour_capacity;
     uint32_t local_rank, local_count; /* among the ranks of this host */
+    uint32_t card_turn;               /* among those that are near the same network cards */
     uint64_t stamp;
     int fabric_fd;
     bool polls_link; /* the frames of some companion wake nobody */
@@ -87,10 +90,17 @@ struct cairn_relay {
 /* Fails with the text as the process's last error. */
 #define RELAY_FAIL(relay, ...) (cairn_enter((relay)->process), cairn_say((relay)->process, __VA_ARGS__))
 
+/* --- cards.c --- */
+#define RELAY_PROVIDER_BYTES 8U
+/* Sets `provider` to the same name on all ranks, or to "" if the user has named one or no host has
+ * a card. `settings` is the environment of cairn-fabric. Collective. */
+cairn_status relay_choose_provider(cairn_relay *relay, const cairn_cards *cards, const cairn_pack *settings,
+                                   char provider[static RELAY_PROVIDER_BYTES]);
+
 /* --- fabric.c --- */
 /* Sets *fd to a memfd with the environment of cairn-fabric, as strings that each end with a NUL; or
  * on all ranks to -1, if one has CAIRN_FABRIC=off. Collective. */
-cairn_status relay_fabric_settings(cairn_relay *relay, int *fd);
+cairn_status relay_fabric_settings(cairn_relay *relay, const cairn_cards *cards, int *fd);
 
 /* --- neighbours.c --- */
 /* Finds the ranks of this host, and fills in the port's addresses and its list of lanes.

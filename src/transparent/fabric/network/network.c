@@ -140,6 +140,20 @@ void network_describe(network_host *host, const char *include, const char *exclu
     freeifaddrs(list);
 }
 
+bool network_shares_subnet(const network_host *host, const void *one, const void *other, bool is_ipv6)
+{
+    network_interface both[2] = {{.is_ipv6 = is_ipv6}, {.is_ipv6 = is_ipv6}};
+
+    memcpy(both[0].address, one, is_ipv6 ? 16 : 4);
+    memcpy(both[1].address, other, is_ipv6 ? 16 : 4);
+    for (uint32_t i = 0; i < host->count; i++) {
+        if (is_in_subnet(&both[0], &host->interfaces[i]) && is_in_subnet(&both[1], &host->interfaces[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---------------------------------------------------------------- all hosts */
 
 static const network_interface *find(const network_host *host, const network_choice *choice)

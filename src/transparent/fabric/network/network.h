@@ -42,6 +42,8 @@ typedef struct network_choice {
  * "ib0,10.1.0.0/16". */
 void network_describe(network_host *host, const char *include, const char *exclude);
 bool network_is_listed(const network_interface *interface, const char *list);
+/* Whether one of the host's subnets has both addresses, which are of 4 or of 16 bytes. */
+bool network_shares_subnet(const network_host *host, const void *one, const void *other, bool is_ipv6);
 
 /* Chooses so that all places have different addresses. Reorders `hosts`. */
 network_choice network_choose(network_host *hosts, size_t count);
