@@ -207,7 +207,7 @@ static cairn_route find_route(const char **device)
 static uint64_t pinned_bytes(void)
 {
     static const char *const fields[] = {"\nVmPin:", "\nVmLck:"};
-    char *const status = cairn_proc_read(0, "status", NULL);
+    char *const status = cairn_proc_read(getpid(), "status", NULL);
     uint64_t kibibytes = 0;
 
     for (size_t i = 0; status != NULL && i < CAIRN_COUNT_OF(fields); i++) {

@@ -61,7 +61,9 @@ static int open_endpoint(struct fid_domain *domain, struct fi_info *info, struct
     static _Alignas(4096) char pinned[PINNED_BYTES];
     struct rlimit limit;
 
-    (void)info;
+    if (info->ep_attr->type != FI_EP_RDM) { /* a connection of the provider for TCP */
+        return tcp_domain->endpoint(domain, info, endpoint, context);
+    }
     if (getrlimit(RLIMIT_MEMLOCK, &limit) != 0 || limit.rlim_cur < sizeof pinned || mlock(pinned, sizeof pinned) != 0) {
         return -FI_ENOMEM;
     }
