@@ -71,7 +71,7 @@ open_all_providers() {
     cards here efa_0 efa_1
     expect_device 'efa on efa_0-rdm'
     expect_device 'efa on efa_1-rdm' CAIRN_FABRIC_TURN=3 FI_PROVIDER=psm3
-    expect_pinned 128 16384 exchange
+    expect_pinned 160 16384 exchange
 
     what="the real verbs opens, and pins a bounded amount"
     echo "- $what"

@@ -41,7 +41,7 @@ typedef struct finding {
     char provider[RELAY_PROVIDER_BYTES];   /* that opens; "": none */
     char vni[8];                           /* Slingshot's virtual network */
     char cause[ENDPOINT_TEXT_BYTES];       /* why that is not the first choice; "": it is */
-    char cure[200];
+    char cure[400];
     bool lacks_library;
 } finding;
 
@@ -71,13 +71,20 @@ static bool is_excluded(const char *filter, const char *provider)
     return applies && lists(filter, provider) == (filter[0] == '^');
 }
 
+static const char *find_endpoint(char path[static CAIRN_PATH_BYTES])
+{
+    char self[CAIRN_PATH_BYTES];
+    char tools[CAIRN_PATH_BYTES];
+
+    return cairn_proc_program(0, self) ? cairn_path_join(path, cairn_path_parent(tools, self), ENDPOINT_PROGRAM)
+                                       : ENDPOINT_PROGRAM;
+}
+
 /* Returns its exit status or -1, and the last line of its output in `text`. */
 static int run_endpoint(const cairn_relay *relay, const cairn_pack *settings, const char *provider,
                         char text[static ENDPOINT_TEXT_BYTES])
 {
     const char **const changes = (const char **)calloc(settings->bytes + 3, sizeof *changes);
-    char self[CAIRN_PATH_BYTES];
-    char tools[CAIRN_PATH_BYTES];
     char program[CAIRN_PATH_BYTES];
     char choice[64];
     char ranks[16];
@@ -85,11 +92,9 @@ static int run_endpoint(const cairn_relay *relay, const cairn_pack *settings, co
     cairn_error error = {.text = ENDPOINT_PROGRAM " cannot be started"};
     int status = -1;
 
-    if (changes != NULL && cairn_proc_program(0, self)) {
+    if (changes != NULL) {
         const cairn_child child = {
-            .argv = CAIRN_ARGV(cairn_path_join(program, cairn_path_parent(tools, self), ENDPOINT_PROGRAM), ranks),
-            .env = changes,
-            .close_others = true};
+            .argv = CAIRN_ARGV(find_endpoint(program), ranks), .env = changes, .close_others = true};
         size_t count = 0;
 
         (void)snprintf(ranks, sizeof ranks, "%u", relay->count);
@@ -115,6 +120,7 @@ static int run_endpoint(const cairn_relay *relay, const cairn_pack *settings, co
 static void find_cure(finding *own, const char *provider)
 {
     struct rlimit limit;
+    char program[CAIRN_PATH_BYTES];
     char size[CAIRN_SIZE_TEXT_BYTES];
 
     if (own->lacks_library) {
@@ -126,15 +132,15 @@ static void find_cure(finding *own, const char *provider)
                        strcmp(provider, "verbs") == 0 ? ", which needs an IP address" : "");
     } else if (strcmp(provider, "cxi") == 0 && own->vni[0] == '\0') {
         (void)snprintf(own->cure, sizeof own->cure, VNI_CURE);
-    } else if (getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        (void)snprintf(
-            own->cure, sizeof own->cure,
-            "set ulimit -l unlimited for the ranks, which may pin only %s; FI_LOG_LEVEL=warn " ENDPOINT_PROGRAM
-            " shows other causes",
-            cairn_format_bytes(size, limit.rlim_cur));
     } else {
-        (void)snprintf(own->cure, sizeof own->cure,
-                       "run FI_LOG_LEVEL=warn " ENDPOINT_PROGRAM " on that host to see the provider's reason");
+        if (getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+            (void)snprintf(own->cure, sizeof own->cure,
+                           "set ulimit -l unlimited for the ranks, which may pin only %s, or ",
+                           cairn_format_bytes(size, limit.rlim_cur));
+        }
+        (void)cairn_text_append(own->cure, sizeof own->cure,
+                                "run `FI_LOG_LEVEL=warn %s` on that host to see the provider's reason",
+                                find_endpoint(program));
     }
 }
 
