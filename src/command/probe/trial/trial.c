@@ -32,12 +32,6 @@ static uint64_t cells[1 << 14];
 static uint32_t rank, ranks;
 static const char *files; /* NULL: none are written */
 
-_Noreturn void trial_fail(const char *what, const char *why)
-{
-    (void)fprintf(stderr, "cairn-trial: %s: %s\n", what, why);
-    exit(CAIRN_EXIT_JOB_USAGE); /* which is never restarted */
-}
-
 #ifdef TRIAL_NAMED
 #include <cairn/cairn.h>
 

@@ -2,8 +2,15 @@
 #ifndef CAIRN_PROBE_TRIAL_H
 #define CAIRN_PROBE_TRIAL_H
 
-/* --- trial.c --- */
-_Noreturn void trial_fail(const char *what, const char *why);
+#include <cairn/status.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static inline _Noreturn void trial_fail(const char *what, const char *why)
+{
+    (void)fprintf(stderr, "cairn-trial: %s: %s\n", what, why);
+    exit(CAIRN_EXIT_JOB_USAGE); /* which is never restarted */
+}
 
 /* --- findings.c --- */
 /* Starts a thread that must outlast the restore. */
