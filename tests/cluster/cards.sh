@@ -140,7 +140,7 @@ checks() {
     expect_code 4 "$what"
     sed 's/^ *//; s/": /":/' "$out" | tr -d '\n' >"$room/json"
     for text in "\"fabric\",\"verdict\":\"weaker\",\"text\":\"$unused: [^\"]*mlx5_0[^\"]*\",\"cure\":\"have a libfabric" \
-        '"devices","verdict":"weaker","text":"2 GPUs of NVIDIA' '"gpus":\{"count":2,"vendor":"NVIDIA"\}' \
+        '"devices","verdict":"ok","text":"2 GPUs of NVIDIA' '"gpus":\{"count":2,"vendor":"NVIDIA"\}' \
         '"environment","verdict":"weaker","text":"[^"]*: OMP_NUM_THREADS"' '"libfabric":"[0-9]+\.[0-9]+"' \
         '"cards":\[\{"name":"mlx5_0","network":"InfiniBand"\}\]' '"endpoints":\{"(net|tcp) on lo":\{"pinned":0,'; do
         expect_text "$room/json" "$text" "$what"

@@ -51,15 +51,12 @@ static void describe_cards(probe *p)
 
 static void describe_gpus(probe *p)
 {
-    const cairn_probe_result result = {"devices", SITE_WEAKER,
-                                       "let a program that uses them name its state, or write its own restart files",
-                                       SITE_BIT(SITE_TRANSPARENT)};
     const char *vendor = NULL;
     const uint32_t count = cairn_gpus_count(&vendor);
 
     if (count > 0) {
-        cairn_probe_add(p->results, result, "%u GPU%s of %s: --transparent cannot save a process that uses a GPU",
-                        count, cairn_plural(count), vendor);
+        SITE_ADD_OK(p->results, "devices", "%u GPU%s of %s: --transparent cannot save a process that uses a GPU", count,
+                    cairn_plural(count), vendor);
     }
     (void)json_object_set_new(p->facts, "gpus", json_pack("{s:i, s:s?}", "count", (int)count, "vendor", vendor));
 }

@@ -16,11 +16,11 @@ expect_line() {
 }
 
 # expect_verdicts [PATTERN]: every line is ok but for these, and $code is that of the worst. What
-# the kernel offers, the GPUs, and whether /tmp is in memory, depends on the machine.
+# the kernel offers, and whether /tmp is in memory, depends on the machine.
 expect_verdicts() {
     local status=0
     grep -E '^(weaker|impossible|not tried) ' "$lines" >"$lines.bad"
-    if grep -Ev "^(weaker kernel|weaker devices|weaker directory DIR is in memory|${1:-weaker kernel})" "$lines.bad"; then
+    if grep -Ev "^(weaker kernel|weaker directory DIR is in memory|${1:-weaker kernel})" "$lines.bad"; then
         fail "$what: the lines above are not ok"
     fi
     ! grep -q '^weaker' "$lines" || status=4
