@@ -56,7 +56,7 @@ static void the_rows_are_complete(void)
         const char *const *const lists[] = {row->signs,      row->seen_by_mpi,       row->of_job,
                                             row->ids,        row->host_lists,        row->host_counts,
                                             row->slot_lists, row->temporary_parents, row->notices,
-                                            row->job_files,  row->refused_launchers};
+                                            row->job_files,  row->refused_launchers, row->gpus};
 
         CU_ASSERT_TRUE(row->name != NULL && (row->warning_signals & ~shielded) == 0);
         CU_ASSERT_TRUE(row->variables[SCHEDULER_JOB_ID] == NULL || (row->key != NULL && row->signs[0] != NULL));

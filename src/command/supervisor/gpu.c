@@ -12,7 +12,6 @@
 /* Whether "NAME=VALUE" says that the job has a GPU. The batch node may have none of its job's. */
 static bool gives_gpu(const char *variable)
 {
-    static const char *const of_jobs[] = {"SLURM_JOB_GPUS", "SLURM_GPUS", "SLURM_GPUS_PER_NODE", NULL};
     static const char *const hiding[] = {"", "-1", "NoDevFiles", "none", "void"};
     const char *const value = strchr(variable, '=');
 
@@ -21,7 +20,7 @@ static bool gives_gpu(const char *variable)
             return false;
         }
     }
-    return cairn_selects_devices(variable) || cairn_scheduler_lists(of_jobs, variable);
+    return cairn_selects_devices(variable) || cairn_scheduler_lists(cairn_scheduler_current()->gpus, variable);
 }
 
 /* The first option in a text that asks a launcher for GPUs, or NULL. */

@@ -62,6 +62,7 @@ typedef struct cairn_scheduler {
     cairn_scheduler_list seen_by_mpi; /* prefixes of the variables from which mpirun learns the job's hosts */
     cairn_scheduler_list of_job;      /* prefixes of the variables that a resumed script's steps get anew */
     cairn_scheduler_list ids;         /* those of them that the steps' tasks keep, since paths have them */
+    cairn_scheduler_list gpus;        /* those of them that show that the job has a GPU on some host */
     /* Those of them that change when a host is lost: lists of names, their lengths, and lists with a
      * number for each host. */
     cairn_scheduler_list host_lists, host_counts, slot_lists;

@@ -46,6 +46,11 @@ CUDA_VISIBLE_DEVICES='' run_transparent -n 1 -- true
 expect_code 0 "$what"
 expect_no_text "$err" GPU "$what"
 
+what="the host of a job's script may have none of its GPUs"
+fresh
+SLURM_GPUS=2 run_transparent -n 1 -- true
+expect_count "$err" "$asks \(SLURM_GPUS=2\)" 1
+
 what="a step that calls a missing function ends the run, and the cure is named"
 echo "- $what"
 fresh

@@ -30,6 +30,7 @@ const cairn_scheduler cairn_slurm = {
     .seen_by_mpi = {"SLURM_"},
     .of_job = {"SLURM_", "SLURMD_", "SRUN_"},
     .ids = {"SLURM_JOB_ID", "SLURM_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_RESTART_COUNT"},
+    .gpus = {"SLURM_JOB_GPUS", "SLURM_GPUS", "SLURM_GPUS_PER_NODE"},
     .host_lists = {"SLURM_JOB_NODELIST", "SLURM_NODELIST"},
     .host_counts = {"SLURM_JOB_NUM_NODES", "SLURM_NNODES"},
     .slot_lists = {"SLURM_TASKS_PER_NODE", "SLURM_JOB_CPUS_PER_NODE"},
