@@ -53,8 +53,8 @@ static const char *find_request(const cairn_run_options *options)
 static const char *describe_saving(const cairn_program *program, const cairn_run_options *options)
 {
     if (options->kind.is_script && !options->kind.adopts_step) {
-        return "A command that has opened one begins again after an interruption; the script, its files and its other "
-               "commands are saved. " NO_DEVICE_BUFFERS;
+        return "A command that has opened one begins again after an interruption, so its work on the GPU is lost. If "
+               "it is part of a shell script, the other commands and the files are saved. " NO_DEVICE_BUFFERS;
     }
     if (options->kind.saves_processes) {
         return "The program is saved only while it has none open, so the work from then on is repeated after an "

@@ -40,6 +40,12 @@ expect_code 0 "$what"
 expect_count "$out" '^libcairn-front-.* says 0$' 2
 expect_count "$err" "$asks \(CUDA_VISIBLE_DEVICES=0,1\), .* saved only while it has none open" 1
 
+what="a lone command with a GPU does not hear that its script is saved"
+fresh
+CUDA_VISIBLE_DEVICES=0 run_transparent --script -- true
+expect_code 0 "$what"
+expect_count "$err" "$asks .* so its work on the GPU is lost\. If it is part of a shell script" 1
+
 what="a hidden GPU is none"
 fresh
 CUDA_VISIBLE_DEVICES='' run_transparent -n 1 -- true
