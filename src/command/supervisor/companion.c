@@ -137,7 +137,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
         return CAIRN_OK;
     }
     if (found.missing > 0) {
-        cairn_inspection_describe_gap(&found, gap, sizeof gap);
+        cairn_inspection_describe_gap(&found, "Cairn", gap, sizeof gap);
         cairn_console_print(console, CAIRN_NOTE, "%s; such a call ends the job", gap);
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;

@@ -98,7 +98,7 @@ gcc novel.c "$room/libnovel.so" -o novel
 fresh
 run_transparent -n 1 -- "$room/novel"
 expect_code 3 "an unknown function"
-expect_text "$err" 'libcairnmpi does not have MPIX_Novelty; such a call ends the job' "an unknown function"
+expect_text "$err" 'Cairn does not have MPIX_Novelty; such a call ends the job' "an unknown function"
 expect_text "$err" '^cairn: run: rank 0: Cairn does not have the function MPIX_Novelty\. If' "an unknown function"
 expect_no_text "$err" 'own failure|MPI_Abort' "an unknown function"
 

@@ -269,13 +269,13 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
                             cairn_path_base(name), found->mpi_path, cairn_other_mpi_advice(found->family));
 }
 
-void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)
+void cairn_inspection_describe_gap(const cairn_inspection *found, const char *subject, char *text, size_t capacity)
 {
     if (found->missing == 0) {
-        (void)snprintf(text, capacity, "libcairnmpi cannot read a GPU's memory");
+        (void)snprintf(text, capacity, "%s cannot read a GPU's memory", subject);
         return;
     }
-    (void)snprintf(text, capacity, "libcairnmpi does not have %s", found->missing_names);
+    (void)snprintf(text, capacity, "%s does not have %s", subject, found->missing_names);
     if (found->missing > CAIRN_MISSING_NAMED) {
         (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
     }

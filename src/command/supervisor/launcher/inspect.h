@@ -38,8 +38,8 @@ cairn_inspection cairn_inspect_mpi(const char *name);
  * its MPI by another release. */
 cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
                                         cairn_error *error);
-/* Writes what libcairnmpi lacks for a program that misses functions or uses a GPU. */
-void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity);
+/* Writes what `subject` lacks for a program that misses functions or uses a GPU. */
+void cairn_inspection_describe_gap(const cairn_inspection *found, const char *subject, char *text, size_t capacity);
 /* The soname of the MPI library that Cairn's own `file` needs, such as "libmpi.so.40", or NULL. */
 const char *cairn_needed_mpi(const cairn_elf *file);
 

@@ -82,7 +82,7 @@ static cairn_status check_fit(const cairn_inspection *found, const cairn_run_opt
     const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
     char gap[300];
 
-    cairn_inspection_describe_gap(found, gap, sizeof gap);
+    cairn_inspection_describe_gap(found, "libcairnmpi", gap, sizeof gap);
     if (options->in_place && fits == FIT_YES && options->preload == CAIRN_PRELOAD_NO) {
         return cairn_fail(error, CAIRN_E_INVALID, "--spares: without libcairnmpi %s would use the spares as ranks",
                           name);
