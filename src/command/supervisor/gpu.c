@@ -2,11 +2,15 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
+#include "foundation/os/shell.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "foundation/scheduler/scheduler.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
+#define REQUEST_BYTES     400
 #define NO_DEVICE_BUFFERS "Do not pass device memory to MPI"
 
 /* Whether "NAME=VALUE" says that the job has a GPU. The batch node may have none of its job's. */
@@ -24,30 +28,48 @@ static bool gives_gpu(const char *variable)
     return cairn_selects_devices(variable) || cairn_scheduler_lists(of_jobs, variable);
 }
 
-/* The first option in a text that asks a launcher for GPUs, or NULL. */
-static const char *find_option(const char *text)
+static bool is_gpu_option(const char *word)
 {
-    static const char *const starts[] = {"--gpus", "--gres=gpu", "--gres gpu", "--ntasks-per-gpu", "-gpus-per-proc"};
-    const char *found = NULL;
+    static const char *const starts[] = {"--gpus", "--gres=gpu", "--ntasks-per-gpu", "-gpus-per-proc"};
+    bool is_found = false;
 
-    for (size_t i = 0; text != NULL && found == NULL && i < CAIRN_COUNT_OF(starts); i++) {
-        found = strstr(text, starts[i]);
+    for (size_t i = 0; !is_found && i < CAIRN_COUNT_OF(starts); i++) {
+        is_found = cairn_starts_with(word, starts[i]);
     }
-    return found;
+    return is_found;
 }
 
-/* The variable or the option by which the job asks for a GPU, or NULL. */
-static const char *find_request(const cairn_run_options *options)
+/* Looks among a launcher's arguments for an option that asks for GPUs, or that sets such a
+ * variable. The value may be a word of its own, as in `--gres gpu:1` and `-genv NAME VALUE`. */
+static bool find_in_words(const char *const *words, char request[REQUEST_BYTES])
 {
-    const char *found = find_option(options->launcher_arguments);
+    for (size_t i = 0; words != NULL && words[i] != NULL; i++) {
+        const bool sets_variable = i > 0 && (strcmp(words[i - 1], "-genv") == 0 || strcmp(words[i - 1], "-env") == 0);
+        const bool is_joined =
+            words[i + 1] != NULL && strchr(words[i], '=') == NULL && (sets_variable || strcmp(words[i], "--gres") == 0);
 
-    for (const char *const *word = options->job; options->kind.adopts_step && found == NULL && *word != NULL; word++) {
-        found = find_option(*word);
+        (void)snprintf(request, REQUEST_BYTES, "%s%s%s", words[i], is_joined ? "=" : "", is_joined ? words[i + 1] : "");
+        if (is_gpu_option(request) || (strchr(request, '=') != NULL && gives_gpu(request))) {
+            return true;
+        }
     }
-    for (char **variable = environ; found == NULL && *variable != NULL; variable++) {
-        found = gives_gpu(*variable) ? *variable : NULL;
+    return false;
+}
+
+/* Finds the variable or the option by which the job asks for a GPU. */
+static bool find_request(const cairn_run_options *options, char request[REQUEST_BYTES])
+{
+    char **const words =
+        options->launcher_arguments != NULL ? cairn_shell_split_leniently(options->launcher_arguments) : NULL;
+    bool is_found = find_in_words((const char *const *)words, request) ||
+                    (options->kind.adopts_step && find_in_words(options->job, request));
+
+    free((void *)words);
+    for (char **variable = environ; !is_found && *variable != NULL; variable++) {
+        (void)snprintf(request, REQUEST_BYTES, "%s", *variable);
+        is_found = gives_gpu(*variable);
     }
-    return found;
+    return is_found;
 }
 
 static const char *describe_saving(const cairn_program *program, const cairn_run_options *options)
@@ -69,8 +91,9 @@ static const char *describe_saving(const cairn_program *program, const cairn_run
 
 void cairn_gpu_warn(const cairn_program *program, const cairn_run_options *options, cairn_console *console)
 {
+    char request[REQUEST_BYTES];
     /* The script of a step has warned of the job's request. */
-    const char *const request = options->kind.is_step ? NULL : find_request(options);
+    const bool has_request = !options->kind.is_step && find_request(options, request);
     const char *const saving = describe_saving(program, options);
 
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) { /* the user has heard that it has no snapshots */
@@ -79,8 +102,8 @@ void cairn_gpu_warn(const cairn_program *program, const cairn_run_options *optio
     if (program->uses_gpu) {
         cairn_console_print(console, CAIRN_WARNING, "%s is built for a GPU, which Cairn cannot save. %s",
                             cairn_path_base(program->name), saving);
-    } else if (request != NULL) {
-        cairn_console_print(console, CAIRN_WARNING, "the job asks for a GPU (%.*s), which Cairn cannot save. %s",
-                            (int)strcspn(request, " "), request, saving);
+    } else if (has_request) {
+        cairn_console_print(console, CAIRN_WARNING, "the job asks for a GPU (%s), which Cairn cannot save. %s", request,
+                            saving);
     }
 }

@@ -46,6 +46,13 @@ CUDA_VISIBLE_DEVICES=0 run_transparent --script -- true
 expect_code 0 "$what"
 expect_count "$err" "$asks .* so its work on the GPU is lost\. If it is part of a shell script" 1
 
+what="a GPU that the launcher's option gives to the ranks"
+for option in "-x CUDA_VISIBLE_DEVICES=1" "-genv CUDA_VISIBLE_DEVICES 1"; do
+    fresh # the warning comes before the launcher sees the option, which only one family accepts
+    run_transparent -n 1 --restarts 0 --mpirun-args "$option" -- true
+    expect_count "$err" "$asks \(CUDA_VISIBLE_DEVICES=1\)" 1
+done
+
 what="a hidden GPU is none"
 fresh
 CUDA_VISIBLE_DEVICES='' run_transparent -n 1 -- true
