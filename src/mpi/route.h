@@ -7,6 +7,8 @@
 /* The companions' warning of a network card begins with the first, and has the second. */
 #define ROUTE_UNUSED "a fast network is not used: "
 #define ROUTE_CURE   "; cure: "
+/* The warning of messages that cannot go directly has this, and then a colon and the cause. */
+#define ROUTE_SLOWER "go through the companions, which is slower"
 
 typedef enum cairn_route {
     CAIRN_ROUTE_HOST,

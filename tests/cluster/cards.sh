@@ -104,6 +104,12 @@ warnings() {
     mkdir -p "$room/work"
     run env -C "$room/work" "$cairn" run --script --dir "$room/run" --interval off -- "$room/job.sh"
     show=$err expect_job 1 'host one has the InfiniBand card mlx5_0, .*; cure: .*needs an IP address'
+
+    new_case "a script's log says that the chosen provider does not open" mlx5_0
+    CAIRN_FABRIC=nonesuch run env -C "$room/work" "$cairn" run --script --dir "$room/run" --interval off -- \
+        "$room/job.sh"
+    show=$err expect_job 0
+    expect_text "$err" 'warning: messages between hosts go through the companions, .*nonesuch' "$what"
 }
 
 silence() {

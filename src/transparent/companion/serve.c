@@ -8,6 +8,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
+#include "mpi/route.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
@@ -337,7 +338,7 @@ static cairn_status wait_for_events(loop *l)
         return status;
     }
     if (cairn_relay_take_notice(c->relay, notice)) {
-        obstacles_warn(c, CAIRN_NOTE, notice);
+        obstacles_warn(c, strstr(notice, ROUTE_SLOWER) != NULL ? CAIRN_WARNING : CAIRN_NOTE, notice);
     }
     if (fds[POLL_REQUESTS].revents != 0) {
         part_read_requests(c);

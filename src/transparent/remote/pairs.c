@@ -6,12 +6,12 @@
 #include "transparent/remote/pairs.h"
 
 #include "foundation/os/time.h"
+#include "mpi/route.h"
 #include "transparent/remote/remote.h"
 
 #include <stdio.h>
 
 #define NOTICE_BYTES (ENDPOINT_TEXT_BYTES + 128)
-#define SLOWER       "go through the companions, which is slower"
 #define TICK_SECONDS 2.0
 #define RETRY_SHARE  (1.0 / 8) /* of the time since the address came, between two tries to connect */
 
@@ -73,7 +73,7 @@ static void warn_of_pair(const peer *p, const char *cause, bool may_be_death)
 {
     if (!has_named_pair) {
         has_named_pair = true;
-        warn(p, SLOWER, cause, may_be_death);
+        warn(p, ROUTE_SLOWER, cause, may_be_death);
     }
 }
 
@@ -87,7 +87,7 @@ void pairs_warn_silent(const peer *p)
             return;
         }
     }
-    warn(NULL, SLOWER, cause, true);
+    warn(NULL, ROUTE_SLOWER, cause, true);
 }
 
 /* ---------------------------------------------------------------- opening and closing */
@@ -131,7 +131,7 @@ static void end_generation(void)
 {
     close_endpoint(true);
     if (!kept_is_allowed(&pairs.own, NULL)) {
-        warn(NULL, SLOWER, "the network has failed too often", false);
+        warn(NULL, ROUTE_SLOWER, "the network has failed too often", false);
     }
 }
 
@@ -139,7 +139,7 @@ static void end_generation(void)
 static void fail_pair(peer *p, const char *cause)
 {
     kept_failed(&pairs.own, &p->pair);
-    warn(p, kept_is_allowed(&pairs.own, &p->pair) ? "are sent again" : SLOWER, cause, false);
+    warn(p, kept_is_allowed(&pairs.own, &p->pair) ? "are sent again" : ROUTE_SLOWER, cause, false);
     end_generation();
 }
 
@@ -157,7 +157,7 @@ bool pairs_review(void)
         has_named_pair = false;
     } else if (failure != NULL) {
         if (!pairs.own.is_finishing) { /* or else a peer has merely ended */
-            warn(NULL, SLOWER, failure, fabric_is_open());
+            warn(NULL, ROUTE_SLOWER, failure, fabric_is_open());
         }
         kept_failed(&pairs.own, NULL);
         close_endpoint(true);

@@ -6,7 +6,7 @@
 
 #include <math.h>
 
-#define FALLBACK_WARNING "go through the companions, which is slower: " /* of transparent/remote/pairs.c */
+#define FALLBACK_WARNING ROUTE_SLOWER ": "
 #define NAMES_SHOWN      8U
 
 bool check_take_finding(check_findings *found, const char *line)
