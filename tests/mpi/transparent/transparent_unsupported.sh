@@ -40,6 +40,19 @@ expect_code 0 "$what"
 expect_count "$out" '^libcairn-front-.* says 0$' 2
 expect_count "$err" "$asks \(CUDA_VISIBLE_DEVICES=0,1\), .* saved only while it has none open" 1
 
+what="a lone command with a GPU does not hear that its script is saved"
+fresh
+CUDA_VISIBLE_DEVICES=0 run_transparent --script -- true
+expect_code 0 "$what"
+expect_count "$err" "$asks .* so its work on the GPU is lost\. If it is part of a shell script" 1
+
+what="a GPU that the launcher's option gives to the ranks"
+for option in "-x CUDA_VISIBLE_DEVICES=1" "-genv CUDA_VISIBLE_DEVICES 1"; do
+    fresh # the warning comes before the launcher sees the option, which only one family accepts
+    run_transparent -n 1 --restarts 0 --mpirun-args "$option" -- true
+    expect_count "$err" "$asks \(CUDA_VISIBLE_DEVICES=1\)" 1
+done
+
 what="a hidden GPU is none"
 fresh
 CUDA_VISIBLE_DEVICES='' run_transparent -n 1 -- true
