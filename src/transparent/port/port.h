@@ -13,6 +13,8 @@
 #include "foundation/os/path.h"
 #include "transparent/port/stamped.h"
 
+#include <linux/futex.h>
+#include <pthread.h>
 #include <sys/types.h>
 
 #define PORT_MAGIC   UINT64_C(0x74726f706e726163) /* "carnport" */
@@ -99,12 +101,25 @@ typedef struct port_header {
     _Alignas(STAMPED_LINE) _Atomic uint64_t clock;
     _Alignas(STAMPED_LINE) _Atomic uint32_t sleeps; /* a futex (channel/bell.h) */
     _Atomic uint32_t parked; /* another, of transparent/remote/background.c; a restore clears it */
+    /* A robust mutex that the companion holds (port_is_orphaned). Older images ignore it. */
+    union {
+        pthread_mutex_t mutex;
+        _Atomic uint32_t futex;
+    } life;
 
     stamped_control up, down;
     char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */
 } port_header;
 _Static_assert(offsetof(port_header, phase) == STAMPED_LINE && offsetof(port_header, clock) == (size_t)2 * STAMPED_LINE,
                "stored images expect them there");
+_Static_assert(offsetof(port_header, up) == (size_t)4 * STAMPED_LINE, "stored images expect it there");
+
+/* Whether the companion has died. The kernel notes that before it closes the companion's
+ * descriptors, and so before the calls that wait for the journal begin to fail with ENOSYS. */
+static inline bool port_is_orphaned(const port_header *header)
+{
+    return (atomic_load_explicit(&header->life.futex, memory_order_relaxed) & FUTEX_OWNER_DIED) != 0;
+}
 
 /* Offsets in a port. */
 typedef struct port_layout {

@@ -207,7 +207,8 @@ bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes
     piece->peer = to;
     piece->number = r->sent;
     piece->session = session;
-    if (!put_by_any_way(r, piece, body, bytes)) {
+    /* Until its keeper kills it, an orphan sees errors that no other rank must act on. */
+    if (port_is_orphaned(remote_port.header) || !put_by_any_way(r, piece, body, bytes)) {
         return false;
     }
     r->sent++;

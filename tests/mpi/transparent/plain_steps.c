@@ -15,8 +15,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -125,6 +127,29 @@ static void last_words(void)
     fprintf(stderr, "last error of rank %d\n", rank);
 }
 
+/* Outlives its keeper, opens a file until that fails, tells rank 0, and stops. */
+static void tell_of_failure(void)
+{
+    require(syscall(SYS_prctl, PR_SET_PDEATHSIG, 0) == 0, "prctl");
+    for (int fd; (fd = open("opened", O_WRONLY | O_CREAT, 0600)) >= 0; (void)close(fd)) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+    }
+    MPI_Send(NULL, 0, MPI_BYTE, 0, 1, MPI_COMM_WORLD);
+    (void)raise(SIGSTOP);
+}
+
+/* Once GATES/listen exists, it dies if it has been told of a failure, and stops otherwise. */
+static void listen_for_failure(void)
+{
+    int is_told = 0;
+
+    await_gate("listen");
+    for (int round = 0; round < ROUNDS && !is_told; round++) {
+        MPI_Iprobe(MPI_ANY_SOURCE, 1, MPI_COMM_WORLD, &is_told, MPI_STATUS_IGNORE);
+    }
+    (void)raise(is_told ? SIGKILL : SIGSTOP);
+}
+
 static bool is(const char *action, const char *name)
 {
     return strncmp(action, name, strlen(name)) == 0 && (action[strlen(name)] == '=' || action[strlen(name)] == '\0');
@@ -161,6 +186,10 @@ static void act(const char *action)
         require((held = open(value, O_RDONLY)) >= 0, value);
     } else if (is(action, "close")) {
         require(close(held) == 0, "close");
+    } else if (is(action, "tell")) {
+        tell_of_failure();
+    } else if (is(action, "listen")) {
+        listen_for_failure();
     } else if (is(action, "memory")) {
         fill_memory(number);
     } else if (is(action, "scratch")) {

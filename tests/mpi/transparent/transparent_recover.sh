@@ -59,4 +59,22 @@ echo epilogue >>"$room/reference.out"
 echo "epilogue $(cat "$room/reference/sum.0")" >>"$room/reference/log.0"
 expect_completion
 expect_count "$err" 'recovered in place' 2
+
+# The test prolongs the moment between a companion's death and its program's. All that would end
+# that moment, or roll rank 0 back, is stopped or killed first.
+afresh "a program whose companion has died tells no other rank of its failing calls"
+begin_transparent -n 2 --spares 1 --interval off -- "${steps[@]}" 1@1:tell 0@1:listen
+open_gates
+await "rank 1's file" test -e "$work/opened"
+is_halted() { is_dead "$1" || grep -q '^State:.T' "/proc/$1/status"; }
+teller=$(program_of 1) listener=$(program_of 0) keeper=$(keeper_of 1) companion=$(companion_of 1)
+mapfile -t frozen < <(job_processes | grep -vxE "$teller|$listener|$(keeper_of 0)")
+kill -STOP "${frozen[@]}"
+must_kill "$keeper" && must_kill "$companion"
+await "rank 1's message" is_halted "$teller"
+: >"$gates/listen"
+await "rank 0's look for it" is_halted "$listener"
+! is_dead "$listener" || fail "$what: rank 0 was told"
+kill -KILL "$teller" 2>/dev/null
+kill_job
 report

@@ -34,6 +34,28 @@
 
 /* ---------------------------------------------------------------- the port */
 
+/* For port_is_orphaned. A kernel without robust mutexes leaves the port's zeros. */
+static void hold_life(port_header *header)
+{
+    pthread_mutexattr_t kind;
+
+    (void)pthread_mutexattr_init(&kind);
+    (void)pthread_mutexattr_setpshared(&kind, PTHREAD_PROCESS_SHARED);
+    (void)pthread_mutexattr_setrobust(&kind, PTHREAD_MUTEX_ROBUST);
+    if (pthread_mutex_init(&header->life.mutex, &kind) == 0) {
+        (void)pthread_mutex_lock(&header->life.mutex);
+    }
+    (void)pthread_mutexattr_destroy(&kind);
+}
+
+/* Before the port is unmapped, since the thread's list of robust mutexes leads through it. */
+static void release_life(port_header *header)
+{
+    if (header != NULL && header->life.futex != 0) {
+        (void)pthread_mutex_unlock(&header->life.mutex);
+    }
+}
+
 /* Makes a new port at the address of the old one, which a program of before may still write to. */
 static cairn_status make_port(cairn_relay *relay, cairn_error *error)
 {
@@ -46,6 +68,7 @@ static cairn_status make_port(cairn_relay *relay, cairn_error *error)
         return cairn_fail(error, CAIRN_E_INVALID, "%s needs a limit on file sizes (ulimit -f) of at least %zu KiB",
                           name, bytes / 1024);
     }
+    release_life(relay->own.header);
     int fd = memfd_create(CAIRN_TREE_DISPOSABLE, MFD_CLOEXEC);
     void *memory = fd >= 0 && ftruncate(fd, (off_t)bytes) == 0 ? port_map(relay->own.header, fd, 0, bytes) : NULL;
 
@@ -60,6 +83,7 @@ static cairn_status make_port(cairn_relay *relay, cairn_error *error)
     port_header *header = memory;
     const char *run = relay->process->run;
 
+    hold_life(header);
     header->magic = PORT_MAGIC;
     header->version = PORT_VERSION;
     header->rank = relay->rank;
@@ -117,6 +141,7 @@ void cairn_relay_close(cairn_relay *relay)
     if (relay == NULL) {
         return;
     }
+    release_life(relay->own.header);
     if (relay->own.header != NULL && relay->send_count == 0) { /* or else MPI may still read it */
         (void)munmap(relay->own.header, relay->own.layout.bytes);
     }
