@@ -215,7 +215,7 @@ static void stale_progress(void)
     end();
 }
 
-static void overdue_snapshot(void)
+static cairn_lock *begin_running(void)
 {
     char lock_path[CAIRN_PATH_BYTES];
     cairn_lock *lock = NULL;
@@ -223,6 +223,27 @@ static void overdue_snapshot(void)
     begin();
     (void)cairn_rundir_path(lock_path, dir, RUNDIR_LOCK, NULL);
     CU_ASSERT_EQUAL_FATAL(cairn_lock_take(&lock, lock_path, CAIRN_LOCK_DIR_TIMEOUT, NULL), CAIRN_OK);
+    return lock;
+}
+
+static void stale_transfer(void)
+{
+    cairn_lock *const lock = begin_running();
+
+    ADD(SNAPSHOT, 21, .snapshot = 3, .count = 1, .level = RUN_LEVEL_LOCAL);
+    ADD(PROGRESS, 22, .ranks = 4, .transfer = {RUN_TRANSFER_SAVING, 3, 9, 9, 0});
+    (void)read_status();
+    CU_ASSERT_EQUAL(status.transfer.kind, RUN_TRANSFER_NONE);
+    ADD(PROGRESS, 23, .ranks = 4, .transfer = {RUN_TRANSFER_SAVING, 4, 1, 9, 0});
+    (void)read_status();
+    CU_ASSERT_EQUAL(status.transfer.kind, RUN_TRANSFER_SAVING);
+    cairn_lock_release(lock);
+    end();
+}
+
+static void overdue_snapshot(void)
+{
+    cairn_lock *const lock = begin_running();
 
     ADD(PROGRESS, 700, .ranks = 4, .duration = 60);
     (void)read_status();
@@ -324,5 +345,6 @@ static void durations(void)
 
 UNIT_MAIN("run_events", {"costs of failures", costs_of_failures}, {"a killed supervisor", killed_supervisor},
           {"an outdated record", outdated_record}, {"weeks stay small", weeks_stay_small}, {"a full disk", full_disk},
-          {"stale progress", stale_progress}, {"an overdue snapshot", overdue_snapshot}, {"damage", damage},
-          {"other records", other_records}, {"durations", durations})
+          {"stale progress", stale_progress}, {"a stale transfer", stale_transfer},
+          {"an overdue snapshot", overdue_snapshot}, {"damage", damage}, {"other records", other_records},
+          {"durations", durations})

@@ -286,7 +286,10 @@ static void find_outlook(cairn_run_status *s)
     if (s->state != RUN_RUNNING || s->phase == RUN_PHASE_SILENT) {
         s->account.at_risk = CAIRN_RUN_UNKNOWN;
     } else if (s->phase != RUN_PHASE_PAUSED && last != NULL && last->kind == RUN_EVENT_PROGRESS) {
-        s->transfer = last->transfer;
+        /* A snapshot can be committed before the next heartbeat says so. */
+        if (last->transfer.kind != RUN_TRANSFER_SAVING || last->transfer.snapshot != s->snapshot.number) {
+            s->transfer = last->transfer;
+        }
         if (s->phase == RUN_PHASE_COMPUTING) {
             s->next = (cairn_run_schedule){last->text, last->next, last->duration, last->cost};
         }
