@@ -4,14 +4,18 @@
  * Channels buffer without bound, and a program may be slower than the network. So a companion
  * confirms what it has put into `down`, and a sender stops at a window of unconfirmed bytes. A
  * receiver takes all pieces whenever it waits in MPI, so this cannot deadlock. The accounts start
- * at zero after a restore. */
+ * at zero after a restore.
+ *
+ * A full window stops the pieces for all ranks, since they share `up`. So it is larger than the two
+ * windows of the programs' flow control, and a program that computes does not fill it. */
 #include "transparent/companion/relay/parts.h"
 
 #include "foundation/base/array.h"
+#include "protocols/flow/flow.h"
 #include "rank/channel/bell.h"
 
-#define WINDOW_BYTES   (4U << 20)
-#define CONFIRM_BYTES  (WINDOW_BYTES / 4)
+#define WINDOW_BYTES   ((uint64_t)3 * FC_WINDOW_MAX)
+#define CONFIRM_BYTES  (1U << 20)
 #define PIECE_COST     128U         /* beside its bytes */
 #define DOWN_FIRST     (256U << 10) /* the limit of `down`, which doubles when it is full */
 #define NOTICE_SECONDS 10.0         /* a rollback comes sooner, if a rank's death has caused the notice */
