@@ -43,11 +43,12 @@ pid_of() {
     rank_pid "$dir" "$1"
 }
 
-# All know of a committed snapshot that is newer than any in DIR.
+# All know of a committed snapshot that is newer than any in DIR. DIR is read last, since a request
+# that meets an attempt puts two snapshots there, one after the other.
 newer() {
     local durable newest
-    durable=$(committed "$dir")
     newest=$(heartbeats "$dir" | sed -n 's/.* attempt \([0-9]*\) .*/\1/p' | sort -n | head -n 1)
+    durable=$(committed "$dir")
     [ "$newest" -gt "$((10#${durable:-0}))" ]
 }
 
