@@ -60,9 +60,10 @@ newest() {
 
 # All know of a committed snapshot that is newer than any in DIR.
 in_memory() {
-    local durable
+    local durable known
+    known=$(newest) # first, since the next snapshot may reach DIR meanwhile
     durable=$(committed "$dir")
-    [ "$(newest)" -gt "$((10#${durable:-0}))" ]
+    [ "$known" -gt "$((10#${durable:-0}))" ]
 }
 
 echo "- nothing is written: in place from memory"
