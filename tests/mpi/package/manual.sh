@@ -152,16 +152,24 @@ TEXT
     echo wait >>"$base.page"
 }
 
-# All examples of the pages, those of three pages at a time, since they wait more than they compute.
+# run_pages AT-ONCE GREP-OPTION: the pages that run nbody (-l), or the others (-L).
+run_pages() {
+    find "$room" -maxdepth 1 -name 'page-*.page' -exec grep -ZE "$2" 'nbody|dev demo' {} + |
+        xargs -0 -r -P "$1" -I '{}' sh -c 'timeout -k 5 "$0" bash "$1" </dev/null 2>"$1.error"; echo $? >"$1.status"' \
+            "$((limit * slowness))" '{}'
+}
+
+# Most pages wait more than they compute. Those with nbody keep two cores busy, so they take turns.
 run_examples() {
-    local page base
+    local page base others
     for page in "$@"; do
         base=${page%.md}
         prepare "$page" "$room/page-${base//\//-}"
     done
-    find "$room" -maxdepth 1 -name 'page-*.page' -print0 |
-        xargs -0 -r -P 3 -I '{}' sh -c 'timeout -k 5 "$0" bash "$1" </dev/null 2>"$1.error"; echo $? >"$1.status"' \
-            "$((limit * slowness))" '{}'
+    run_pages 2 -L &
+    others=$!
+    run_pages 1 -l
+    wait "$others"
     for page in "$@"; do
         base=${page%.md}
         base=$room/page-${base//\//-}
