@@ -15,6 +15,7 @@ UNSUPPORTED(MPIX_Query_hip_support)
 UNSUPPORTED(MPIX_Query_rocm_support)
 UNSUPPORTED(MPIX_Query_ze_support)
 
+// NOLINTNEXTLINE(readability-identifier-naming): the name is MPICH's
 __attribute__((visibility("default"))) int MPIX_GPU_query_support(int kind, int *is_supported);
 /* NOLINTEND(readability-redundant-declaration) */
 
