@@ -41,7 +41,8 @@ export CAIRN_RUN_OPTIONS="--interval 0.5"
 topics=("$@")
 # Those that need the cluster for themselves are the last.
 [ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch
-    unchanged commands itself launchers job_steps environment fallback scratch local killed stopped alone kinds sbatch_lost cut_off)
+    unchanged commands itself launchers job_steps environment fallback scratch local killed stopped alone kinds
+    sbatch_lost cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null
     . "$here/$topic.sh" || fail "$topic"

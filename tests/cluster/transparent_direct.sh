@@ -248,7 +248,8 @@ resets() {
 
 # sent_between HOST OTHER-HOST COMMAND-NAME: the bytes that such processes have sent there.
 sent_between() {
-    sockets "$1" "$3" --info dst "$2" | awk 'match($0, /bytes_sent:[0-9]+/) { sum += substr($0, RSTART + 11, RLENGTH - 11) }
+    sockets "$1" "$3" --info dst "$2" |
+        awk 'match($0, /bytes_sent:[0-9]+/) { sum += substr($0, RSTART + 11, RLENGTH - 11) }
         END { printf "%.0f\n", sum }'
 }
 
@@ -325,7 +326,8 @@ strangers() {
 }
 
 make_hosts
-[ $# -gt 0 ] || set -- kills moves sender_is_away programs_in_turn no_provider no_library resets pair_is_rejected strangers
+[ $# -gt 0 ] || set -- kills moves sender_is_away programs_in_turn no_provider no_library resets \
+    pair_is_rejected strangers
 for scenario; do
     "$scenario"
 done
