@@ -1,6 +1,6 @@
-/* The part of arch.h that exists on every processor, and that code outside --transparent uses. It
- * needs nothing of the C library, so protocol cores can include it. A processor without a directory
- * of its own gets the portable definitions at the end. */
+/* The part of arch.h that exists on every processor, and that code outside --transparent uses. Its
+ * functions need nothing of the C library, so protocol cores can call them. A processor without a
+ * directory of its own gets the portable definitions. */
 #ifndef CAIRN_ARCH_CORE_H
 #define CAIRN_ARCH_CORE_H
 
@@ -31,9 +31,6 @@ enum {
 #define CAIRN_ARCH_PORT "foundation/arch/x86_64/arch.h"
 #else
 
-#define CAIRN_PAGE_BYTES      UINT64_C(4096) /* the smallest that Linux has */
-#define CAIRN_HUGE_PAGE_BYTES ((size_t)2 << 20)
-
 /* The address at which a signal has interrupted a thread, from its ucontext_t; 0: unknown. */
 #ifdef __aarch64__
 #define CAIRN_ARCH_INSTRUCTION(context) ((uintptr_t)(context)->uc_mcontext.pc)
@@ -63,5 +60,21 @@ static inline void cairn_registers_clean(void)
 }
 
 #endif
+
+/* The kernel's page, as a uint64_t, and the largest that a kernel for this processor may have. Only
+ * the latter is a constant everywhere. getpagesize reads a variable that is set before any code of
+ * a program runs, so it works in signal handlers and with a foreign thread pointer. Protocol cores
+ * and cairn-loader cannot call it. */
+#ifndef CAIRN_PAGE_BYTES
+#include <unistd.h>
+#define CAIRN_PAGE_BYTES      ((uint64_t)getpagesize())
+#define CAIRN_MOST_PAGE_BYTES UINT64_C(65536)
+#endif
+#define CAIRN_LEAST_PAGE_BYTES UINT64_C(4096) /* on any processor */
+
+/* What one page of a page table maps: 2 MiB, 32 MiB or 512 MiB. */
+#define CAIRN_HUGE_PAGE_BYTES (CAIRN_PAGE_BYTES * (CAIRN_PAGE_BYTES / sizeof(uint64_t)))
+/* The unit in which Cairn takes memory and gives it back, which is the smallest huge page. */
+#define CAIRN_MEMORY_STEP_BYTES ((size_t)2 << 20)
 
 #endif

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #define MIB             1048576.0
-#define HUGE_BYTES      ((size_t)2 << 20)
 #define SUPPLY_EVERY_US 50000
 #define SUPPLY_SKIPS    20
 /* More than a program fills before its rank has noticed, and offered its copy to the kernel. */
@@ -137,9 +136,11 @@ static size_t end_of_step(size_t present)
         return CAIRN_ALLOWANCE_MIN;
     }
     const cairn_memory_spare spare = read_spare();
-    const uint64_t step = smaller(spare.resident, spare.step > HUGE_BYTES ? spare.step : HUGE_BYTES);
+    const uint64_t step =
+        smaller(spare.resident, spare.step > CAIRN_MEMORY_STEP_BYTES ? spare.step : CAIRN_MEMORY_STEP_BYTES);
 
-    return step < HUGE_BYTES ? present : (present + step) / HUGE_BYTES * HUGE_BYTES;
+    return step < CAIRN_MEMORY_STEP_BYTES ? present
+                                          : (present + step) / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
 }
 
 size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const atomic_bool *is_wanted)

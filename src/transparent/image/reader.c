@@ -1,5 +1,6 @@
 #include "transparent/image/reader.h"
 
+#include "foundation/arch/core.h"
 #include "foundation/base/fail.h"
 
 #include <assert.h>
@@ -7,7 +8,7 @@
 #include <string.h>
 
 #define WINDOW_BYTES (UINT64_C(1) << 20)
-#define ALIGNMENT    4096 /* so that a window fits into the pipe to the loaders */
+#define ALIGNMENT    CAIRN_PAGE_BYTES /* so that a window fits into the pipe to the loaders */
 
 cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *into,
                               cairn_error *error)

@@ -14,7 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define WRITE_MAX   0x7ffff000 /* the kernel writes no more at once */
+#define WRITE_MAX   (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
 #define SPOT(place) (&(jn_spot){(place)->path, (place)->state, (place)->directory})
 
 static bool is_active(const jn_request *request)

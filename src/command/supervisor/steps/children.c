@@ -5,6 +5,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
+#include "foundation/arch/core.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/news.h"
@@ -17,7 +18,7 @@
 /* Children write whole lines, and the buffer holds all of a pipe. */
 void cairn_steps_pass_notices(const cairn_steps *steps)
 {
-    char data[1 << 16];
+    char data[16 * CAIRN_MOST_PAGE_BYTES];
 
     for (ssize_t bytes; (bytes = read(steps->notices[0], data, sizeof data)) > 0;) {
         cairn_bar_take_notices(steps->console, steps->options->quiet, data, (size_t)bytes);

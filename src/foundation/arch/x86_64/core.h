@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define CAIRN_PAGE_BYTES      UINT64_C(4096)
-#define CAIRN_HUGE_PAGE_BYTES ((size_t)2 << 20)
+#define CAIRN_MOST_PAGE_BYTES CAIRN_PAGE_BYTES
 
 #define CAIRN_ARCH_INSTRUCTION(context) ((uintptr_t)(context)->uc_mcontext.gregs[REG_RIP])
 #define CAIRN_ARCH_TICKS_OR(otherwise)  __builtin_ia32_rdtsc()

@@ -16,7 +16,6 @@
 #define MADV_POPULATE_WRITE 23
 #endif
 
-#define HUGE_BYTES  ((size_t)2 << 20)
 #define WORTH_BYTES ((size_t)8 << 20)
 
 struct cairn_populate {
@@ -30,8 +29,8 @@ static void *main_of(void *argument)
     cairn_populate *c = argument;
 
     for (char *at = c->end; at > c->first && !atomic_load_explicit(&c->stop, memory_order_relaxed);) {
-        at -= HUGE_BYTES;
-        if (madvise(at, HUGE_BYTES, MADV_POPULATE_WRITE) != 0) {
+        at -= CAIRN_MEMORY_STEP_BYTES;
+        if (madvise(at, CAIRN_MEMORY_STEP_BYTES, MADV_POPULATE_WRITE) != 0) {
             break;
         }
     }
@@ -40,12 +39,13 @@ static void *main_of(void *argument)
 
 cairn_populate *cairn_populate_begin(void *data, size_t bytes)
 {
-    char *first = (char *)data + (HUGE_BYTES - (uintptr_t)data % HUGE_BYTES) % HUGE_BYTES;
-    char *end = (char *)data + bytes - ((uintptr_t)data + bytes) % HUGE_BYTES;
+    char *first =
+        (char *)data + (CAIRN_MEMORY_STEP_BYTES - (uintptr_t)data % CAIRN_MEMORY_STEP_BYTES) % CAIRN_MEMORY_STEP_BYTES;
+    char *end = (char *)data + bytes - ((uintptr_t)data + bytes) % CAIRN_MEMORY_STEP_BYTES;
     cairn_populate *c;
     int failed;
 
-    if (bytes < HUGE_BYTES || end <= first) {
+    if (bytes < CAIRN_MEMORY_STEP_BYTES || end <= first) {
         return NULL;
     }
     (void)madvise(first, (size_t)(end - first), MADV_HUGEPAGE);

@@ -4,7 +4,7 @@
 #include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
 
-#define PAGE_BYTES       4096 /* of images; and the block of a short array */
+#define PAGE_BYTES       4096 /* of images, whatever the kernel's is; and the block of a short array */
 #define LONG_BLOCK_BYTES ((uint32_t)64 << 10)
 #define LONG_ARRAY_BYTES ((uint64_t)4 << 20)
 #define PAGES_MAX        (CAIRN_BLOCK_BYTES_MAX / PAGE_BYTES)

@@ -66,15 +66,13 @@ static bool read_descriptions(cairn_described *parts, const cairn_part_descripti
 /* No two processes write to one page, and long ranges begin with a stripe. */
 static uint64_t alignment_of(uint64_t capacity, size_t count)
 {
-    const long page = sysconf(_SC_PAGESIZE);
-
     if (count == 1) {
         return CAIRN_STORED_ALIGNMENT;
     }
     if (capacity >= LONG_RANGE_BYTES) {
         return STRIPE_BYTES;
     }
-    return page > 0 ? (uint64_t)page : CAIRN_PAGE_BYTES;
+    return CAIRN_PAGE_BYTES;
 }
 
 static void place_parts(cairn_part_file *file, const cairn_described *parts, size_t count, cairn_part_place *places)

@@ -4,16 +4,15 @@
 
 #include <stdint.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 /* Where memory is scarce, each step is offered to the kernel before the next one. */
-#define SCARCE_STEP_BYTES    (2 * CAIRN_HUGE_PAGE_BYTES)
+#define SCARCE_STEP_BYTES    (2 * CAIRN_MEMORY_STEP_BYTES)
 #define PLENTIFUL_STEP_BYTES ((size_t)64 << 20)
 #define SLACK_SHARE          16 /* a state that shrinks by less keeps its arena */
 
 static size_t mapped_bytes(size_t bytes)
 {
-    return (bytes + CAIRN_HUGE_PAGE_BYTES - 1) / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
+    return (bytes + CAIRN_MEMORY_STEP_BYTES - 1) / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
 }
 
 void cairn_arena_shrink(cairn_arena *arena, size_t bytes)
@@ -40,7 +39,8 @@ static bool extend(cairn_arena *arena, size_t bytes)
         return false;
     }
     (void)munlock(data, size); /* after mlockall, the kernel could not take the pages */
-    (void)madvise(data, size, MADV_HUGEPAGE);
+    /* A page that is larger than a step would come in before the allowance has granted it. */
+    (void)madvise(data, size, CAIRN_HUGE_PAGE_BYTES > CAIRN_MEMORY_STEP_BYTES ? MADV_NOHUGEPAGE : MADV_HUGEPAGE);
     (void)madvise(data, size, MADV_DONTFORK); /* a fork would make every page fault again */
     arena->data = data;
     arena->bytes = bytes;
@@ -49,7 +49,7 @@ static bool extend(cairn_arena *arena, size_t bytes)
 
 static void offer(cairn_arena *arena, size_t begin, size_t end)
 {
-    begin = begin / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
+    begin = begin / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
     (void)madvise(arena->data + begin, mapped_bytes(end) - begin, MADV_FREE);
     arena->is_discardable = true;
 }
@@ -62,7 +62,7 @@ void cairn_arena_offer(cairn_arena *arena)
 /* The bytes before the first page that the kernel has taken. */
 static size_t resident_bytes(const cairn_arena *arena)
 {
-    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t page = CAIRN_PAGE_BYTES;
     unsigned char pages[4096];
 
     for (size_t at = 0; at < arena->bytes;) {

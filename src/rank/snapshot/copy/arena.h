@@ -1,5 +1,5 @@
 /* Memory for the copy of a rank's state. Its pages are brought in before they are needed, in huge
- * pages where the kernel has them, so that a copy takes no page faults. It never grows beyond the
+ * pages where those have 2 MiB, so that a copy takes no page faults. It never grows beyond the
  * rank's allowance (rank/runtime/allowance.h). */
 #ifndef CAIRN_PROCESS_SNAPSHOT_COPY_ARENA_H
 #define CAIRN_PROCESS_SNAPSHOT_COPY_ARENA_H

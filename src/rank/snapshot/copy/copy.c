@@ -154,10 +154,10 @@ static const void *view(void *context, uint64_t offset, size_t bytes, void *buff
 /* The huge pages between `first` and `end` that were not wholly before `begin`. */
 static void give_back(char *first, char *begin, char *end)
 {
-    const uintptr_t lowest = round_up((uintptr_t)first, CAIRN_HUGE_PAGE_BYTES);
-    const uintptr_t started = (uintptr_t)begin / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
+    const uintptr_t lowest = round_up((uintptr_t)first, CAIRN_MEMORY_STEP_BYTES);
+    const uintptr_t started = (uintptr_t)begin / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
     const uintptr_t from = started > lowest ? started : lowest;
-    const uintptr_t to = (uintptr_t)end / CAIRN_HUGE_PAGE_BYTES * CAIRN_HUGE_PAGE_BYTES;
+    const uintptr_t to = (uintptr_t)end / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
 
     if (from < to) {
         (void)madvise(first + (from - (uintptr_t)first), to - from, MADV_DONTNEED);

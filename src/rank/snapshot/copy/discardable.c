@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-/* The kernel's pages are multiples of this. */
 #define PAGE_WORDS (CAIRN_PAGE_BYTES / sizeof(word))
 #define NO_WITNESS UINT16_MAX
 
@@ -39,7 +38,7 @@ static uint16_t find_witness(const word *words)
 /* An offer of a part of a huge page would split it. */
 static size_t last_border(const cairn_discardable *memory, size_t end)
 {
-    const size_t beyond = ((uintptr_t)memory->data + end) % CAIRN_HUGE_PAGE_BYTES;
+    const size_t beyond = ((uintptr_t)memory->data + end) % CAIRN_MEMORY_STEP_BYTES;
 
     return end > beyond ? end - beyond : 0;
 }

@@ -17,8 +17,8 @@
 
 #define NS_PER_MS       1000000
 #define ENDLESS_SECONDS (INT64_C(1) << 32)
-#define TRANSFER_MAX    0x7ffff000 /* the kernel moves no more bytes in one call */
-#define MEMORY_DEVICES  1          /* the major number of /dev/zero and /dev/urandom */
+#define TRANSFER_MAX    ((long)(INT32_MAX & -CAIRN_PAGE_BYTES)) /* the kernel moves no more bytes in one call */
+#define MEMORY_DEVICES  1                                       /* the major number of /dev/zero and /dev/urandom */
 
 static long smaller(long a, long b)
 {
