@@ -83,7 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const cairn_status status = cairn_image_parse(&image, MEMORY_SOURCE(data), size, NULL);
 
     if (status != CAIRN_OK) {
-        require(status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION);
+        require(status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION || status == CAIRN_E_MISMATCH);
         return 0;
     }
     for (size_t i = 0; i < CAIRN_SECTIONS; i++) {

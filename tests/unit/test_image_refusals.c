@@ -6,6 +6,10 @@
 #include "support/tree_bed.h"
 #include "transparent/image/format.h"
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+
 static void check_refusal(const char *const *argv, const char *text)
 {
     tree_bed bed;
@@ -117,11 +121,91 @@ static void unusable_images(void)
     CU_ASSERT(cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), 3, NULL) == CAIRN_E_CORRUPT);
     BED_OK(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error));
     CU_ASSERT(rename("inner", "moved") == 0);
-    CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, zero), 0), CAIRN_E_MISMATCH,
-                     "/inner: No such"));
+    CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, version), header.version),
+                     CAIRN_E_MISMATCH, "/inner: No such"));
     CU_ASSERT(rename("moved", "inner") == 0);
     bed_restore(&bed);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static unsigned unfit_count;
+
+static void count_unfit(void *context, const char *cause)
+{
+    (void)context;
+    (void)cause;
+    unfit_count++;
+}
+
+static cairn_status check_as_from(tree_bed *bed, unsigned architecture, unsigned page_shift)
+{
+    const cairn_image_machine machine = {(uint16_t)architecture, (uint16_t)page_shift};
+
+    memcpy(bed->image + offsetof(cairn_image_header, machine), &machine, sizeof machine);
+    return cairn_tree_check(&bed->options, MEMORY_SOURCE(bed->image), bed->bytes, &bed->error);
+}
+
+/* The rest of such an image would seem damaged, as its wrong size does here. */
+static void other_machines(void)
+{
+    const cairn_image_machine own = cairn_image_this_machine();
+    cairn_image_header header;
+    char text[200];
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("gate"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    memcpy(&header, bed.image, sizeof header);
+    CU_ASSERT_EQUAL(header.machine.architecture, strcmp(CAIRN_ARCH_PLATFORM, "x86_64") == 0 ? 0 : 1);
+    CU_ASSERT_EQUAL(4096L << header.machine.page_shift, sysconf(_SC_PAGESIZE));
+    bed.options.note_unfit = count_unfit;
+    bed.options.ignores_cpu_features = true;
+    bed.bytes--;
+    (void)snprintf(text, sizeof text,
+                   "ran on %s with pages of %d KiB, and this host is %s with pages of %ld KiB; resume it on a host "
+                   "with the same page size",
+                   CAIRN_ARCH_PLATFORM, own.page_shift == 2 ? 64 : 16, CAIRN_ARCH_PLATFORM,
+                   sysconf(_SC_PAGESIZE) / 1024);
+    CU_ASSERT(bed_is(&bed, check_as_from(&bed, own.architecture, own.page_shift == 2 ? 4 : 2), CAIRN_E_MISMATCH, text));
+    CU_ASSERT(
+        bed_is(&bed, check_as_from(&bed, 1U - own.architecture, 0), CAIRN_E_MISMATCH,
+               own.architecture == 0 ? "ran on aarch64 with pages of 4 KiB" : "ran on x86_64 with pages of 4 KiB"));
+    CU_ASSERT(bed_is(&bed, check_as_from(&bed, 1000, 0), CAIRN_E_MISMATCH, "an unknown architecture"));
+    CU_ASSERT(cairn_tree_is_foreign(MEMORY_SOURCE(bed.image), bed.bytes));
+    CU_ASSERT(bed_is(&bed, check_as_from(&bed, own.architecture, 1000), CAIRN_E_CORRUPT, "page size"));
+    CU_ASSERT_EQUAL(unfit_count, 3);
+    bed.bytes++;
+    BED_OK(&bed, check_as_from(&bed, own.architecture, own.page_shift));
+    CU_ASSERT(!cairn_tree_is_foreign(MEMORY_SOURCE(bed.image), bed.bytes));
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+/* A filter imitates a kernel with 39 bits: it refuses to map anything at a higher fixed address. */
+static void a_smaller_address_space(void)
+{
+    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_mmap, 0, 3),
+                                 BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args) + 4),
+                                 BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 1U << (39 - 32), 0, 1),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOMEM),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    int status = 0;
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("gate"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    const pid_t child = fork();
+    if (child == 0) {
+        _exit(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
+              prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){CAIRN_COUNT_OF(code), code}) != 0 ||
+              !bed_is(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
+                      CAIRN_E_MISMATCH, "bits, and this host's kernel has only 39"));
+    }
+    CU_ASSERT(waitpid(child, &status, 0) == child && status == 0);
+    bed_free(&bed);
 }
 
 /* The journal has not yet brought such a file back when the image is checked. */
@@ -295,7 +379,8 @@ static void signal_filter(void)
 }
 
 UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
-          {"failures", failures}, {"unusable images", unusable_images}, {"a missing data file", a_missing_data_file},
+          {"failures", failures}, {"unusable images", unusable_images}, {"other machines", other_machines},
+          {"a smaller address space", a_smaller_address_space}, {"a missing data file", a_missing_data_file},
           {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
           {"the tree ends with its owner", the_tree_ends_with_its_owner},
           {"the owner dies during the start", the_owner_dies_during_the_start}, {"a killed keeper", a_killed_keeper},

@@ -8,7 +8,7 @@
 #include "foundation/rundir/config.h"
 #include "protocols/detector/tether.h"
 #if CAIRN_HAVE_TRANSPARENT
-#include "foundation/arch/arch.h"
+#include "transparent/image/format.h"
 #endif
 
 #include <errno.h>
@@ -32,7 +32,9 @@ static const char *read_model(char *text, size_t capacity)
 /* Applies the test of a restore to an image from each other host. Returns whether all pass. */
 static bool accepts_all_images(probe *p)
 {
-    json_t *const own = json_pack("{s:o}", "host", cairn_probe_string(p->name));
+    const cairn_image_machine machine = cairn_image_this_machine();
+    json_t *const own = json_pack("{s:o, s:i, s:i}", "host", cairn_probe_string(p->name), "architecture",
+                                  machine.architecture, "page_shift", machine.page_shift);
     cairn_pack section = {0};
     cairn_error error;
     bool accepts = true;
@@ -43,17 +45,21 @@ static bool accepts_all_images(probe *p)
     json_t *const all = probe_exchange(p, own);
 
     for (size_t i = 0; accepts && i < json_array_size(all); i++) {
+        const json_t *const host = json_array_get(all, i);
+        const cairn_image_machine its = {(uint16_t)json_integer_value(json_object_get(host, "architecture")),
+                                         (uint16_t)json_integer_value(json_object_get(host, "page_shift"))};
         size_t bytes = 0;
-        char *const other = cairn_json_bytes_of(json_array_get(all, i), "section", &bytes);
+        char *const other = cairn_json_bytes_of(host, "section", &bytes);
 
-        accepts = cairn_cpu_check(other, bytes, false, &error) == CAIRN_OK;
+        accepts = cairn_image_check_machine(its, &error) == CAIRN_OK &&
+                  cairn_cpu_check(other, bytes, false, &error) == CAIRN_OK;
         if (!accepts) {
             const cairn_probe_result result = {"processors", SITE_WEAKER,
                                                "run on hosts of one kind, as with Slurm's --constraint",
                                                SITE_BIT(SITE_TRANSPARENT)};
 
             cairn_probe_add(p->results, result, "a process from %s cannot be restored here: %s",
-                            cairn_probe_text(json_array_get(all, i), "host"), error.text);
+                            cairn_probe_text(host, "host"), error.text);
         }
         free(other);
     }

@@ -91,7 +91,8 @@ static cairn_status check(companion *c, failure *own, uint64_t *worst)
     if (status != CAIRN_OK) {
         return status;
     }
-    const bool has_windows = error.status == CAIRN_OK;
+    /* The windows of another page size may fail, but it is the image that tells why. */
+    const bool has_windows = error.status == CAIRN_OK || program_is_foreign(c);
     const bool is_refused = !has_windows || program_check(c, &error) != CAIRN_OK;
 
     if (!is_refused || has_misread(c, 0, own)) {

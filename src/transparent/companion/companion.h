@@ -185,6 +185,8 @@ cairn_status fence_await(const companion *c, cairn_error *error);
 /* --- program.c: none of these calls Cairn --- */
 /* Checks the loaded image, without any effect. */
 cairn_status program_check(companion *c, cairn_error *error);
+/* Whether that image is from another architecture or page size. */
+bool program_is_foreign(const companion *c);
 /* Starts the program, or restores it as stopped, as c->saved says. */
 cairn_status program_launch(companion *c, cairn_error *error);
 cairn_status program_capture(companion *c, cairn_tree_image **image, cairn_error *error);

@@ -113,13 +113,21 @@ static cairn_tree_options options_of(companion *c)
                                 .warn = warn};
 }
 
+static bool has_image(const companion *c)
+{
+    return c->snapshot > 0 && c->saved.state == PROGRAM_RUNS;
+}
+
+bool program_is_foreign(const companion *c)
+{
+    return has_image(c) && cairn_tree_is_foreign(c->image, c->image_bytes);
+}
+
 cairn_status program_check(companion *c, cairn_error *error)
 {
     const cairn_tree_options options = options_of(c);
 
-    return c->snapshot == 0 || c->saved.state != PROGRAM_RUNS
-               ? CAIRN_OK
-               : cairn_tree_check(&options, c->image, c->image_bytes, error);
+    return has_image(c) ? cairn_tree_check(&options, c->image, c->image_bytes, error) : CAIRN_OK;
 }
 
 static cairn_status start(companion *c, const cairn_tree_options *options, cairn_error *error)

@@ -77,13 +77,14 @@ size_t cairn_windows_slice_bytes(const cairn_windows *windows)
 
 /* ---------------------------------------------------------------- the state */
 
-/* The table comes from a file, or from memory that the program can overwrite. */
+/* The table comes from a file, or from memory that the program can overwrite. One from a host with
+ * smaller pages is not damaged, and the image of its program is refused later. */
 static bool is_valid(const cairn_windows *windows)
 {
     const uint64_t region = windows->head.region_bytes;
 
     if (windows->head.first_host >= windows->count || region > MEMORY_BYTES / (windows->count + 1) ||
-        region % CAIRN_PAGE_BYTES != 0 || (windows->entry_count > 0 && region <= WINDOW_TABLE_BYTES)) {
+        region % CAIRN_LEAST_PAGE_BYTES != 0 || (windows->entry_count > 0 && region <= WINDOW_TABLE_BYTES)) {
         return false;
     }
     for (size_t i = 0; i < windows->entry_count; i++) {
@@ -93,7 +94,7 @@ static bool is_valid(const cairn_windows *windows)
         if (entry->state >= WINDOW_JOINED &&
             (entry->state > WINDOW_LIVE || entry->own >= entry->count || entry->offset / region - 1 >= windows->count ||
              within < WINDOW_TABLE_BYTES || entry->bytes > region - within ||
-             (entry->offset | entry->bytes) % CAIRN_PAGE_BYTES != 0)) {
+             (entry->offset | entry->bytes) % CAIRN_LEAST_PAGE_BYTES != 0)) {
             return false;
         }
     }
@@ -232,7 +233,7 @@ static cairn_status choose_region(const cairn_windows *windows, const window_add
         allowed = addresses[rank].max_bytes < allowed ? addresses[rank].max_bytes : allowed;
         in_use = addresses[rank].region_bytes > in_use ? addresses[rank].region_bytes : in_use;
     }
-    allowed = allowed / (windows->count + 1) / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
+    allowed = allowed / (windows->count + 1) / CAIRN_MOST_PAGE_BYTES * CAIRN_MOST_PAGE_BYTES;
     if (in_use > allowed || allowed < window_host_bytes(windows->count)) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "the limit on the size of files (ulimit -f) is too low for %s",
                           MEMORY_NAME);

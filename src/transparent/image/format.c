@@ -1,15 +1,21 @@
 #include "transparent/image/format.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/reader.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
-#define ALIGNMENT UINT64_C(64)
+#define ALIGNMENT      UINT64_C(64)
+#define PAGE_SHIFT_MAX 18 /* for pages of 1 GiB */
+
+/* Images have a position in this list, so it is only extended. */
+static const char *const ARCHITECTURES[] = {"x86_64", "aarch64"};
 
 /* Where the check is in each array. */
 typedef struct cursor {
@@ -276,10 +282,41 @@ static cairn_status damaged(cairn_error *error, const char *what)
     return cairn_fail(error, CAIRN_E_CORRUPT, "the process image is damaged: %s is wrong", what);
 }
 
+cairn_image_machine cairn_image_this_machine(void)
+{
+    cairn_image_machine own = {.page_shift = (uint16_t)__builtin_ctzll(CAIRN_PAGE_BYTES / CAIRN_LEAST_PAGE_BYTES)};
+
+    while (strcmp(ARCHITECTURES[own.architecture], CAIRN_ARCH_PLATFORM) != 0) {
+        own.architecture++;
+        assert(own.architecture < CAIRN_COUNT_OF(ARCHITECTURES));
+    }
+    return own;
+}
+
+cairn_status cairn_image_check_machine(cairn_image_machine saved, cairn_error *error)
+{
+    const cairn_image_machine own = cairn_image_this_machine();
+    const bool is_same_architecture = saved.architecture == own.architecture;
+
+    if (saved.page_shift > PAGE_SHIFT_MAX) {
+        return damaged(error, "its page size");
+    }
+    if (is_same_architecture && saved.page_shift == own.page_shift) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "the program ran on %s with pages of %u KiB, and this host is %s with pages of %u KiB; resume it "
+                      "on a host with the same %spage size",
+                      saved.architecture < CAIRN_COUNT_OF(ARCHITECTURES) ? ARCHITECTURES[saved.architecture]
+                                                                         : "an unknown architecture",
+                      4U << saved.page_shift, CAIRN_ARCH_PLATFORM, 4U << own.page_shift,
+                      is_same_architecture ? "" : "architecture and ");
+}
+
 static cairn_status read_header(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error)
 {
     cairn_image_header header = {0};
-    const cairn_status status =
+    cairn_status status =
         bytes >= sizeof header ? cairn_image_copy(source, 0, sizeof header, &header, error) : CAIRN_OK;
 
     if (status != CAIRN_OK) {
@@ -291,7 +328,11 @@ static cairn_status read_header(cairn_image *image, const cairn_byte_source *sou
     if (header.version > CAIRN_IMAGE_VERSION) {
         return cairn_format_check("the process image", header.version, CAIRN_IMAGE_VERSION, error);
     }
-    if (header.zero != 0 || cairn_image_layout(&header, image->offsets) != bytes ||
+    status = cairn_image_check_machine(header.machine, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (cairn_image_layout(&header, image->offsets) != bytes ||
         header.bytes[CAIRN_SECTION_TREE] < sizeof(cairn_image_tree) ||
         (header.bytes[CAIRN_SECTION_TREE] > sizeof(cairn_image_tree)) != (header.version == 4)) {
         return damaged(error, "its size");

@@ -59,9 +59,21 @@ static inline bool cairn_page_is_zero(const unsigned char *page)
     return page[0] == 0 && memcmp(page, page + 1, CAIRN_PAGE_BYTES - 1) == 0;
 }
 
+/* Where an image was taken. All of it but the header depends on this. Zeros mean x86-64 with pages
+ * of 4 KiB, where all images were taken before they had this record. */
+typedef struct cairn_image_machine {
+    uint16_t architecture; /* 0: x86_64; 1: aarch64 */
+    uint16_t page_shift;   /* a page has 4 KiB, shifted left by this */
+} cairn_image_machine;
+
+cairn_image_machine cairn_image_this_machine(void);
+/* CAIRN_E_MISMATCH: it is not this one, and the error names both. */
+cairn_status cairn_image_check_machine(cairn_image_machine saved, cairn_error *error);
+
 typedef struct cairn_image_header {
     char magic[8];
-    uint32_t version, zero;
+    uint32_t version;
+    cairn_image_machine machine;
     uint64_t bytes[CAIRN_SECTIONS];
 } cairn_image_header;
 
@@ -218,7 +230,8 @@ cairn_image_section cairn_image_section_at(uint32_t version, size_t position);
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS]);
 
 /* Trusts nothing: every count, index and address of the arrays is checked. The other sections have
- * their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION, and the source's errors. */
+ * their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION, CAIRN_E_MISMATCH for an image of another
+ * machine, and the source's errors. */
 cairn_status cairn_image_parse(cairn_image *image, const cairn_byte_source *source, uint64_t bytes, cairn_error *error);
 void cairn_image_release(cairn_image *image);
 

@@ -93,6 +93,9 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
 cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byte_source *image, uint64_t bytes,
                               cairn_error *error);
 
+/* Whether both refuse the image for its architecture or page size. It reads only the header. */
+bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
+
 /* Stops all threads of all processes, at whatever instruction they are. After an error they run. A
  * tree that this call has stopped stays so; one that was restored and not resumed runs for a
  * moment. CAIRN_E_AGAIN: it is not possible now, and the error says why. CAIRN_E_STATE: the program

@@ -48,7 +48,8 @@ static bool add_pieces(cairn_tree_image *image, const cairn_pack *pieces, uint64
 cairn_tree_image *cairn_capture_image(const cairn_image_capture *capture)
 {
     const bool has_containers = capture->sections[CAIRN_SECTION_TREE].bytes > sizeof(cairn_image_tree);
-    cairn_image_header header = {.version = has_containers ? CAIRN_IMAGE_VERSION : 3};
+    cairn_image_header header = {.version = has_containers ? CAIRN_IMAGE_VERSION : 3,
+                                 .machine = cairn_image_this_machine()};
     cairn_tree_image *image = calloc(1, sizeof *image);
     uint64_t offsets[CAIRN_SECTIONS] = {0};
     bool ok = image != NULL;

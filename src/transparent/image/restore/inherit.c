@@ -230,5 +230,5 @@ void cairn_restore_trim(cairn_image_restore *restore, size_t index)
             low = mapping->end;
         }
     }
-    unmap(&restore->batch, low, CAIRN_USER_END);
+    unmap(&restore->batch, low, restore->user_end);
 }

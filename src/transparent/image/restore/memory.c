@@ -32,7 +32,7 @@ void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso)
     cairn_batch *batch = &restore->batch;
 
     move_vdso(restore, vdso - restore->vdso.code_offset, CAIRN_LOADER_VDSO);
-    CAIRN_BATCH_CALL(batch, "cannot unmap memory", SYS_munmap, CAIRN_LOADER_END, CAIRN_USER_END - CAIRN_LOADER_END);
+    CAIRN_BATCH_CALL(batch, "cannot unmap memory", SYS_munmap, CAIRN_LOADER_END, restore->user_end - CAIRN_LOADER_END);
     cairn_restore_map(restore, &(cairn_image_mapping){
                                    .start = CAIRN_LOADER_SCRATCH, .end = CAIRN_LOADER_VDSO, .protection = READ_WRITE});
 }

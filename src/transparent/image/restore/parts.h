@@ -82,6 +82,7 @@ typedef struct cairn_image_restore {
     cairn_image image;
     cairn_image_reader reader;
     cairn_origin origin;
+    uint64_t user_end;    /* of this kernel's address space */
     size_t running_count; /* the processes but for zombies */
     cairn_restored_container *containers;
     cairn_holder_change *holders; /* one for each container */

@@ -11,7 +11,9 @@
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -39,27 +41,74 @@ void cairn_restore_warn(const cairn_image_restore *restore, const char *format, 
 
 /* ---------------------------------------------------------------- before any process starts */
 
+static cairn_status note_if_unfit(const cairn_tree_options *options, cairn_status status, const cairn_error *error)
+{
+    if (status == CAIRN_E_MISMATCH && options->note_unfit != NULL) {
+        options->note_unfit(options->context, error->text);
+    }
+    return status;
+}
+
 static cairn_status parse(cairn_image_restore *restore, uint64_t bytes, cairn_error *error)
 {
     const cairn_status status = cairn_image_parse(&restore->image, restore->reader.source, bytes, error);
 
-    return status == CAIRN_OK ? cairn_restore_read_containers(restore, error) : status;
+    return status == CAIRN_OK ? cairn_restore_read_containers(restore, error)
+                              : note_if_unfit(restore->options, status, error);
 }
 
-static cairn_status check_host(const cairn_image_restore *restore, cairn_error *error)
+/* How many bits the addresses below `end` have. */
+static int address_bits(uint64_t end)
+{
+    return 64 - __builtin_clzll(end - 1);
+}
+
+/* Whether the kernel's address space includes the page before `end`, which may be in use. */
+static bool reaches(uint64_t end)
+{
+    void *const page = mmap((void *)(end - CAIRN_PAGE_BYTES), CAIRN_PAGE_BYTES, PROT_NONE,
+                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1, 0);
+
+    if (page == MAP_FAILED) {
+        return errno != ENOMEM;
+    }
+    (void)munmap(page, CAIRN_PAGE_BYTES);
+    return true;
+}
+
+/* CAIRN_USER_END is only the most that a kernel may have. */
+static cairn_status check_addresses(cairn_image_restore *restore, cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+    uint64_t end = CAIRN_USER_END;
+    uint64_t needed = 0;
+
+    while (end > UINT32_MAX && !reaches(end)) {
+        end = UINT64_C(1) << (address_bits(end) - 1);
+    }
+    restore->user_end = end;
+    for (size_t i = 0; i < image->mapping_count; i++) {
+        needed = image->mappings[i].end > needed ? image->mappings[i].end : needed;
+    }
+    return needed <= end ? CAIRN_OK
+                         : cairn_fail(error, CAIRN_E_MISMATCH,
+                                      "the program uses addresses of %d bits, and this host's kernel has only %d; "
+                                      "resume it on a host with a larger address space",
+                                      address_bits(needed), address_bits(end));
+}
+
+static cairn_status check_host(cairn_image_restore *restore, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
     const cairn_tree_options *options = restore->options;
     cairn_status status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU],
                                           options->ignores_cpu_features, error);
 
+    status = status == CAIRN_OK ? check_addresses(restore, error) : status;
     if (status == CAIRN_OK && !cairn_tree_is_supported()) {
         status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
     }
-    if (status == CAIRN_E_MISMATCH && options->note_unfit != NULL) {
-        options->note_unfit(options->context, error->text);
-    }
-    return status;
+    return note_if_unfit(options, status, error);
 }
 
 static cairn_status check(cairn_image_restore *restore, bool with_data, cairn_error *error)
@@ -263,6 +312,14 @@ static void release(cairn_image_restore *restore)
     cairn_mapped_files_close(&restore->files);
     cairn_descriptors_free(restore->descriptors);
     cairn_image_release(&restore->image);
+}
+
+bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes)
+{
+    cairn_image_header header;
+
+    return bytes >= sizeof header && cairn_image_copy(image, 0, sizeof header, &header, NULL) == CAIRN_OK &&
+           cairn_image_check_machine(header.machine, NULL) == CAIRN_E_MISMATCH;
 }
 
 cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byte_source *image, uint64_t bytes,
