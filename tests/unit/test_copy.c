@@ -209,7 +209,7 @@ static void any_allowance(void)
 
         CU_ASSERT_EQUAL(status.copied_bytes + status.lent_bytes, (4 * MIB) + 4110);
         CU_ASSERT(status.copied_bytes <= allowances[k] && b.arena.bytes <= allowances[k]);
-        CU_ASSERT(status.lent_bytes == 0 || status.copied_bytes + 8192 > allowances[k]);
+        CU_ASSERT(status.lent_bytes == 0 || status.copied_bytes + (2 * page_bytes()) > allowances[k]);
         CU_ASSERT_EQUAL(b.returns, allowances[k] == SIZE_MAX);
         CU_ASSERT_EQUAL(write_all(&b), CAIRN_OK);
         CU_ASSERT_EQUAL(b.returns, 1);

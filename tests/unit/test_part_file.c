@@ -93,7 +93,8 @@ static void round_trip(void)
     CU_ASSERT_TRUE(info.processes[0] == 4 && info.processes[1] == 20 && info.processes[2] == 69999);
     CU_ASSERT_EQUAL(info.written_bytes, file.outcome.written_bytes);
     free(info.processes);
-    CU_ASSERT_TRUE(file.outcome.seal.bytes < 64 << 10); /* dense counters would take 2 MiB a rank */
+    /* Dense counters would take 2 MiB a rank. */
+    CU_ASSERT_TRUE(file.outcome.seal.bytes < 16 * (uint64_t)getpagesize());
     for (size_t i = 0; i < RANKS; i++) {
         CU_ASSERT_TRUE(file.descriptions[i].bytes < 64 && file.places[i].offset % 4096 == 0);
     }
@@ -327,7 +328,7 @@ static int fill_the_disk(void)
         return SKIPPED;
     }
     for (unsigned pages = 1; pages <= 24; pages++) {
-        (void)snprintf(options, sizeof options, "size=%uk", pages * 4);
+        (void)snprintf(options, sizeof options, "size=%u", pages * (unsigned)getpagesize());
         if (mount("tmpfs", dir, "tmpfs", 0, options) != 0 || !is_whole_or_absent(CAIRN_E_FULL, &failures)) {
             return 1;
         }
@@ -341,7 +342,7 @@ static int limit_file_sizes(void)
     unsigned failures = 0;
 
     for (rlim_t pages = 32; pages > 0; pages--) {
-        const struct rlimit limit = {pages * 4096, pages * 4096};
+        const struct rlimit limit = {pages * (rlim_t)getpagesize(), pages * (rlim_t)getpagesize()};
 
         if (setrlimit(RLIMIT_FSIZE, &limit) != 0 || !is_whole_or_absent(cairn_errno_status(EFBIG), &failures)) {
             return 1;

@@ -46,8 +46,8 @@ static void run_rounds(const char *name, int rounds)
         pass_gate(&bed);
         BED_OK(&bed, bed_save(&bed));
         first_bytes = i == 2 ? bed.bytes : first_bytes;
-        CU_ASSERT(bed.bytes < plain_bytes + (128U << 10U));
-        CU_ASSERT(i < 2 || bed.bytes <= first_bytes + (16U << 10U));
+        CU_ASSERT(bed.bytes < plain_bytes + (32 * CAIRN_PAGE_BYTES));
+        CU_ASSERT(i < 2 || bed.bytes <= first_bytes + (4 * CAIRN_PAGE_BYTES));
         CU_ASSERT(copies > 0 && count_copies() == copies);
         bed.options.translates_ids = i >= 3;
         if (i == 1) {

@@ -143,7 +143,7 @@ static void damaged_preloads(void)
     static const struct {
         uint32_t offset, value;
     } changes[] = {{offsetof(cairn_image_preload, start), 1},
-                   {offsetof(cairn_image_preload, end) + 4, 0x7fff},
+                   {offsetof(cairn_image_preload, end) + 4, INT32_MAX},
                    {offsetof(cairn_image_preload, mapping), UINT32_MAX},
                    {offsetof(cairn_image_preload, child), 1000}};
     cairn_image image;

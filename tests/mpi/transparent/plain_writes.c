@@ -279,12 +279,13 @@ static pthread_t start_waiting_writer(void)
 /* A write to a full pipe is cancelled. Another is restarted after a handler has redirected it. */
 static void interrupt_writes(int victim)
 {
-    static const char page[4096];
+    static const char page[65536];
+    const int bytes = getpagesize();
     void *result = NULL;
     int ends[2];
 
-    require(pipe(ends) == 0 && fcntl(ends[1], F_SETPIPE_SZ, sizeof page) > 0 && dup2(ends[1], SPARE) == SPARE &&
-                write(SPARE, page, sizeof page) == sizeof page,
+    require(pipe(ends) == 0 && fcntl(ends[1], F_SETPIPE_SZ, bytes) > 0 && dup2(ends[1], SPARE) == SPARE &&
+                write(SPARE, page, (size_t)bytes) == bytes,
             "pipe");
     pthread_t thread = start_waiting_writer();
 

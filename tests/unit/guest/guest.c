@@ -47,10 +47,11 @@ static void connect_to_self(void)
 static void acquire(test_request *request)
 {
     const int device = open("/dev/zero", O_RDWR);
-    char *mapped = mmap(NULL, 3 << 12, PROT_READ | PROT_WRITE, MAP_SHARED, device, 0);
+    const size_t page = (size_t)getpagesize();
+    char *mapped = mmap(NULL, 3 * page, PROT_READ | PROT_WRITE, MAP_SHARED, device, 0);
     void *plugin = dlopen("./plugin.so", RTLD_NOW);
 
-    EXPECT(mapped != MAP_FAILED && munmap(mapped + 4096, 4096) == 0);
+    EXPECT(mapped != MAP_FAILED && munmap(mapped + page, page) == 0);
     EXPECT(socket(AF_NETLINK, SOCK_RAW, 0) >= 0 && epoll_create1(0) >= 0); /* the first is an obstacle */
     EXPECT(fopen("/proc/self/status", "r") != NULL);
     EXPECT(plugin != NULL && (*(void **)&plugin_count = dlsym(plugin, "plugin_count")) != NULL);

@@ -10,7 +10,7 @@ static void *map_file(const char *path)
 {
     const int fd = open(path, O_RDWR | O_CREAT, 0600);
 
-    CHECK(fd >= 0 && ftruncate(fd, PAGE) == 0);
+    CHECK(fd >= 0 && ftruncate(fd, (off_t)PAGE) == 0);
     void *address = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     CHECK(address != MAP_FAILED && close(fd) == 0);
     return address;

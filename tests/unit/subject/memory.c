@@ -54,10 +54,10 @@ static bool has_flag(const void *address, const char *flag)
 static char *map_file(const char *path)
 {
     const int fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0600);
-    char contents[2 * PAGE];
+    static char contents[2 * CAIRN_MOST_PAGE_BYTES];
 
     memset(contents, 'f', sizeof contents);
-    CHECK(write(fd, contents, sizeof contents) == (ssize_t)sizeof contents);
+    CHECK(write(fd, contents, 2 * PAGE) == (ssize_t)(2 * PAGE));
     char *address = map(3 * PAGE, READ_WRITE, MAP_PRIVATE, fd);
     address[PAGE] = 'c';
     CHECK(close(fd) == 0);
@@ -75,7 +75,7 @@ static __attribute__((noinline)) void use_stack(void)
 
 void case_memory(void)
 {
-    char *heap = sbrk(3 * PAGE);
+    char *heap = sbrk((intptr_t)(3 * PAGE));
     char *hidden = map(4 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
     char *advised = map(2 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
     char *guarded = map(3 * PAGE, READ_WRITE, MAP_PRIVATE, -1);
@@ -137,7 +137,7 @@ static char *map_memfd(const char *name, int *kept)
 {
     const int fd = memfd_create(name, 0);
 
-    CHECK(ftruncate(fd, 2 * PAGE) == 0);
+    CHECK(ftruncate(fd, (off_t)(2 * PAGE)) == 0);
     char *address = map(2 * PAGE, READ_WRITE, MAP_SHARED, fd);
     CHECK(kept != NULL ? (*kept = fd) >= 0 : close(fd) == 0);
     address[PAGE] = 'a';
@@ -153,7 +153,7 @@ void case_shared(void)
     char *closed = map_memfd("closed", NULL);
     char *open_one = map_memfd("open", &fd);
     char *disposable = map_memfd(CAIRN_TREE_DISPOSABLE, NULL);
-    _Atomic uint64_t *external = map_external((size_t)1 << 28);
+    _Atomic uint64_t *external = map_external(((size_t)1 << 40) / PAGE);
 
     anonymous[PAGE] = 'a';
     *external = 1;
@@ -170,7 +170,7 @@ void case_shared(void)
           disposable[PAGE] == 0);
     CHECK(*external == 0); /* the test has given it a new one */
     *external = 2;
-    CHECK(*map_external((size_t)1 << 28) == 2);
+    CHECK(*map_external(((size_t)1 << 40) / PAGE) == 2);
 }
 
 /* The test has a /run of its own. */

@@ -8,14 +8,14 @@ static void deleted(void)
 {
     const int fd = open("deleted", O_RDWR | O_CREAT, 0600);
 
-    CHECK(fd >= 0 && ftruncate(fd, 2 * PAGE) == 0);
+    CHECK(fd >= 0 && ftruncate(fd, (off_t)(2 * PAGE)) == 0);
     volatile char *private = mmap(NULL, 2 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
     volatile char *shared = mmap(NULL, PAGE, PROT_READ, MAP_SHARED, open("deleted", O_RDONLY), 0);
 
     CHECK(private != MAP_FAILED && shared != MAP_FAILED && unlink("deleted") == 0);
     private[PAGE] = 'p';
     gate();
-    CHECK(pwrite(fd, "a", 1, 0) == 1 && pwrite(fd, "b", 1, PAGE) == 1);
+    CHECK(pwrite(fd, "a", 1, 0) == 1 && pwrite(fd, "b", 1, (off_t)PAGE) == 1);
     CHECK(private[0] == 'a' && shared[0] == 'a' && private[PAGE] == 'p');
 }
 

@@ -40,7 +40,7 @@ static void begin(size_t pages)
     table = map(pages * PAGE, MAP_PRIVATE, -1);
     memset(table, FILE_BYTE, FILE_PAGES * PAGE);
     memset(values, FILE_BYTE, FILE_PAGES);
-    CHECK(write(fd, table, FILE_PAGES * PAGE) == FILE_PAGES * PAGE);
+    CHECK(write(fd, table, FILE_PAGES * PAGE) == (ssize_t)(FILE_PAGES * PAGE));
     CHECK(mmap(table, FILE_PAGES * PAGE, READ_WRITE, MAP_PRIVATE | MAP_FIXED, fd, 0) == table && close(fd) == 0);
     CHECK(pipe(ready) == 0 && pipe(go) == 0 && pipe(done) == 0);
     unverified = (void *)map(PAGE, MAP_SHARED, -1);
@@ -114,7 +114,7 @@ static void finish_root(void)
  * empty. That is 40 MiB, and 104 MiB with a copy for each. */
 static void pool(void)
 {
-    const size_t quarter = 2048;
+    const size_t quarter = 8 * MIB / PAGE;
 
     begin(4 * quarter);
     (void)madvise(table, page_count * PAGE, MADV_NOHUGEPAGE); /* khugepaged would change the sizes */
@@ -126,7 +126,7 @@ static void pool(void)
         if (is_child()) {
             set(worker, 2 * quarter, 401, 10 + worker);
             drop(20 + worker);
-            drop(200 + worker);
+            drop(100 + worker);
             if (worker == 1) {
                 set(2 * quarter, 3 * quarter, 1, 20);
                 (void)is_child();
@@ -187,7 +187,7 @@ static void fork_at_random(unsigned seed, int levels)
 
 static size_t resident_pages(unsigned char *memory, size_t bytes)
 {
-    static unsigned char pages[SPARSE_BYTES / PAGE];
+    static unsigned char pages[SPARSE_BYTES / 4096];
     size_t count = 0;
 
     CHECK(mincore(memory, bytes, pages) == 0);
