@@ -152,7 +152,8 @@ INLINE stamped_peek_stage advance_peek(const stamped_lane *lane, stamped_record 
 {
     if (record->stage == STAMPED_LOAD_HEAD) {
         if (record->head == 0 || record->head == record->at) {
-            record->head = head_of(atomic_load_explicit(&lane->control->state, memory_order_acquire));
+            /* An acquiring load could pass the store by which the reader announces its sleep. */
+            record->head = head_of(atomic_load(&lane->control->state));
         }
         return record->head == record->at ? STAMPED_EMPTY : STAMPED_LOAD_LENGTH;
     }

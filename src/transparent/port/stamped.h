@@ -93,9 +93,10 @@ typedef struct stamped_record {
     char *data;
 } stamped_record;
 
+/* An acquiring load could pass the writer's store to writer_waits. */
 static inline uint32_t stamped_tail(const stamped_lane *lane)
 {
-    return atomic_load_explicit(&lane->control->tail, memory_order_acquire);
+    return atomic_load(&lane->control->tail);
 }
 
 /* Finds the record at `at`, which is the tail or the end of an unreleased record. */

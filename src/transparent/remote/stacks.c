@@ -108,7 +108,7 @@ static void send_reply(const cairn_blocked *wait)
 
 bool stacks_answer(double now)
 {
-    const uint32_t request = atomic_load_explicit(&remote_port.header->stack_request, memory_order_relaxed);
+    const uint32_t request = atomic_load(&remote_port.header->stack_request);
 
     if (request == 0 || request == state.replied) {
         return false;
