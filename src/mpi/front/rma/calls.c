@@ -195,6 +195,7 @@ static inline __attribute__((always_inline)) bool copy_directly(window *w, const
 
     if (c->result != NULL) {
         memmove((void *)(uintptr_t)c->result->buffer, memory, bytes);
+        __atomic_thread_fence(__ATOMIC_ACQUIRE); /* programs use the result without a flush */
     } else {
         memmove(memory, c->data->buffer, bytes);
     }
@@ -221,6 +222,7 @@ static void access_directly(window *w, const call *c, order *o)
 
     direct_end(c->is_copy ? NULL : peer->head);
     if (result != NULL) {
+        __atomic_thread_fence(__ATOMIC_ACQUIRE); /* as in copy_directly */
         types_unpack(old, bytes, (void *)(uintptr_t)result->buffer, (size_t)result->count, result->type);
     }
     free(old);

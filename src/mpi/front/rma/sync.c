@@ -76,6 +76,7 @@ static void unlock(window *w, int first, int last)
         w->epochs.locks--;
     }
     window_flush(w, first == last ? first : MPI_ANY_SOURCE);
+    __atomic_thread_fence(__ATOMIC_SEQ_CST); /* after MPI_MODE_NOCHECK no message gives order */
     (void)back_serve();
 }
 
