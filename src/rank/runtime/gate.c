@@ -24,7 +24,7 @@ void cairn_gate_open(cairn_process *p)
 static void order_memory(cairn_gate *gate)
 {
     if (!gate->fence && syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0) {
-        __atomic_store_n(&gate->fence, true, __ATOMIC_SEQ_CST);
+        atomic_store(&gate->fence, true);
         cairn_sleep(0.01);
     }
     atomic_thread_fence(memory_order_seq_cst);

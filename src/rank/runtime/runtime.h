@@ -48,7 +48,7 @@
 typedef struct cairn_gate {
     atomic_int inside;         /* the job's thread is in     */
     atomic_int wanted;         /* another thread is in, wants to be, or has been (gate.c) */
-    bool fence;                /* there is no membarrier: the job's thread pays for the order */
+    atomic_bool fence;         /* there is no membarrier: the job's thread pays for the order */
     atomic_bool is_due;        /* timers are to be looked at */
     _Atomic(pthread_t) holder; /* the thread that has entered last */
 } cairn_gate;
@@ -213,7 +213,7 @@ void cairn_enter_slowly(cairn_process *p);
 static inline void cairn_enter(cairn_process *p)
 {
     atomic_store_explicit(&p->gate.inside, 1, memory_order_relaxed);
-    if (p->gate.fence) {
+    if (atomic_load_explicit(&p->gate.fence, memory_order_relaxed)) {
         atomic_thread_fence(memory_order_seq_cst);
     } else {
         atomic_signal_fence(memory_order_seq_cst);

@@ -44,13 +44,13 @@ typedef struct cairn_tally_run {
 typedef struct cairn_tally {
     _Alignas(128) _Atomic uint64_t state;
     _Atomic uint64_t device, inode;
-    uint64_t from;
-    int64_t expiry;         /* by CLOCK_REALTIME, in nanoseconds */
+    _Atomic uint64_t from;
+    _Atomic int64_t expiry; /* by CLOCK_REALTIME, in nanoseconds */
     _Atomic uint64_t place; /* of the entry that it lengthens; 0: none */
     _Atomic uint64_t stamp; /* of that entry */
-    int64_t time;           /* when the newest write began */
+    _Atomic int64_t time;   /* when the newest write began */
     cairn_tally_run runs[2];
-    uint64_t appends; /* 1 if the first write has gone to the end of the file by O_APPEND */
+    _Atomic uint64_t appends; /* 1 if the first write has gone to the end of the file by O_APPEND */
 } cairn_tally;
 
 typedef struct cairn_tallies {

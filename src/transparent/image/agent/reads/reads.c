@@ -115,7 +115,7 @@ static void note(cairn_reads *reads, const char *path, const uint64_t *time)
         ring(reads);
         cairn_system_nap();
     }
-    atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_relaxed);
+    atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_release);
 }
 
 /* Not by the program's clock_gettime, which a library such as libfaketime may have replaced. */

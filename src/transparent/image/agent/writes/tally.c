@@ -198,7 +198,8 @@ static long write_counted(cairn_tally *tally, own_part *own, const cairn_write *
     }
     const bool is_first = to == tally->from;
 
-    tally->time = now;
+    /* The stores to `time` and `to` are relaxed, since the change of `state` publishes them. */
+    atomic_store_explicit(&tally->time, now, memory_order_relaxed);
     const long result = tally->stamp == stamp && tally->runs[side].to == to && cairn_tallies_epoch() == moment.epoch
                             ? cairn_gate_write(call, CAIRN_MARK_PASS, moment.interruptions)
                             : CAIRN_NOT_MADE;
