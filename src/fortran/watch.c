@@ -56,6 +56,7 @@ const entry *cairn_f_freed(void)
     return freed;
 }
 
+/* The load is relaxed, since the program itself orders a free after the call that watches. */
 static void notice(const void *data)
 {
     entry *_Atomic *bucket = bucket_of(data);

@@ -2,7 +2,7 @@
 
 #include <stdatomic.h>
 
-static atomic_uint_least64_t counters[CAIRN_METERS];
+static atomic_uint_least64_t counters[CAIRN_METERS]; /* they are relaxed, being only for display */
 
 void cairn_meter_add(cairn_meter meter, uint64_t bytes)
 {

@@ -160,11 +160,13 @@ static int begin_writeback(cairn_sealed_writer *writer, uint64_t offset, size_t 
     return 0;
 }
 
+/* The load is relaxed, since a late answer only wastes work: sealed_finish.c looks again. */
 static bool is_unwanted(const cairn_sealed_writer *writer)
 {
     return writer->unwanted != NULL && atomic_load_explicit(writer->unwanted, memory_order_relaxed);
 }
 
+/* The load is relaxed, since the time announces no data. */
 static bool rests(const cairn_sealed_writer *writer)
 {
     return writer->rests_until != NULL && !is_unwanted(writer) &&

@@ -19,8 +19,8 @@ const void *threads_caller;
 struct wait_frame *threads_wait;
 
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
-static int wanted;   /* threads at the gate */
-static int entering; /* those of them that are not resting */
+static int wanted;   /* threads at the gate; it is relaxed, being a hint of when to yield */
+static int entering; /* those of them that are not resting; it is relaxed likewise */
 static threads_absent *resting;
 static _Thread_local unsigned depth; /* the layer's functions call each other */
 static _Thread_local unsigned rests; /* in a row */
@@ -32,7 +32,8 @@ static bool is_background;  /* and has the lock */
 static bool is_dozing;      /* it has left the lock for back_doze */
 static bool has_called;     /* since it has left */
 /* A call that began without the lock has not returned, such as the one that creates the first
- * window. The progress thread stays out until it has. */
+ * window. The progress thread stays out until it has. Setting it is relaxed, since that thread is
+ * created afterwards. */
 static bool in_unlocked_call;
 
 static void await_gate(bool enters)

@@ -150,6 +150,7 @@ cairn_server_frame *cairn_server_take(cairn_server *s)
     cairn_server_frame *frames;
     bool waiting;
 
+    /* The relaxed load only spares the exchange, and the next call repeats it. */
     if (!atomic_load_explicit(&s->news, memory_order_relaxed) || !atomic_exchange(&s->news, false)) {
         return NULL;
     }

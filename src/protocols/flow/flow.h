@@ -43,7 +43,9 @@ typedef struct fc_awaited {
 } fc_awaited;
 
 typedef struct fc_window {
-    _Atomic int64_t owed, limit; /* as sender; another thread may call fc_is_full */
+    /* As sender. Another thread may call fc_is_full. One thread writes at a time, and an old value
+     * only moves the limit by a message, so they are relaxed. */
+    _Atomic int64_t owed, limit;
     fc_send *deferred, **end;
     int64_t credit; /* as receiver: not returned yet; negative: returned too early */
     int64_t size;   /* as receiver: what it has granted */

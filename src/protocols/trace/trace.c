@@ -33,8 +33,8 @@ struct cairn_trace {
     cairn_trace_tail *unmapped;       /* the tail while there is no file for it */
     uint64_t ring_bytes, piece_bytes; /* powers of 2 */
     uint64_t limit;                   /* so far `head` may go before there must be another piece */
-    _Atomic uint64_t head;
-    uint64_t events; /* so far */
+    _Atomic uint64_t head;            /* its writer may load and clear it relaxed */
+    uint64_t events;                  /* so far */
     cairn_trace_packer packer;
 
     pthread_mutex_t mutex; /* for all below */

@@ -41,7 +41,8 @@ typedef struct lane {
     _Alignas(LANE_LINE) _Atomic uint64_t taken;
     _Atomic uint64_t copied; /* the number of the last offer that it has copied */
     atomic_bool refused;     /* the kernel lets it copy no more: it expects all later offers by MPI */
-    /* The reader's too, but seldom written. false: the writer knocks after each frame (link_poll.c). */
+    /* The reader's too, but seldom written. false: the writer knocks after each frame. It is
+     * relaxed, since a change needs only to arrive within a sweep (link_poll.c). */
     _Alignas(LANE_LINE) atomic_bool is_polled;
     _Alignas(LANE_LINE) lane_line lines[];
 } lane;

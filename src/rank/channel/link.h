@@ -45,7 +45,8 @@ typedef struct cairn_link_options {
 /* What MPI is asked for if cairn_link_open begins it. MPI_THREAD_SERIALIZED, unless a program's threads
  * are to call it at once. */
 extern int cairn_link_threads;
-/* Set while this rank is in a blocking MPI call that a failed peer may never let return. For any thread to read. */
+/* Set while this rank is in a blocking MPI call that a failed peer may never let return. Any thread
+ * may read it. It announces no data, so relaxed stores suffice. */
 extern atomic_bool cairn_link_blocks;
 
 /* Begin MPI if nobody has. Peers are numbered: processes, spares, those that come later. A rank that

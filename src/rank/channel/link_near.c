@@ -131,7 +131,7 @@ uint32_t link_lane_count(const cairn_link *link)
     return link->near != NULL ? link->near->lane_count : 0;
 }
 
-/* A reader that has yet to clear the bit will poll the lane after that. */
+/* A reader that has yet to clear the bit polls the lane from then on, so the look is relaxed. */
 void link_knock(const cairn_link *link, const link_peer *peer)
 {
     head_page *head = peer->neighbour->head;
@@ -211,6 +211,7 @@ static pulled copy_from(neighbour *other, uint64_t address, char *data, size_t b
     return was_refused() ? PULL_REFUSED : PULL_GONE;
 }
 
+/* Only this process sets `refused`, so its own load is relaxed. */
 pulled link_pull(const link_peer *from, const lane_offer *offer, void *data, size_t bytes)
 {
     lane *shared = from->in.lane;

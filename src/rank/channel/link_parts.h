@@ -309,6 +309,7 @@ bool link_train_done(cairn_link *link, train *t);
 /* --- link_long.c --- */
 /* Give MPI the payloads that peers were refused to copy. */
 void link_resend_refused(cairn_link *link);
+/* The look is relaxed, since each poll repeats it, and link_resend_refused orders what follows. */
 static inline void link_heed_refusals(cairn_link *link)
 {
     if (__builtin_expect(atomic_load_explicit(&link_bell(link)->refused, memory_order_relaxed) != 0, 0)) {

@@ -104,7 +104,7 @@ static void sweep(cairn_link *link)
     }
 }
 
-/* Lanes are asked in turn. */
+/* Lanes are asked in turn. The look for knocks is relaxed, since taking them is ordered. */
 static bool poll_lanes(cairn_link *link, cairn_frame *frame)
 {
     if (__builtin_expect(atomic_load_explicit(link->knocked, memory_order_relaxed), 0)) {
@@ -173,6 +173,7 @@ static void rest(cairn_link *link, uint32_t how, long nanoseconds)
         cairn_futex_sleep(&bell->sleeps, how, nanoseconds);
         (void)atomic_exchange(&bell->rung, 0); /* the caller looks at everything next */
     }
+    /* This is relaxed, since a writer that sees the old value only wakes in vain. */
     atomic_store_explicit(&bell->sleeps, 0, memory_order_relaxed);
 }
 

@@ -20,8 +20,8 @@ typedef struct frame_body {
     size_t bytes;
 } frame_body;
 
-/* The frame is written before the flags are read, but without a fence, which each message would pay
- * for. link_poll.c and cairn_link_rest allow for that. */
+/* The flags are read after the frame is written, but relaxed and without a fence, which each
+ * message would pay for. link_poll.c and cairn_link_rest allow for that. */
 static inline void notify(const cairn_link *link, const link_peer *peer, const cairn_envelope *sent)
 {
     atomic_signal_fence(memory_order_seq_cst);

@@ -24,7 +24,8 @@ typedef struct cairn_detector {
     uint32_t greeted; /* of a spawned rank: the last leader that it has sent its location to */
 } cairn_detector;
 
-/* Runs in the thread that answers probes. A process that has failed drives no more, and has no excuse. */
+/* Runs in the thread that answers probes. A process that has failed drives no more, and has no
+ * excuse. The load of `fatal` is relaxed, since the next probe corrects an old value. */
 static uint8_t own_liveness(void *context)
 {
     const cairn_detector *d = context;

@@ -30,6 +30,7 @@ static void order_memory(cairn_gate *gate)
     atomic_thread_fence(memory_order_seq_cst);
 }
 
+/* The first load is relaxed, since the compare-and-swap checks its value. */
 bool cairn_gate_borrow(cairn_process *p)
 {
     int before = atomic_load_explicit(&p->gate.wanted, memory_order_relaxed);
@@ -54,7 +55,8 @@ void cairn_gate_return(cairn_process *p)
     atomic_store_explicit(&p->gate.wanted, RETURNED, memory_order_release);
 }
 
-/* The gate is borrowed, or has been: let the borrower finish. */
+/* The gate is borrowed, or has been: let the borrower finish. The fence orders the relaxed
+ * store. */
 void cairn_enter_slowly(cairn_process *p)
 {
     if (is_borrower) {

@@ -47,7 +47,8 @@ static void watch(cairn_process *p, const cairn_idling *idling)
     cairn_driver_wake(p);
 }
 
-/* After an event the next call polls again, since a stream often has more at once. */
+/* After an event the next call polls again, since a stream often has more at once. The relaxed load
+ * only spares the exchange, and the next call repeats it. */
 static bool has_event(watched_set *set, const cairn_idling *idling)
 {
     if (atomic_load_explicit(&set->has_event, memory_order_relaxed) && atomic_exchange(&set->has_event, false) &&

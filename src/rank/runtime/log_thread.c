@@ -124,6 +124,7 @@ void cairn_log_thread_write(cairn_log_thread *l, size_t bytes)
     pthread_cond_signal(&l->wake); /* not before: it would wake up only to wait for the mutex */
 }
 
+/* The store is relaxed, since the next write is requested under the mutex. */
 bool cairn_log_thread_has_written(cairn_log_thread *l)
 {
     if (!atomic_load_explicit(&l->done, memory_order_acquire)) {

@@ -49,7 +49,7 @@ typedef struct cairn_gate {
     atomic_int inside;         /* the job's thread is in     */
     atomic_int wanted;         /* another thread is in, wants to be, or has been (gate.c) */
     atomic_bool fence;         /* there is no membarrier: the job's thread pays for the order */
-    atomic_bool is_due;        /* timers are to be looked at */
+    atomic_bool is_due;        /* timers are due; it is relaxed, since it announces no data */
     _Atomic(pthread_t) holder; /* the thread that has entered last */
 } cairn_gate;
 
@@ -210,6 +210,8 @@ static inline uint64_t cairn_now_us(void)
 }
 void cairn_enter_slowly(cairn_process *p);
 
+/* The fence, or a borrower's membarrier, orders the relaxed store to `inside`. gate.c waits for a
+ * change of `fence` to arrive, and `holder` is only compared with the reader's own thread. */
 static inline void cairn_enter(cairn_process *p)
 {
     atomic_store_explicit(&p->gate.inside, 1, memory_order_relaxed);

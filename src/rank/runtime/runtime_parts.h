@@ -123,8 +123,10 @@ typedef struct runtime {
     bool dozes, hurries; /* the driver thread looks seldom, often */
     atomic_int ends_fd;  /* readable when a kernel says that somebody has ended; 0: none yet */
     atomic_bool has_seen_end;
-    _Atomic double end_seen_at;
-    atomic_bool is_idle; /* the job's thread sleeps in cairn_rest_alone, and will drive by itself */
+    _Atomic double end_seen_at; /* it only shortens sleeps, so it is read relaxed */
+    /* The job's thread sleeps in cairn_rest_alone, and will drive by itself. It is relaxed, since
+     * it only chooses the length of a pause. */
+    atomic_bool is_idle;
     watched_set watched;
     uint64_t idle_progress; /* frames in and messages out, and since when there were no more */
     double idle_since;

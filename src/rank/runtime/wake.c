@@ -46,6 +46,7 @@ void cairn_watch_ends(cairn_process *p, int fd)
     atomic_store_explicit(&runtime_of(p)->ends_fd, fd, memory_order_release);
 }
 
+/* The relaxed load only spares the exchange, and the next call repeats it. */
 bool cairn_has_seen_end(cairn_process *p)
 {
     runtime *own = runtime_of(p);

@@ -79,6 +79,7 @@ void cairn_writer_post(cairn_writer *w, cairn_task *t)
     pthread_mutex_unlock(&w->mutex);
 }
 
+/* The mutex orders the relaxed store. */
 static cairn_task *take_results(cairn_writer *w)
 {
     cairn_task *results;

@@ -126,6 +126,7 @@ void cairn_checkpoint_restored(cairn_process *p, uint64_t snapshot)
     cairn_set_newest(p, snapshot);
 }
 
+/* The store is relaxed, since the time announces no data. */
 void cairn_checkpoint_rest(cairn_process *p, double seconds)
 {
     atomic_store_explicit(&p->checkpoint->rests_until, cairn_now_us() + (uint64_t)(seconds * 1e6),

@@ -215,9 +215,9 @@ typedef struct pace {
 typedef struct flushing {
     double interval, next; /* seconds; interval < 0: none is */
     uint64_t number;       /* that is under way here; 0: none */
-    atomic_bool unwanted;
-    cairn_writer copier; /* started with the first one */
-    uint64_t copied;     /* the newest one of which this rank has copied a file */
+    atomic_bool unwanted;  /* it is relaxed, since it announces no data */
+    cairn_writer copier;   /* started with the first one */
+    uint64_t copied;       /* the newest one of which this rank has copied a file */
     gathering results;
     /* coordinator */
     commit_task *proposal; /* that is due when all parts are in DIR */

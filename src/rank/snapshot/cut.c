@@ -66,6 +66,7 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
     c->writing = false;
     c->dead = false;
     c->refused = false;
+    /* This is relaxed, since no writer has the cut now. */
     atomic_store_explicit(&c->unwanted, false, memory_order_relaxed);
     c->next = own->free_cuts;
     own->free_cuts = c;

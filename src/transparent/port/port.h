@@ -115,7 +115,8 @@ _Static_assert(offsetof(port_header, phase) == STAMPED_LINE && offsetof(port_hea
 _Static_assert(offsetof(port_header, up) == (size_t)4 * STAMPED_LINE, "stored images expect it there");
 
 /* Whether the companion has died. The kernel notes that before it closes the companion's
- * descriptors, and so before the calls that wait for the journal begin to fail with ENOSYS. */
+ * descriptors, and so before the calls that wait for the journal begin to fail with ENOSYS. Such a
+ * call orders this relaxed load. */
 static inline bool port_is_orphaned(const port_header *header)
 {
     return (atomic_load_explicit(&header->life.futex, memory_order_relaxed) & FUTEX_OWNER_DIED) != 0;

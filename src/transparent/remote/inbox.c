@@ -247,6 +247,7 @@ static inline __attribute__((always_inline)) bool start_message(uint32_t from, c
     return true;
 }
 
+/* The load is relaxed, since the clock only rises, and the compare-and-swap checks it. */
 static void merge_clock(uint64_t theirs)
 {
     _Atomic uint64_t *clock = &remote_port.header->clock;
@@ -317,7 +318,8 @@ static inline __attribute__((always_inline)) bool take_record(uint32_t from, con
     return take_piece(from, piece, record->bytes - (uint32_t)sizeof *piece, NULL, wanted);
 }
 
-/* Returns whether the lane's writer waits for the space. */
+/* Returns whether the lane's writer waits for the space. The load is relaxed and has no fence,
+ * which each piece would pay for. A writer that it misses wakes up at its timeout. */
 static bool release(const stamped_lane *lane, const stamped_record *record)
 {
     _Atomic uint32_t *waits = &lane->control->writer_waits;

@@ -101,6 +101,7 @@ static __attribute__((noinline)) void reconnect(route *r, uint32_t to)
     r->was_distant = r->was_distant || (r->neighbour == NULL && to != back_rank());
 }
 
+/* The load is relaxed, since the epoch changes only while the program does not run. */
 static route *route_to(uint32_t to)
 {
     route *r = &routes[to];
@@ -162,6 +163,7 @@ uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
     return writer->limit / 4 < LANE_PIECE_MAX ? writer->limit / 4 : LANE_PIECE_MAX;
 }
 
+/* The load is relaxed, since a writer that waits for space tries again after a short sleep. */
 static inline stamped_put_stage put(stamped_writer *writer, const port_piece *piece, const void *body, uint32_t bytes)
 {
     _Atomic uint32_t *waits = &writer->lane.control->writer_waits;
@@ -199,6 +201,7 @@ static bool put_by_any_way(route *r, const port_piece *piece, const void *body, 
     return outcome == STAMPED_SHUT ? routes_relay(piece, body, bytes) : outcome == STAMPED_DONE;
 }
 
+/* The clock is read relaxed, since the journal raises it while the thread waits in a call. */
 bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes)
 {
     route *r = route_to(to);

@@ -69,7 +69,8 @@ static void restart(waiter *w)
     w->since = 0;
 }
 
-/* Announces the sleep, and returns for one more poll. The next call sleeps. */
+/* Announces the sleep, and returns for one more poll. The next call sleeps. The count of waits is
+ * relaxed, since the companion only chooses its pauses by it. */
 static void sleep_soon(waiter *w, long nanoseconds, bool rings)
 {
     port_header *header = remote_port.header;

@@ -21,7 +21,7 @@
 
 struct cairn_populate {
     pthread_t thread;
-    atomic_bool stop;
+    atomic_bool stop;  /* it is relaxed, since the join orders all else */
     char *first, *end; /* whole large pages */
 };
 

@@ -42,6 +42,7 @@ bool cairn_signal_is_ours(int number)
     return has_action(number, on_signal);
 }
 
+/* The relaxed load only spares the two changes, and the next call repeats it. */
 bool cairn_signal_take(int number)
 {
     const unsigned bit = 1U << (unsigned)number;

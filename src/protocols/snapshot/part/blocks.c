@@ -46,6 +46,7 @@ size_t cairn_blocks_run_end(const cairn_blocks *blocks, size_t first)
     return end;
 }
 
+/* The load is relaxed, since a late answer only wastes work. */
 static bool is_set(const atomic_bool *flag)
 {
     return flag != NULL && atomic_load_explicit(flag, memory_order_relaxed);

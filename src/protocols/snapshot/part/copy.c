@@ -75,8 +75,8 @@ typedef struct copier {
     char temporary[CAIRN_PATH_BYTES];
     char *piece;
     cairn_writeback writeback;
-    uint64_t kept; /* of the source, in the page cache */
-    const atomic_bool *unwanted;
+    uint64_t kept;               /* of the source, in the page cache */
+    const atomic_bool *unwanted; /* it is read relaxed, since a late answer only wastes work */
     cairn_error *error;
 } copier;
 
