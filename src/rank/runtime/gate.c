@@ -24,12 +24,13 @@ void cairn_gate_open(cairn_process *p)
 static void order_memory(cairn_gate *gate)
 {
     if (!gate->fence && syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0) {
-        __atomic_store_n(&gate->fence, true, __ATOMIC_SEQ_CST);
+        atomic_store(&gate->fence, true);
         cairn_sleep(0.01);
     }
     atomic_thread_fence(memory_order_seq_cst);
 }
 
+/* The first load is relaxed, since the compare-and-swap checks its value. */
 bool cairn_gate_borrow(cairn_process *p)
 {
     int before = atomic_load_explicit(&p->gate.wanted, memory_order_relaxed);
@@ -54,7 +55,8 @@ void cairn_gate_return(cairn_process *p)
     atomic_store_explicit(&p->gate.wanted, RETURNED, memory_order_release);
 }
 
-/* The gate is borrowed, or has been: let the borrower finish. */
+/* The gate is borrowed, or has been: let the borrower finish. The fence orders the relaxed
+ * store. */
 void cairn_enter_slowly(cairn_process *p)
 {
     if (is_borrower) {
